@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from grading.classroom.leaks import WITHHELD
 from grading.untrusted.limits import ENDED, NOT_LOADED, TIME_LIMIT
 from labkit.judging.verdict import Verdict
+from labkit.nodes.blocking import BLOCKED_CALL
 from labkit.nodes.cell_loading import OMISSION
 
 REVIEW = ("not exercised", "unknown")
@@ -23,7 +24,7 @@ CAUSES = (
         r"NameError: name '(\w+)' is not defined",
         "uses {}, which no code cell defines; was its cell deleted, or changed to Markdown?",
     ),
-    (r"BlockingCall: (\w+\(\))", "calls {}, which blocks"),
+    (BLOCKED_CALL, "calls {}, which blocks"),
     (rf"({TIME_LIMIT}: [^\n;]*)", "{}"),
     (r"\b(MemoryError)\b", "exceeded the memory limit ({})"),
     (f"({ENDED})", "{}"),

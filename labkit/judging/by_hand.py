@@ -15,7 +15,7 @@ from labkit.judging.cases import HandStep, Taken
 from labkit.judging.verdict import Broken, trial
 from labkit.nodes.counterexample import Step, Told
 from labkit.nodes.handle import view
-from labkit.nodes.history import Operation
+from labkit.nodes.history import Operation, call_text
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.nodes.printing import printed_by
@@ -172,7 +172,7 @@ class ByHand:
         if effect[0] not in ends:
             return ""
         asked = self._asked.get(effect[1])
-        what = str(asked).partition(": ")[2].removesuffix(" (unknown)") if asked else f"operation {effect[1]}"
+        what = call_text(asked) if asked else f"operation {effect[1]}"
         return f"{ends[effect[0]]} {what}" + (f" with {brief(effect[2])}" if effect[0] == "ok" else "")
 
     def _end(self, kind: str, operation: int, result: Any = None) -> None:

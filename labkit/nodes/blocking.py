@@ -14,11 +14,18 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
+from labkit.nodes.phrases import pattern_of
+
 _is_forbidden: ContextVar[bool] = ContextVar("is_forbidden", default=False)
 
 
 class BlockingCall(RuntimeError):
     """The program called a function that waits."""
+
+
+_MESSAGE = "{call} blocks, but a handler must return at once. {advice}"
+BLOCKED_CALL = f"{BlockingCall.__name__}: " + pattern_of(_MESSAGE, call=r"(\w+\(\))", advice=".*")
+"""A regular expression that finds this error in a verdict from another process, and captures the call."""
 
 
 @contextmanager
@@ -35,7 +42,7 @@ def _guarded(function: Callable[..., Any], advice: str) -> Callable[..., Any]:
     @functools.wraps(function)
     def guard(*arguments: Any) -> Any:
         if _is_forbidden.get():
-            raise BlockingCall(f"{function.__name__}() blocks, but a handler must return at once. {advice}")
+            raise BlockingCall(_MESSAGE.format(call=f"{function.__name__}()", advice=advice))
         return function(*arguments)
 
     return guard

@@ -14,12 +14,15 @@ from typing import Any
 
 from labkit.nodes.cell_text import lines_of
 from labkit.nodes.mutations import effects_of
+from labkit.nodes.phrases import pattern_of
 from labkit.nodes.selection import COPY_THE_RESULT, SPLIT, Choice
 from labkit.nodes.statements import IMPORTS, Uses, first_line, missing_input, parsed
 
 LEFT_OUT = "is left out of the program"
 _SECTION = r"(?:setup|cell \d+|exercise [\d.]+|a \w+ cell|\w+\.py)[\w ,]*"
-OMISSION = rf"{_SECTION}, line \d+: `[^\n]*` {LEFT_OUT}: [^\n]*"
+_QUOTE = "{cell}, line {line}: `{code}`"
+_OMISSION = "{quote} " + LEFT_OUT + ": {reason}"
+OMISSION = pattern_of(_OMISSION, quote=pattern_of(_QUOTE, cell=_SECTION, line=r"\d+", code=".*"), reason=".*")
 """A regular expression that finds a ``left_out`` message in a verdict from another process."""
 QUOTE_CHARS_MAX = 60
 CPU_S = 2.0
@@ -47,14 +50,14 @@ def refuse_while_loading() -> None:
 
 def left_out(cell: str, source: str, line: int, reason: str) -> str:
     """Format the message for a statement that an answer needs but that was skipped."""
-    return f"{quoted(cell, source, line)} {LEFT_OUT}: {reason}."
+    return _OMISSION.format(quote=quoted(cell, source, line), reason=f"{reason}.")
 
 
 def quoted(cell: str, source: str, line: int) -> str:
     """Quote a line of a cell, with its location, for a message."""
     text = lines_of(source)[line - 1].strip()
     quote = text if len(text) <= QUOTE_CHARS_MAX else text[: QUOTE_CHARS_MAX - 3] + "..."
-    return f"{cell}, line {line}: `{quote}`"
+    return _QUOTE.format(cell=cell, line=line, code=quote)
 
 
 def run_statements(

@@ -25,9 +25,10 @@ from types import MemberDescriptorType
 from typing import Any, Protocol
 
 from labkit.nodes import printing
-from labkit.nodes.history import Operation
+from labkit.nodes.history import Operation, call_text
 from labkit.nodes.message import NodeId, canonical, encode, is_message
 from labkit.nodes.node import Client, Effect, Node, Storage, make_node, newly_stated
+from labkit.nodes.phrases import FRAME, pattern_of
 from labkit.nodes.plain import words
 
 _LEAVES = frozenset({type(None), bool, int, float, str, bytes})
@@ -40,6 +41,7 @@ NOT_THEIRS = (*KIT, *_PYTHON, "<string>", "<frozen")
 GIVEN = "given.py"
 """The file name of a lab's given code in tracebacks. Later notebooks add files such as ``given_b_log.py``."""
 LINES_MAX = 3
+_FRAME = "(?m)^" + pattern_of(FRAME, file="(?P<file>.+)", line=r"(?P<line>\d+)", function="[^:]*")
 _ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=>)")
 """Matches the memory address in a repr. It is removed so that a counterexample's hash is reproducible."""
 
@@ -177,8 +179,8 @@ def explain(error: BaseException) -> str:
     """
     frames = [f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(NOT_THEIRS)]
     own = [f for f in frames if not is_given(f.filename.partition(".py")[0])] or frames
-    where = dict.fromkeys(f"  {f.filename}, line {f.lineno}, in {f.name}: {f.line}" for f in own)
-    return "\n".join([f"{type(error).__name__}: {error}", *list(where)[-LINES_MAX:]])
+    lines = (f"{FRAME.format(file=f.filename, line=f.lineno, function=f.name)}: {f.line}" for f in own)
+    return "\n".join([f"{type(error).__name__}: {error}", *list(dict.fromkeys(lines))[-LINES_MAX:]])
 
 
 def is_given(name: str) -> bool:
@@ -187,9 +189,21 @@ def is_given(name: str) -> bool:
 
 
 def origin(text: str) -> str:
-    """Extract the exception type and the innermost line from the output of ``explain``; "" if absent."""
-    raised, lines = re.search(r"\w+(?=: )", text), re.findall(r"^  (.+, line \d+), in ", text, re.MULTILINE)
-    return f"{raised[0]} in {lines[-1]}" if raised and lines else ""
+    """Identify an exception by its type and innermost line, or return "" if `text` has no traceback.
+
+    `text` is a message that includes the output of ``explain``. It has to be parsed, because exceptions
+    come from other processes and from saved counterexamples only as text.
+    """
+    frames = list(re.finditer(_FRAME, text))
+    if not frames:
+        return ""
+    raised = re.search(r"\b_?[A-Z]\w*(?=: )", text[: frames[0].start()])  # Python's "Type: message"
+    return f"{raised[0] if raised else 'error'} in {frames[-1]['file']}, line {frames[-1]['line']}"
+
+
+def traceback_files(text: str) -> list[str]:
+    """Return the file or cell name of each traceback line that ``explain`` wrote into `text`."""
+    return [frame["file"] for frame in re.finditer(_FRAME, text)]
 
 
 def view(value: Any, opened: set[int] | None = None) -> Any:
@@ -208,7 +222,7 @@ def view(value: Any, opened: set[int] | None = None) -> Any:
     if isinstance(value, (set, frozenset)):
         return frozenset(value if _are_views(value) else map(view, value))
     if isinstance(value, Operation):
-        return str(value).removesuffix(" (unknown)")  # the operation is still in flight
+        return f"{value.process}: {call_text(value)}" if value.outcome == "info" else str(value)
     if isinstance(value, type):
         return value.__name__  # the repr includes the module name, which changes on every load
     if opened is not None and id(value) not in opened and _is_helper(value):

@@ -46,11 +46,16 @@ class Operation:
     returned_us: int | None = None
 
     def __str__(self) -> str:
-        given = [repr(part) for part in (self.key, self.value) if part is not None]
-        call = f"{self.process}: {self.f}({', '.join(given)})"
+        call = f"{self.process}: {call_text(self)}"
         if self.outcome == "ok":
             return f"{call} -> {self.result!r}"
         return f"{call} {'failed' if self.outcome == 'fail' else '(unknown)'}"
+
+
+def call_text(operation: Operation) -> str:
+    """Format an operation as a call, such as ``write('x', 1)``, without its process and outcome."""
+    arguments = [repr(part) for part in (operation.key, operation.value) if part is not None]
+    return f"{operation.f}({', '.join(arguments)})"
 
 
 @dataclass(frozen=True, slots=True)

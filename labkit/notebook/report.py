@@ -14,7 +14,7 @@ from labkit.judging.goals import MISSED
 from labkit.judging.verdict import Verdict
 from labkit.nodes.cell_loading import LEFT_OUT
 from labkit.nodes.counterexample import DETAILS_MAX
-from labkit.nodes.handle import origin
+from labkit.nodes.handle import origin, traceback_files
 from labkit.nodes.phrases import FAULTS, FINAL_STATE, LAST_PROGRESS, MINIMIZED
 from labkit.nodes.plain import counted
 from labkit.nodes.printing import SAMPLE_STEPS_MAX
@@ -226,7 +226,7 @@ def _advice(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
     have the same cause as the first.
     """
     check, what = verdict.check, verdict.what
-    names_it = not check.exercise[-1].isdigit() or f"  exercise {check.exercise}," in what
+    names_it = not check.exercise[-1].isdigit() or f"exercise {check.exercise}" in traceback_files(what)
     is_said = verdict.status in ("passed", "unwritten", "waits") or (origin(what) and names_it)
     if check.look_at and is_first and not is_said:
         yield Field("look at", check.look_at)
