@@ -1,7 +1,8 @@
-"""The model checker's transition function for one node or client.
+"""The model checker's transition function for one *member* of a system: a node or a client.
 
 ``Actor.run`` restores the node from a hashable snapshot (a ``Key``), runs one handler, and returns a new
-snapshot. No node state carries over between calls.
+snapshot with the handler's *effects*: its sends, saves, timer changes and so on. No node state carries over
+between calls.
 """
 
 from __future__ import annotations
@@ -60,7 +61,11 @@ class Actor:
         self._rolls_dice = _may_use_random(handle.role)
 
     def run(self, key: Key | None, step: Step) -> Done:
-        """Take `step` from the state `key` (None: before the first boot)."""
+        """Run `step` in the state `key`, which is None before the first boot.
+
+        If ``step.cut`` is set, the node crashes after that many effects and restarts. Afterwards, ``asked``
+        is the number of effects that the handler produced, including those that the crash prevented.
+        """
         before = key or Key((), (), (), 0, bool(self.calls), (1, 0))
         draft = _Draft(before)
         if step.kind == "start":
@@ -104,7 +109,7 @@ class Actor:
 
 
 class _Draft:
-    """A local state under construction, apart from the attributes. It shares unchanged parts with `key`."""
+    """A mutable copy of a ``Key``, without the node's attributes, to which a step's effects are applied."""
 
     __slots__ = ("free", "life", "storage", "timers", "waiting")
 
@@ -152,7 +157,7 @@ def _may_use_random(role: type) -> bool:
         if "random" in names:
             return True
         waiting += [*map(value.__globals__.get, names), getattr(value, "__wrapped__", None)]
-        for cell in value.__closure__ or ():  # such as the function that a decorator wraps
+        for cell in value.__closure__ or ():  # a decorator keeps the wrapped function in its closure
             with suppress(ValueError):  # the variable is unassigned
                 waiting.append(cell.cell_contents)
     return False

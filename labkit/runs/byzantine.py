@@ -45,7 +45,7 @@ class Byzantine:
         return liar or right
 
     def call(self, function: str, *given: Any) -> Any:
-        """Call a plain function of the program."""
+        """Call the named top-level function of the program. Its result is never altered."""
         return self._program.call(function, *given)
 
 
@@ -69,7 +69,7 @@ class _Liar:
         for effect in effects:
             if effect[0] == "send":
                 changed += self._behaviour(self, effect)
-            elif effect[0] != "fact":  # invariants apply only to correct nodes
+            elif effect[0] != "fact":  # do not check invariants against a Byzantine node's claims
                 changed.append(effect)
         return changed
 

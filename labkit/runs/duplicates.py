@@ -26,6 +26,9 @@ def duplicates_of(trace: Trace) -> Duplicates:
 
 
 def saved_duplicates(setup: Mapping[str, Any]) -> Duplicates | None:
-    """The duplicates in a counterexample's setup. Older files do not record them, and get None: no limit."""
+    """Read the duplicate counts from a saved counterexample's `setup`.
+
+    Return None for older files, which do not record them. A replay may then duplicate any message.
+    """
     rows = setup.get("duplicates")
     return None if rows is None else tuple((source, to, name, count) for source, to, name, count in rows)

@@ -1,9 +1,11 @@
-"""Choose the few steps of a long timed run that explain its failure.
+"""Choose the few steps (handler calls) of a long simulation that explain its failure.
 
-In order of priority: the violating step, the last fault of a minimized run, the steps that move a *subject
-value* (one that the failure is about; see ``subjects``), the causal chains of the operations involved, the
-other faults, and the causal past. A value *moves* when it enters or leaves a server's attribute, or when a
-client submits or receives it.
+A *subject value* is a value that the failure is about, such as a lost write (see ``subjects``). It *moves*
+when it enters or leaves a server's attribute, or when a client submits or receives it.
+
+Steps are chosen in this order of priority: the step that violated an invariant, the steps around the last
+fault, the steps that move a subject value, the causal chains of the client operations involved, the steps
+around the other faults, and the steps that causally precede the failure.
 """
 
 from __future__ import annotations
@@ -24,16 +26,22 @@ NODES_MAX = 7
 """The maximum number of nodes in an excerpt. A space-time diagram with more is unreadable."""
 PATH_MAX = 60
 FEW_FAULTS = 4
-"""With more faults than this, any one of them is probably irrelevant."""
+"""Steps are chosen for being near a fault only in runs with at most this many faults.
+
+In a run with more, any single fault is probably irrelevant.
+"""
 
 
 class Excerpt:
-    """The chosen ``steps``, the step to look at first (``focus``), and the ``moves`` of the values."""
+    """The ``steps`` that a failure report shows, out of ``all`` steps of the run.
+
+    ``focus`` is the step to look at first, and ``moves`` lists every step that moves a subject value.
+    """
 
     def __init__(self, run: ScriptedSimulation, steps: Sequence[RunStep], subjects: Subjects) -> None:
         self._run, self.all, self.subjects = run, steps, subjects
         self._rows, self.servers = [step.row for step in steps], frozenset(run.system.node_ids)
-        # no server handled an event, so treat the clients as servers too
+        # If the servers did nothing but boot, the clients' states are the ones to explain.
         if not any(step.previous for step in steps if step.node in self.servers):
             self.servers = frozenset(run.trace.nodes)
         self._chosen: set[RunStep] = set()
@@ -60,7 +68,11 @@ class Excerpt:
         return tuple(self._run.storage(node).items())
 
     def path_of(self, operation: Operation) -> list[RunStep]:
-        """Return the causal chain of a successful operation, or else the steps that its invocation caused."""
+        """Return the steps that belong to a client operation, in order.
+
+        For a successful operation, they are the causal chain from its invocation to its response. For any
+        other, they are up to PATH_MAX steps that its invocation caused.
+        """
         first = next((s for s in self.all if s.event.kind == "invoke" and s.event.id == operation.id), None)
         if first is None:
             return []
@@ -96,7 +108,7 @@ class Excerpt:
         self._add((step for step in near if not self.moves or self._involves_value(step)), 4)
         self._add(self._varied(self._carriers(), 2), 3)
         if paths and not self.violating and (self.all[-1].event.time_us or 0) < self._run.now_us * 3 // 4:
-            self._add(reversed(self.all), 3)  # the run went idle early
+            self._add(reversed(self.all), 3)  # the run went idle early, so show its last steps
         self._add(_interleaved(map(self._ends_first, paths)))
         remaining = (step for step in reversed(self.moves) if step.previous and step.node in self._lanes)
         self._add(self._varied(remaining, 2), 4)
@@ -125,13 +137,13 @@ class Excerpt:
                 self._chosen.add(step)
 
     def _reserve_lanes(self, steps: Iterable[RunStep]) -> None:
-        """Keep room in the diagram for these steps, so that less important nodes do not crowd them out."""
+        """Reserve places among the NODES_MAX nodes of the diagram for the nodes of these steps."""
         for step in steps:
             if len(lanes := self._lanes | {step.node, step.event.peer or step.node}) <= NODES_MAX:
                 self._lanes = lanes
 
     def _varied(self, steps: Iterable[RunStep], limit: int) -> Iterator[RunStep]:
-        """Skip a step if `limit` chosen ones already handle the same class of message in the same way."""
+        """Yield `steps`, but skip a step if `limit` similar ones are already chosen."""
 
         def form(step: RunStep) -> tuple[object, ...]:
             return (
@@ -148,7 +160,7 @@ class Excerpt:
         return step in self.moves or bool(self._carried([step.event, *step.effects]))
 
     def _first_statement(self) -> list[RunStep]:
-        """Return the step that first asserted the fact that the violating step contradicts, if any."""
+        """If the violation is a conflict with an earlier claim, return the step that made that claim."""
         row = self._run.violation.earlier if self._run.violation else None
         return [] if row is None else [self.step_at(row)]
 
@@ -171,7 +183,7 @@ class Excerpt:
         return []
 
     def _moves(self) -> list[RunStep]:
-        """The steps at which a value enters, leaves or moves within a server, or reaches a client."""
+        """Return the steps that move a subject value, and discard the values that move too often."""
         if not self.subjects.values:
             return []
         has_states, counts, moves = any(step.after for step in self.all), Counter[object](), []
@@ -190,7 +202,7 @@ class Excerpt:
                 counts.update(moved)
                 moves.append((step, moved))
         rarest = {value for value, count in counts.items() if count <= 3 * min(counts.values())}
-        self.subjects.keep(rarest)  # a key that occurs in every step explains nothing
+        self.subjects.keep(rarest)  # a value that moves all the time does not point to the failure
         return [step for step, moved in moves if moved & rarest]
 
     def _key_moves(self, decisive: Sequence[RunStep]) -> Iterator[RunStep]:
@@ -203,7 +215,7 @@ class Excerpt:
         crashes = [step for step in on_servers if step.cut is not None or step.is_restart]
         crashes = sorted(crashes, key=lambda step: step.node in self.subjects.nodes)[-2:]
         if crashes and (crashed := crashes[0].previous) and crashed.cut is not None:
-            crashes.insert(0, crashed)  # a restart makes no sense without the handler that crashed
+            crashes.insert(0, crashed)  # show the crash as well as the restart
         yield from (*drops[-1:], *on_servers[:1], *crashes, *(to_named or losses)[-1:], *after[:1])
         receipts = (step for step in self.all if step.changes_state and self._carried([step.event]))
         repeated = [step for step in receipts if step.node in self.servers and step not in on_servers]
@@ -214,7 +226,11 @@ class Excerpt:
         yield from reversed(moves)
 
     def _carriers(self) -> Iterator[RunStep]:
-        """Yield steps that receive a relevant value, such as retries. Those that change state come first."""
+        """Yield the steps in which a node of the excerpt handles an event that contains a subject value.
+
+        The value need not move: the event may be a retry. Steps that change the node's state come first, and
+        later steps come before earlier ones.
+        """
         if self.moves:
             steps = [step for step in self.all if step.node in self._lanes and self._carried([step.event])]
             yield from sorted(steps, key=lambda step: (not step.changes_state, -step.number))
@@ -238,7 +254,10 @@ class Excerpt:
         return _interleaved([reversed(inner[half:]), inner[:half]])
 
     def _stalled(self) -> list[Operation]:
-        """Find a client's last operation that got no result. If the failure names clients, try only those."""
+        """Return at most one operation that was its client's last and got no result.
+
+        If the failure names clients, only their operations are considered.
+        """
         latest = {operation.client: operation for operation in self._run.history}
         clients = [id for id in self.subjects.nodes if id in latest] or list(latest)
         return [latest[id] for id in clients if latest[id].outcome == "info"][:1]
@@ -254,7 +273,10 @@ def _causes(step: RunStep | None) -> Iterator[RunStep]:
 
 
 def _causal_past(last: RunStep) -> Iterator[RunStep]:
-    """The steps that happened before `last` (Lamport) and changed something, the closest first."""
+    """Yield `last`, then the steps that precede it in Lamport's happens-before order, breadth first.
+
+    An earlier step is included only if it changed state, sent a message that was lost, or was a restart.
+    """
     reached, seen = [last], {last}
     for step in reached:
         if step is last or (step.previous and (step.changes_state or step.lost or step.is_restart)):

@@ -1,4 +1,6 @@
-"""Randomized schedule exploration: untimed experiments, schedule replay and random walks.
+"""Randomized schedule exploration: random walks and schedule replay.
+
+A *schedule* is an order of deliveries, timeouts, client invocations and restarts, without times.
 
 Random walks are cheap and good at finding unusual interleavings. A walk chooses each step either uniformly
 from the enabled events, or by priority as in probabilistic concurrency testing (PCT, Burckhardt et al. 2010).
@@ -35,11 +37,15 @@ Judge = Callable[[Runtime], Violation | None]
 
 @dataclass(frozen=True, slots=True)
 class Experiment:
-    """An untimed test setup: a program, a system, derived facts, a final check (``judge``) and a seed.
+    """The setup of a test that controls the order of events and has no clock.
 
-    With the ``pace`` of a timed run, shrinking accepts only schedules that are feasible with that run's
-    timing. ``copies_max`` limits the number of duplicate deliveries. With ``duplicates``, only the listed
-    messages may be duplicated. With ``gaps``, a FIFO link may skip messages.
+    The ``derive`` functions extract facts from events for invariant checking (see ``nodes.facts``), and
+    ``judge`` checks the finished run.
+
+    The last four fields restrict the replay of a failure from the timed simulator. ``pace`` has that run's
+    timing bounds, which a shrunk schedule must satisfy. ``copies_max`` limits the number of duplicate
+    deliveries. With ``duplicates``, only the listed messages may be duplicated. With ``gaps``, a FIFO link
+    may skip messages.
     """
 
     program: Program | type[Node]
@@ -61,7 +67,7 @@ class Experiment:
         return run.violation or (self.judge(run) if self.judge else None)
 
     def world(self) -> World:
-        """Create a ``World`` in its initial state."""
+        """Start a run of this experiment: a ``World``, in which the caller chooses each step."""
         return World(
             self.program,
             self.system,
@@ -77,7 +83,11 @@ class Experiment:
         return replace(self, seed=seed)
 
     def replay(self, schedule: Iterable[Step]) -> tuple[World, list[Step], Violation | None]:
-        """Replay `schedule` with loose matching. Return the world, the steps taken and any violation."""
+        """Replay `schedule`. Return the finished run, the steps taken and any violation.
+
+        If a step's message is not in flight, a similar one is delivered (see ``World.perform``). Steps that
+        match nothing are skipped.
+        """
         world = self.world()
         taken = list(_play(world, schedule))
         verdict = self.verdict(world)
@@ -117,14 +127,15 @@ Choose = Callable[[list[Option]], Option]
 def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[World, list[Step]]:
     """Run one random walk, until a violation, the step limit, or a state with no enabled event.
 
-    Return the world and the steps taken. The caller must get the verdict and close the world.
+    Return the world and the steps taken. The caller must call ``experiment.verdict(world)`` to check the run,
+    and then ``world.close()``.
     """
     chance = Stream(seed, "walk")
     choose: Choose = chance.choice if limits.demotions is None else _Priorities(chance, limits).choose
     world = experiment.seeded(seed).world()
     nodes, cuts = experiment.system.node_ids, limits.cuts
     timers, restarts = chance.between(1, limits.timers), limits.restarts
-    bits = chance.bits  # the two draws of every step are ``chance.chance``, inlined
+    bits = chance.bits  # for speed, the loop inlines ``chance.chance(rate)`` as ``bits(53) < threshold``
     copy_below, restart_below = int(COPY_RATE * (1 << 53)), int(RESTART_RATE * (1 << 53))
     taken: list[Step] = []
     for _ in range(limits.steps_max):

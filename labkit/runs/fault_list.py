@@ -20,7 +20,8 @@ FATES = {"loss": "lost", "duplication": "duplicated", "late": "delayed", "corrup
 def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
     """Return one line per group of simultaneous faults.
 
-    If there are more than LINES_MAX groups, list those nearest to the excerpt and only count the others.
+    If there are more than LINES_MAX groups, list those nearest to the steps that the report shows
+    (`excerpt`), and only count the others.
     """
     groups: dict[tuple[object, ...], list[Injected]] = {}
     for one in run.injected_of(FAULTS):
@@ -41,7 +42,8 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
     shown = sorted(ranked[:count], key=lambda group: group[0].row)
     lines = [f"{milliseconds(group[0].time_us)}: {cut(_described(run, group), 140)}" for group in shown]
     if others := Counter(one.kind for group in ranked[count:] for one in group):
-        # rename: these are rules, but INTERCEPTION is displayed as a number of messages
+        # Each of these faults is a rule that may affect many messages. Under the key INTERCEPTION, the count
+        # would be mislabelled as "intercepted messages".
         others["message rule"] = others.pop(INTERCEPTION, 0)
         lines.append(f"not listed: {fault_counts(+others)}")
     return lines
@@ -75,7 +77,7 @@ def _described(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
 
 
 def _outage(run: ScriptedSimulation, fault: Injected) -> str:
-    """How a node crashed, and until when it was down or paused."""
+    """Describe how a node crashed, and until when it was down or paused."""
     event, ending = run.trace[fault.row], "start" if fault.kind == "crash" else "resume"
     later = islice(run.trace.rows, fault.row + 1, None)
     time_us = next((one[0] for one in later if one[1:3] == (ending, event.node)), None)

@@ -1,4 +1,4 @@
-"""Standard terms for the keys of ``Simulation.faults``."""
+"""Display names, singular and plural, for the kinds of fault that ``Simulation.faults`` counts."""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""The state space of a system with FIFO links, where each link is a queue.
+"""The model checker's state space for a system with FIFO links, where each link is a queue.
 
-The ordinary search treats the network as a set that only grows. Here the contents of all queues are one
-more component of the global state, after the local states, and the bit set holds only facts and restarts.
+In ``states.Space``, a global state is a tuple of the nodes' local states, plus a bit set that includes every
+message ever sent. Here the messages are in queues instead, which form one more element of that tuple. The bit
+set holds only the asserted facts (see ``nodes.facts``) and the remaining restarts.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ Queues = tuple[tuple[Ends, tuple[Any, ...]], ...]
 
 
 class Move(NamedTuple):
-    """An edge, and the messages that it sends, in order."""
+    """A transition of one node, and the messages that it sends, in order."""
 
     edge: Edge
     sent: list[tuple[Ends, Any]]
@@ -37,13 +38,16 @@ class FifoSpace(Space):
         self._sent: list[tuple[Ends, Any]] = []
 
     def start(self) -> tuple[Global, Violation | None]:
-        """Boot all members. Return the initial state, with their first messages queued, and any violation."""
+        """Boot all nodes. Return the initial state, with their first messages queued, and any violation."""
         (locals_, said), broken = super().start()
         queues: Any = after((), Step("boot", ""), self._take_sent())
         return ((*locals_, queues), said), broken
 
     def moves(self, place: int, local: Local, queues: Queues) -> Iterator[Move]:
-        """Yield a member's enabled moves: a timer, invocation or restart, or delivering a queue's head."""
+        """Yield the enabled transitions of the node or client at index `place`, whose state is `local`.
+
+        A transition fires a timer, invokes an operation, restarts the node, or delivers the head of a queue.
+        """
         id = self.members[place].id
         heads = [(source, messages[0]) for (source, to), messages in queues if to == id]
         for source, message in [(None, None), *heads]:
@@ -71,7 +75,7 @@ class FifoSpace(Space):
 
 
 def after(queues: Queues, step: Step, sent: list[tuple[Ends, Any]]) -> Queues:
-    """The queues after a step that sends these messages."""
+    """Return the queues after `step`, which sends the messages in `sent`."""
     links = dict(queues)
     if step.kind == "deliver" and step.source is not None:
         links[step.source, step.node] = links[step.source, step.node][1:]

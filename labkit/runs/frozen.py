@@ -16,7 +16,7 @@ from labkit.nodes.history import Operation
 
 _ATOMS = (type(None), bool, int, float, str, bytes, type, Operation, Enum)
 _EXACT = frozenset(_ATOMS)
-"""For a fast path: almost all values have exactly these types, and a set lookup beats ``isinstance``."""
+"""The immutable types as a set. Looking up a value's exact type here is faster than ``isinstance``."""
 _MUTABLE = frozenset({list, set, dict})
 _new = tuple.__new__
 """Creates a named tuple in half the time that its constructor takes."""
@@ -91,7 +91,7 @@ def _freeze_all(values: Iterable[Any], name: str, seen: dict[int, object]) -> li
 
 
 def _are_immutable(values: Iterable[Any]) -> bool:
-    """Return whether all values are atoms, messages, or tuples and frozensets of such values."""
+    """Return whether all values are scalars, messages, or tuples and frozensets of such values."""
     for value in values:
         kind = type(value)
         if kind in _EXACT:

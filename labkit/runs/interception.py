@@ -63,7 +63,8 @@ class Rule:
 class Interception(Runtime):
     """The base class of ``Simulation`` that applies rules to messages.
 
-    ``goals`` lists (description, whether it was reached) for each call of ``judging.goals.reach``.
+    ``goals`` records the situations that a scenario tried to set up with ``judging.goals.reach``, as
+    (description, whether it was reached).
     """
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
@@ -155,7 +156,10 @@ class Interception(Runtime):
         return rule._action if rule else COPY
 
     def _watch_sends(self) -> None:
-        """Inspect each handler's effects from now on. Runs without a crash rule do not pay for this."""
+        """Wrap ``_apply`` to check each handler's sends and saves against the crash rules.
+
+        The wrapper is installed on demand, so that it does not slow down runs without such rules.
+        """
         if "_apply" not in vars(self):
             apply = self._apply
 
@@ -167,7 +171,7 @@ class Interception(Runtime):
             self._apply = watched  # type: ignore[method-assign]
 
     def _crash_point(self, member: Member, effects: list[Effect]) -> int | None:
-        """The number of effects after which a rule crashes this handler, if one does."""
+        """Return the number of effects after which a rule crashes the node, or None if no rule applies."""
         rules = [rule for rule in self._rules if rule._action == CRASH]
         counted = (effect for effect in effects if effect[0] != "print") if rules else ()
         saved = 0
@@ -190,7 +194,7 @@ class Interception(Runtime):
     def _redeliver(self, source: NodeId, destination: NodeId, count: int) -> None:
         if letter := self._letters.get(
             (source, destination, count)
-        ):  # a replayed script may release a message that this run never held
+        ):  # when a recorded run is replayed on changed code, the message may never have been held
             self._deliver_now(source, destination, letter)
 
     def _deliver_now(self, source: NodeId, destination: NodeId, letter: Any) -> None:

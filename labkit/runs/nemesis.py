@@ -3,7 +3,7 @@
 Delays alone find few bugs, and enabling all faults at once hides many. So each run gets a few random kinds of
 fault (Groce et al. 2012, "Swarm Testing"), and some runs target the leader. All choices derive from the run's
 seed. Injection stops at a given time so that liveness can be checked afterwards: ``calm`` repairs all faults,
-and ``recovers`` then waits for a goal.
+and ``recovers`` then waits for the system to make progress.
 """
 
 from __future__ import annotations
@@ -34,7 +34,8 @@ def busiest(run: Simulation) -> NodeId | None:
 class Nemesis:
     """Repeatedly injects a random fault from `kinds` until `until_ms`. Call ``calm`` afterwards.
 
-    ``aim`` is the probability that a fault hits the target instead of a random node.
+    ``aim`` is the probability that a fault hits the node that `target` returns instead of a random one.
+    `every_ms` and `lasting_ms` are the (min, max) time between faults and duration of a fault.
     """
 
     def __init__(

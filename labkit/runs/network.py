@@ -81,7 +81,7 @@ class Stream:
 
 
 class Channel:
-    """The state of one directed link: its settings as integers, its generator, and whether it is cut.
+    """The state of one directed link: its settings as integers, its random stream, and whether it is cut.
 
     Fault rates are stored as thresholds: a fault occurs if a 53-bit draw is below its threshold. A threshold
     of 0 skips the draw.
@@ -135,7 +135,7 @@ class Network:
     def set_link(
         self, source: NodeId | None = None, destination: NodeId | None = None, **changes: Any
     ) -> None:
-        """Change one direction of one link, or, with no ends given, every link: ``loss=0.1``."""
+        """Change the settings of one directed link, or of all if no nodes are given: ``loss=0.1``."""
         if source is None or destination is None:
             self._default = replace(self._default, **changes)
             self._links = {ends: replace(link, **changes) for ends, link in self._links.items()}
@@ -143,7 +143,7 @@ class Network:
         else:
             ends = source, destination
             self._links[ends] = replace(self._links.get(ends, self._default), **changes)
-            self._tune(ends)  # only this channel, since a latency matrix sets every link in turn
+            self._tune(ends)  # updating all channels here would make setting every link quadratic
 
     def slow(self, id: NodeId, delay_ms: tuple[float, float]) -> None:
         """Every message to or from this node takes `delay_ms`, until ``heal``."""

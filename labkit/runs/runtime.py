@@ -1,7 +1,8 @@
 """``Runtime``: the base class of the timed ``Simulation`` and the untimed ``World``.
 
-A runtime calls a member's handler through its handle, and applies the returned effects in order to the disk,
-the trace, the history and the facts. Subclasses decide when messages arrive and timers fire.
+A *member* is a node or a client, and its *handle* calls its handlers. A handler returns *effects*, such as
+sends and saves, which the runtime applies in order and records in the trace. A *fact* is a (key, value)
+claim; two values for one key violate an invariant. Subclasses decide when messages arrive and timers fire.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from typing import Any
 from labkit.nodes import stops
 from labkit.nodes.cell_loading import refuse_while_loading
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
-from labkit.nodes.garbage_collection import without_collection as without_collection  # released here
+from labkit.nodes.garbage_collection import without_collection as without_collection  # a public re-export
 from labkit.nodes.handle import Handle
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
@@ -37,7 +38,7 @@ Ends = tuple[NodeId, NodeId]
 
 
 def by_kind(derive: Iterable[Derive]) -> dict[str, list[Derive]]:
-    """Group the functions by the kinds of event that they ask for."""
+    """Map each kind of event to the ``Derive`` functions that must be called for it."""
     groups: dict[str, list[Derive]] = {}
     for function in derive:
         for kind in getattr(function, "kinds", KINDS):
@@ -48,7 +49,8 @@ def by_kind(derive: Iterable[Derive]) -> dict[str, list[Derive]]:
 def is_disconnected(ends: Ends, crashed: NodeId, *, is_within_handler: bool) -> bool:
     """Whether a crash loses the messages on a FIFO link.
 
-    Outgoing messages survive a crash inside a handler; otherwise "send before save" could not be tested.
+    Outgoing messages survive a crash inside a handler. Otherwise, no test could catch a node that sends a
+    reply before it saves the corresponding state.
     """
     return ends[1] == crashed or (ends[0] == crashed and not is_within_handler)
 
@@ -105,7 +107,7 @@ class Runtime:
         self.facts = FactBook()
         self.faults: Counter[str] = Counter()
         self.fault_details: dict[int, Any] = {}
-        """By trace index: the disk damage of a crash, or the cut links and clocks after a "net" event."""
+        """Maps a fault's trace index to a crash's disk damage, or else to the cut links and clock skews."""
         self.violation: Violation | None = None
         self.events = 0
         self._rows = self.trace.rows
@@ -128,7 +130,7 @@ class Runtime:
         member = self._members[id]
         if not member.up:
             return {}
-        if member.seen is None:  # cached until its next handler, since goals poll after every event
+        if member.seen is None:  # cached, because ``run_until`` conditions call this after every event
             member.seen = member.handle.observe()
         return member.seen.copy()
 
@@ -137,7 +139,7 @@ class Runtime:
         return self._members[id].handle
 
     def is_up(self, id: NodeId) -> bool:
-        """Is this node running (perhaps paused), not crashed?"""
+        """Return True unless the node has crashed. A paused node counts as up."""
         return self._members[id].up
 
     def close(self) -> None:
@@ -158,7 +160,7 @@ class Runtime:
         raise NotImplementedError
 
     def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
-        """Drop everything that is in flight on these links."""
+        """Drop all messages in flight on the links for which `is_lost` is true."""
         raise NotImplementedError
 
     # -- shared code ----------------------------------------------------------------------------
@@ -289,6 +291,6 @@ class Runtime:
 
 
 def _before_crash(effects: list[Effect], count: int) -> list[Effect]:
-    """The first `count` effects. Prints do not count, so adding one does not move the crash."""
+    """Return the first `count` effects. Prints do not count, so a debug print does not move the crash."""
     places = [place for place, effect in enumerate(effects) if effect[0] != "print"]
     return effects[: places[count]] if count < len(places) else effects

@@ -1,7 +1,8 @@
 """A simulation that records its scenario's faults and operations as a script, and can omit some of them.
 
-Minimization omits faults and operations by kind and time interval. A run is therefore unchanged up to the
-first omission, and an omission keeps its meaning when the scenario reacts to what the nodes do.
+A *scenario* is the test code that drives a simulation. To minimize a failure, it is run again with some
+faults and operations omitted. They are identified by kind and time interval, because a scenario reacts to the
+nodes and may make different calls in the new run. The run is unchanged up to the first omission.
 
 The recorded script repeats the run without the scenario's code, which a student does not have for a hidden
 check.
@@ -29,7 +30,7 @@ Omission = tuple[str, int, int]
 
 FOREVER = 1 << 52
 POLL_COST = 5
-"""The ``cost`` of a call to ``run``, since a scenario usually inspects the nodes between two calls."""
+"""The amount that each call of ``run`` adds to ``cost``, for the scenario's own work between calls."""
 FAULTS, OPERATIONS = "faults", "operations"
 """The two groups of events that can be omitted.
 
@@ -40,10 +41,13 @@ FAULT_OF = {
     "crash": "crash", "pause": "pause", "partition": "partition", "cut": "partition", "slow": "slow",
     "set_clock": "clock",
 }  # fmt: skip
-"""The methods that inject a fault, with its kind. Repairs are harmless, so they are never omitted."""
+"""The kind of fault that each method injects. Repairs such as ``heal`` are never omitted."""
 METHODS = (*FAULT_OF, "crash_within", "restart", "resume", "set_link", "heal", "invoke")
 RULE_METHODS = ("_announce", "_redeliver")
-"""The methods that rules call. A script cannot hold predicates, so it records their decisions instead."""
+"""The methods that message interception rules call (see ``interception``).
+
+A rule's predicate cannot be serialized, so a script records these calls and the rule's decisions instead.
+"""
 NETWORK_METHODS = ("set_link", "slow", "cut", "partition", "heal")
 
 
@@ -89,7 +93,7 @@ class ScriptedSimulation(Simulation):
 
     @property
     def calls(self) -> int:
-        """The length of the script."""
+        """The number of method calls recorded in the script."""
         return len(self._calls)
 
     @property
@@ -102,7 +106,7 @@ class ScriptedSimulation(Simulation):
         return super().run(until_ms)
 
     def injected_of(self, group: str) -> list[Injected]:
-        """The faults or the operations that took place."""
+        """Return the events of `group`, FAULTS or OPERATIONS, that took place."""
         return [one for one in self.injected if group_of(one.kind) == group]
 
     def storage(self, id: NodeId) -> dict[str, Any]:
@@ -175,7 +179,7 @@ class ScriptedSimulation(Simulation):
         return any(first <= self.now_us <= last for first, last in intervals)
 
     def _injects(self, kind: str, row: int) -> bool:
-        """Record a fault or an operation that is about to take place, unless it is omitted."""
+        """Record an imminent fault or operation and return True, or return False if it is omitted."""
         if self._omits(kind):
             return False
         self.injected.append(Injected(kind, self.now_us, row))
@@ -198,7 +202,7 @@ class ScriptedSimulation(Simulation):
 
     def _play(self, item: tuple[Any, ...]) -> None:
         self._work += 1
-        if item[1] != CONTROL or not item[2]:  # skip callbacks of ``at``, which a replay lacks
+        if item[1] != CONTROL or not item[2]:  # ``at`` callbacks are not replayed, so do not count them
             self._played = self._played + 1 if item[0] == self._instant_us else 1
             self._instant_us = item[0]
         super()._play(item)

@@ -7,7 +7,8 @@ stages: search until a goal holds, then start a new search from that state.
 
 With FIFO links the network is a queue per link instead (``fifo``), which has many more states.
 
-The search checks facts but not histories. It uses neither symmetry nor partial-order reduction.
+The search checks invariants (see ``nodes.facts``), but not properties of client histories such as
+linearizability. It uses neither symmetry nor partial-order reduction.
 """
 
 from __future__ import annotations
@@ -29,15 +30,15 @@ from labkit.runs.fifo import FifoSpace
 from labkit.runs.states import Edge, Global, Local, Space, Within
 
 Goal = Callable[[Mapping[NodeId, Mapping[str, Any]]], bool]
-"""A predicate on a global state. It receives every member's observable state, by id."""
+"""A predicate on a global state. It receives each node's and client's observable state, by id."""
 
 COVERS_MAX = 32
-"""How many message sets to keep for subsumption per combination of local states. Evicting some is sound."""
+"""The limit on message sets kept for subsumption per tuple of local states. Eviction only costs time."""
 
 WORK_MAX = 2
-"""A search stops after ``WORK_MAX * states_max`` handler calls and effects. Most need a tenth of that.
+"""A search stops once its handler calls and their effects (sends, saves, ...) total WORK_MAX * states_max.
 
-Without this limit, nodes that reply to each other forever, or send more each time, would take minutes.
+Most need a tenth of that. Without the limit, nodes that reply to each other forever would take minutes.
 """
 
 COMPLETE, INCOMPLETE = "search complete within the bounds", "search incomplete"
@@ -45,7 +46,7 @@ COMPLETE, INCOMPLETE = "search complete within the bounds", "search incomplete"
 
 @dataclass(frozen=True, slots=True)
 class Stage:
-    """Search until `goal`, letting only the members in `only` act (all, if empty)."""
+    """One stage of a search: it ends at `goal`, and only the nodes in `only` take steps (all, if empty)."""
 
     goal: Goal
     only: tuple[NodeId, ...] = ()
@@ -110,7 +111,7 @@ class Search:
         places = [p for p, m in enumerate(self.space.members) if not only or m.id in only]
         if goal and goal(self._views(0)):
             return True
-        for index, here in enumerate(self.states):  # the list is also the queue, and grows here
+        for index, here in enumerate(self.states):  # the list is the BFS queue: ``_expand`` appends to it
             if index not in self._covered and self._expand(index, here, places, goal):
                 return self.violation is None
             if len(self.states) >= states_max or self.space.work >= work_max:
@@ -141,7 +142,7 @@ class Search:
             if edges:
                 ways.append((place, edges))
         left = said & self.space.restarts
-        spent = said ^ left | left >> 1  # the same bits with one restart used up
+        spent = said ^ left | left >> 1  # use up one restart: the low bits count them in unary
         for place, edges in ways:
             changed = list(locals_)
             for edge in edges:
@@ -169,7 +170,10 @@ class Search:
         return self.violation is not None or (goal is not None and goal(self._views(self.end)))
 
     def _is_new(self, covers: dict[int, int], said: int) -> bool:
-        """Add `said` to the message sets seen with the same local states, unless one of them subsumes it."""
+        """Add the message set `said` to `covers` and return True, unless a set in `covers` subsumes it.
+
+        `covers` maps each message set seen with the same local states to the index of its global state.
+        """
         smaller = []
         for known in covers:
             both = known | said

@@ -1,12 +1,13 @@
 """Counterexample minimization: delete steps from a schedule while it still violates the same invariant.
 
 This is delta debugging (Zeller & Hildebrandt 2002) on untimed schedules. It deletes chunks from the end
-backwards, from halves down to single steps. Replays use loose matching (see ``world``), because exact
-matching would stop early: removing one election changes every later term, so no later message would match.
-The result is short, but not necessarily the shortest.
+backwards, from halves down to single steps. If a step's message no longer exists, a replay delivers another
+one of the same type (see ``world``). Requiring equal messages would prevent most deletions: removing one
+election changes the term in every later message. The result is short, but not necessarily the shortest.
 
 Shrinking adds no fault. Crashes can only be deleted, and only messages of a link and type that the original
-run duplicated may be duplicated. If a timed run lost no message, none may be overdue either.
+run duplicated may be duplicated. If the original run was timed and lost no message, the result may not leave
+a message undelivered for longer than its link's maximum delay.
 """
 
 from __future__ import annotations
@@ -28,11 +29,14 @@ from labkit.runs.world import World
 
 REPLAYS_MAX = 3_000
 STEPS_MAX = 5_000
-"""Longer runs are not shrunk: they usually never become idle, and thousands of replays would take hours."""
+"""The longest schedule to shrink. Longer ones usually come from endless runs, and would take hours."""
 TIMED_MAX, STORY_MAX = 400, 60
-"""Limits for shrinking again under timing constraints: the maximum length of the input and of the result."""
+"""The maximum lengths of the input and the result of a second attempt at shrinking.
+
+That attempt respects the original run's timing. It is made if the first result is impossible in that timing.
+"""
 TAIL = 15
-"""How many steps are shown of a run that cannot be shrunk."""
+"""The number of steps to show if a run cannot be shrunk."""
 
 
 @dataclass(frozen=True)
@@ -46,7 +50,7 @@ class _Goal:
     rule: str
     cause: str | None
 
-    @without_collection()  # the world is freed on return
+    @without_collection()  # garbage collection is wasted here: the replay's objects are freed on return
     def attempt(self, schedule: Sequence[Step]) -> list[Step] | None:
         """Replay `schedule`. Return the steps taken if the failure is reproduced, otherwise None."""
         world, taken, violation = self.experiment.replay(schedule)
@@ -64,8 +68,8 @@ def shrink(
     """Return the shortest schedule found that still violates `rule`.
 
     Return None if `schedule` has more than STEPS_MAX steps, if the failure depends on timing and does not
-    reproduce untimed, or if no short schedule is feasible at ``experiment.pace``. `cause` requires a specific
-    exception, in the format of ``origin``.
+    reproduce untimed, or if no short schedule satisfies the timing bounds in ``experiment.pace``. With
+    `cause`, the failure must also be the same exception at the same line, as formatted by ``origin``.
     """
     experiment = _with_own_duplicates(experiment, schedule)
     goal = _Goal(replace(experiment, pace=None), rule, cause)
@@ -82,14 +86,14 @@ def shrink(
 
 
 def _with_own_duplicates(experiment: Experiment, schedule: Sequence[Step]) -> Experiment:
-    """Limit duplication to that of `schedule`, unless the caller has set the limit from the original run."""
+    """Allow only the duplicate deliveries that `schedule` has, unless `experiment` already limits them."""
     if experiment.duplicates is not None or len(schedule) > STEPS_MAX:
         return experiment
     return replace(experiment, duplicates=duplicates_of(experiment.replay(schedule)[0].trace))
 
 
 def _shortest(goal: _Goal, best: list[Step]) -> list[Step]:
-    """Delete client operations, then ever smaller chunks of steps, until none can go or replays run out."""
+    """Delete client operations, then ever smaller chunks of steps, within about REPLAYS_MAX replays."""
     best = _without_calls(goal, best)
     replays, size = 0, max(1, len(best) // 2)
     needed: set[tuple[int, int]] = set()
@@ -238,7 +242,7 @@ def counterexample(
     experiment = _with_own_duplicates(experiment, schedule)
     short = shrink(experiment, schedule, violation.rule, origin(violation.what))
     if short is None:
-        is_storm = violation.rule == STORM  # a storm never ends, so show how it starts
+        is_storm = violation.rule == STORM  # a message storm never ends, so show how it starts
         told, again = [Told(step) for step in (schedule[:TAIL] if is_storm else schedule[-TAIL:])], None
     else:
         told, again = retell(experiment, short)

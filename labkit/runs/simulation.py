@@ -2,9 +2,9 @@
 
 Pending events are tuples in a heap. Ties in time are broken by (kind, source, destination, sequence number on
 that channel). A global sequence number would make the run depend on the order in which a handler iterates
-over a set. Each purpose has its own random number generator, so adding a node or a fault does not change the
-other draws. The same seed gives the same run on any machine. The clock jumps to the next event, so idle time
-costs nothing. Handlers take no virtual time.
+over a set. Each link and each node's timers have separate random streams, so adding a node or a fault does
+not change the other draws. The same seed gives the same run on any machine. The clock jumps to the next
+event, so idle time costs nothing. Handlers take no virtual time.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ class Simulation(Interception):
             while heap and heap[0][0] <= limit and self.violation is None:
                 play(heappop(heap))
         if self.violation is None:
-            self.now_us = max(self.now_us, limit)  # an idle clock advances too
+            self.now_us = max(self.now_us, limit)  # advance the clock even if no event was due
         return self
 
     def run_until(self, condition: Callable[[], bool], until_ms: float) -> Simulation:
@@ -178,7 +178,7 @@ class Simulation(Interception):
         """Add an operation to the end of a client's workload."""
         member = self._members[client]
         member.calls = (*member.calls, (f, key, value))
-        if member.up and not member.busy and member.waiting == len(member.calls) - 1:  # it is idle
+        if member.up and not member.busy and member.waiting == len(member.calls) - 1:  # the client is idle
             self._may_invoke(member, first=True)
 
     # -- the engine -----------------------------------------------------------------------------

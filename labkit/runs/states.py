@@ -1,9 +1,9 @@
 """The model checker's state space, with interned local states and memoized transitions.
 
-A global state is one local state per member, plus a bit set (``said``) of all messages sent and facts
-asserted so far. A transition depends only on the member's local state and the event, so each such pair is
-computed once and shared by hundreds of global states. Half a million states take only about a thousand
-handler calls.
+A global state is one local state per *member* (node or client), plus a bit set (``said``) of all messages
+sent and facts asserted so far. A *fact* is a (key, value) claim; two values for one key violate an invariant.
+A transition depends only on the member's local state and the event, so each such pair is computed once and
+shared by hundreds of global states. Half a million states take only about a thousand handler calls.
 
 Many transitions are run twice. If the results differ, the program is reported as nondeterministic.
 """
@@ -30,8 +30,8 @@ REPEATABLE = "the same state and event give the same result"
 REPEATED, THEN_EACH = 50, 8
 """Run the first REPEATED transitions of each kind twice, and after that one in every THEN_EACH.
 
-A kind is a role with a message type, timer or operation. Sampling is enough, because nondeterminism usually
-affects every call of a handler rather than one state in a thousand.
+A kind is a node class with a message type, timer or operation. Sampling is enough, because nondeterminism
+usually affects every call of a handler rather than one state in a thousand.
 """
 
 Within = Callable[[NodeId, Mapping[str, Any]], bool]
@@ -61,9 +61,9 @@ class Local:
     """One local state of one member. Its transitions are computed lazily.
 
     ``loops`` are the self-loops, which only send messages or assert facts, and ``edges`` are the others.
-    ``known`` has the bits of the messages tried in this state, and ``heeded`` of those that had an effect.
-    ``options`` caches the enabled (edges, loops) for each set of heeded messages, which many global states
-    share.
+    ``known`` has the bits of the messages tried in this state, and ``heeded`` has the bits of those that had
+    an effect. ``options`` caches the enabled (edges, loops) for each subset of ``heeded``, because many
+    global states have the same subset.
     """
 
     __slots__ = ("edges", "heeded", "is_within", "key", "known", "loops", "options", "view")
@@ -102,7 +102,7 @@ class Space:
         self._rivals: dict[Any, int] = {}
         self._locals: dict[tuple[int, Key], Local] = {}
         self._taken: dict[tuple[Any, ...], int] = {}
-        self._deliveries: dict[int, Step] = {}  # by the position of the message's bit
+        self._deliveries: dict[int, Step] = {}  # maps a message's bit position to its delivery
         self._derive = by_kind(experiment.derive)
         self.handlers = self.work = 0
 
@@ -127,7 +127,7 @@ class Space:
         return found
 
     def close(self) -> None:
-        """Forget all transitions. This breaks their cycles, so that they are freed without a collection."""
+        """Delete all transitions, to break reference cycles and free the states immediately."""
         for local in self._locals.values():
             local.edges.clear()
             local.loops.clear()
@@ -256,7 +256,10 @@ class Space:
 
 
 def _enabled(local: Local, heard: int) -> tuple[list[Edge], list[Edge]]:
-    """Select the transitions that `heard` enables, except self-loops that add nothing to earlier ones."""
+    """Return the (edges, self-loops) of `local` that the messages in the bit set `heard` enable.
+
+    A self-loop is left out if earlier ones already produce all of its messages and facts.
+    """
     missing, loops, said = local.heeded ^ heard, [], 0
     for edge in local.loops:
         if not edge.need & missing and edge.said | said != said:

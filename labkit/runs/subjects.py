@@ -1,4 +1,7 @@
-"""Identify the nodes, operations and values (such as keys) that a failure concerns, and search for them."""
+"""Identify a failure's *subjects*: the nodes, operations and values (such as keys) that it is about.
+
+Reports search messages and node states for the subject values, in order to choose which steps to show.
+"""
 
 from __future__ import annotations
 

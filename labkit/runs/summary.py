@@ -1,4 +1,7 @@
-"""Describe a failing timed run: an excerpt of its steps, where progress stopped, and the final state."""
+"""Describe a failed simulation: selected steps, where progress stopped, and the final state.
+
+An ``Excerpt`` selects the steps. Its *subject values* are those that the failure is about, such as a key.
+"""
 
 from __future__ import annotations
 
@@ -88,7 +91,10 @@ def _effect(effect: tuple[Any, ...]) -> str:
 
 
 def progress_line(run: ScriptedSimulation, excerpt: Excerpt) -> str:
-    """Describe where a run stopped making progress. Return "" for a safety violation, or if it did not."""
+    """Describe where a run stopped making progress.
+
+    Return "" if the failure is a safety violation, or if the run made progress until near its end.
+    """
     if excerpt.violating or excerpt.subjects.is_safety:
         return ""
     for operation in excerpt.operations[:1]:
@@ -132,7 +138,10 @@ def _kind(event: Event) -> str:
 
 
 def state_lines(run: ScriptedSimulation, excerpt: Excerpt, final: dict[str, State]) -> list[str]:
-    """Format the relevant nodes' final states: first attributes with a subject value, then changed ones."""
+    """Format the final states of the nodes involved in the failure.
+
+    Attributes that hold a subject value come first, followed by those that the excerpt's steps changed.
+    """
     subjects, servers = excerpt.subjects, [id for id in run.trace.nodes if id in excerpt.servers]
     holders = [id for id in servers if run.is_up(id) and subjects.held_in(final.get(id, {}))]
     involved = [*subjects.nodes[:2], excerpt.focus.node, *holders[:1], *(s.node for s in excerpt.steps[::-1])]

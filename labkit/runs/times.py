@@ -15,7 +15,7 @@ from labkit.nodes.trace import ENDS, Trace
 from labkit.runs.network import Channel
 
 Constraint = tuple[int, int, int]
-"""(a, b, w): step b is at least w microseconds after step a; a negative w expresses a deadline for a."""
+"""(a, b, w) means t(b) >= t(a) + w for steps a and b, in microseconds. w may be negative."""
 
 
 class Pace(NamedTuple):
@@ -23,7 +23,7 @@ class Pace(NamedTuple):
 
     ``gap_us`` is the shortest time between the end of a client's operation and its next one. ``links`` has
     (source, destination, min, max) for each link used, covering both configured and observed delays. If the
-    run was ``lossless``, an undelivered message must still be in flight at the last step.
+    run was ``lossless``, a schedule must end before any undelivered message exceeds its maximum delay.
     """
 
     least_us: int
@@ -61,7 +61,8 @@ def pace_of(trace: Trace, channels: Mapping[tuple[str, str], Channel] | None = N
             least, most = due[node, data]
             early, late = max(early, least - now), max(late, now - most)
     ranges = tuple((*ends, *limits) for ends, limits in sorted(links.items())) if channels else ()
-    lossless = not any(row[1] in ("drop", "pause") for row in trace.rows)  # a pause holds messages back
+    # A pause counts as loss here, because it can leave messages undelivered beyond their maximum delay.
+    lossless = not any(row[1] in ("drop", "pause") for row in trace.rows)
     least, most = min(delays, default=0), max(delays, default=0)
     return Pace(least, most, early, late, min(gaps, default=0), ranges, lossless)
 

@@ -34,7 +34,7 @@ class Watched:
         return _Recorder(self._program.handle(role, id, peers, system, seed), id, self)
 
     def call(self, function: str, *given: Any) -> Any:
-        """Call the program's function."""
+        """Call the named top-level function of the program, without recording it."""
         return self._program.call(function, *given)
 
 
@@ -62,7 +62,7 @@ class _Recorder:
         self._handle.close()
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(self._handle, name)  # observe, attributes
+        return getattr(self._handle, name)  # methods that only inspect the node are not recorded
 
     def _record(self, effects: list[Effect]) -> list[Effect]:
         state = None
@@ -81,7 +81,10 @@ class RunStep:
     """One handler call. `number` counts from 1, and `row` is its index in the trace.
 
     `cause` is the step that sent its message or set its timer, and `previous` is the node's step before it.
-    `intended` includes the effects that a crash prevented. The states are empty if they were not recorded.
+    `intended` lists all effects (sends, saves, ...) that the handler returned; if the node crashed in this
+    step, only the first `cut` were applied. `after` has the node's attributes after the step, or is empty if
+    they were not recorded. `deliveries` and `timeouts` are the steps that this one caused, and `lost` has the
+    drop events of its messages that never arrived.
     """
 
     number: int
@@ -110,12 +113,12 @@ class RunStep:
 
     @property
     def is_restart(self) -> bool:
-        """Is this a start after a crash?"""
+        """Whether this step restarts the node after a crash."""
         return self.event.kind == "start" and self.event.id > 1
 
     @property
     def changes_state(self) -> bool:
-        """Did it change an attribute or save something?"""
+        """Whether this step changed an attribute or wrote to stable storage."""
         return self.before != self.after or any(effect.kind == "save" for effect in self.effects)
 
 

@@ -32,7 +32,7 @@ def reads_and_writes(
     write: str = "write",
     seed: object = 0,
 ) -> Workload:
-    """Random reads and writes of random `keys`, the same for the same seed."""
+    """Generate `each` random operations per client on `keys`. `reads` is the probability of a read."""
     chance = Stream(seed, "workload")
     work: Workload = {}
     for id, calls in writes(clients, each, f=write).items():

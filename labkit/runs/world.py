@@ -31,7 +31,10 @@ Option = tuple[str, NodeId, NodeId | None, Any]
 """An enabled event, as the fields of a ``Step``."""
 
 _Item = tuple[NodeId, NodeId, int, int, Any]
-"""(source, destination, sequence number on that channel, trace id, message). The first three are unique."""
+"""A sent message: (source, destination, sequence number on that channel, trace id, message).
+
+The first three fields identify it, so sorting never compares the messages themselves.
+"""
 
 
 def _oldest(deliveries: list[Option]) -> list[Option]:
@@ -40,7 +43,10 @@ def _oldest(deliveries: list[Option]) -> list[Option]:
 
 
 class World(Runtime):
-    """An untimed run. All members boot on construction, and the caller chooses each step with ``perform``."""
+    """An untimed run, in which the caller chooses each step with ``perform``.
+
+    All *members* (nodes and clients) boot on construction.
+    """
 
     def __init__(
         self,
@@ -58,7 +64,7 @@ class World(Runtime):
         self._copies_max, self._gaps = 0 if system.fifo else copies_max, gaps
         self._copies_left = None if duplicates is None else {row[:3]: row[3] for row in duplicates}
         self._flying: list[_Item] = []
-        self._deliveries: list[Option] = []  # parallel to _flying, so that options() need not rebuild it
+        self._deliveries: list[Option] = []  # the delivery of each message in flight, cached for options()
         self._landed: dict[Ends, list[_Item]] = defaultdict(list)
         self._channels: dict[tuple[NodeId, NodeId], int] = {}
         self._free: set[NodeId] = set()
@@ -79,7 +85,7 @@ class World(Runtime):
         return bool(self._landed) and not self.system.fifo
 
     def choose_copy(self, below: Callable[[int], int]) -> Option:
-        """Return ``copies()[below(len(copies()))]``, without building the list."""
+        """Choose one of ``copies()`` without building the list. ``below(n)`` picks an index less than n."""
         place = below(sum(map(len, self._landed.values())))
         for link in sorted(self._landed):
             if place < len(self._landed[link]):
@@ -88,7 +94,7 @@ class World(Runtime):
         return "deliver", link[1], link[0], self._landed[link][place][4]
 
     def options(self, *, timers: bool = True) -> list[Option]:
-        """Return the enabled deliveries, `timers` and invocations, in a deterministic order."""
+        """Return the enabled deliveries, invocations and (if `timers`) timers, in a deterministic order."""
         deliveries = _oldest(self._deliveries) if self.system.fifo else self._deliveries
         if not (timers or self._free):
             return deliveries.copy()
@@ -116,7 +122,8 @@ class World(Runtime):
         member = self._members.get(step.node)
         if member is None:
             return None
-        if step.kind == "deliver" and step.cut is None:  # most deliveries leave the set of timers as it is
+        # Fast path: a delivery rarely changes the set of timers, so the cached options can stay valid.
+        if step.kind == "deliver" and step.cut is None:
             pending = len(member.timers)
             taken = self._deliver(member, step)
             if len(member.timers) != pending:
@@ -162,10 +169,11 @@ class World(Runtime):
         return step if message is step.data else Step(step.kind, to, source, message, step.cut)
 
     def _match(self, step: Step) -> tuple[int | None, _Item | None]:
-        """Find the message to deliver for `step`. Return (its index in flight or None, the item or None).
+        """Find the message to deliver for `step`. Return its index among those in flight, and the message.
 
         Prefer the recorded message if it is in flight, then a permitted duplicate of it, then the newest
-        message of the same type on that channel.
+        message of the same type on that channel. The index is None for a duplicate, and both results are None
+        if nothing matches.
         """
         flying, source, to, data = self._flying, step.source or "", step.node, step.data
         alike, kind = None, type(data).__name__
@@ -201,7 +209,8 @@ class World(Runtime):
             return None
         self._free.discard(member.id)
         left = member.calls[member.waiting :]
-        member.waiting += left.index(step.data) if step.data in left else 0  # skip deleted operations
+        # skip the operations that shrinking deleted from the schedule
+        member.waiting += left.index(step.data) if step.data in left else 0
         call = member.calls[member.waiting]
         self._invoke(member)
         return step if call == step.data else Step(step.kind, member.id, None, call, step.cut)
