@@ -111,12 +111,21 @@ function themeOf(root) {
   };
 }
 
-/** Call `redraw` when `root` is resized or the page's theme changes. Returns a cleanup function. */
+/**
+ * Call `redraw` when `root` is resized or the page's theme changes. Returns a cleanup function.
+ *
+ * Nothing calls the cleanup function for a plain HTML output, and an observer of the page would keep a closed
+ * figure in memory. So the theme is observed only while `root` has a size. If JupyterLab hides or detaches the
+ * output and later shows it again, that counts as a resize, which redraws it and resumes observing the theme.
+ */
 function follow(root, redraw) {
-  const sizes = new ResizeObserver(redraw);
-  sizes.observe(root);
   const themes = new MutationObserver(redraw);
-  themes.observe(document.body, { attributes: true });
+  const sizes = new ResizeObserver(([{ contentRect }]) => {
+    if (contentRect.width || contentRect.height) themes.observe(document.body, { attributes: true });
+    else themes.disconnect();
+    redraw();
+  });
+  sizes.observe(root);
   return () => {
     sizes.disconnect();
     themes.disconnect();
