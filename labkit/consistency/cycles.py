@@ -1,4 +1,4 @@
-"""Dependencies between transactions, and the cycles ("circles") that they form.
+"""Dependencies between transactions, and the cycles that they form (`circle` in identifiers).
 
 A dependency says that one transaction must be serialized before another (Adya 1999, chapter 3). ``ww``: the
 second overwrote the first's write. ``wr``: the second read the first's write. ``rw`` (an anti-dependency):
@@ -35,7 +35,7 @@ class Dependency(NamedTuple):
         return WORDS[self.kind].format(**self._asdict())
 
 
-Way = tuple[Dependency, ...]
+Way = tuple[Dependency, ...]  # a path or cycle, as its edges in order
 
 
 def shortest_circle(edges: Iterable[Dependency], *, apart: bool = False) -> Way:
@@ -50,6 +50,8 @@ def shortest_circle(edges: Iterable[Dependency], *, apart: bool = False) -> Way:
             missed[edge.before].append(edge)
         else:
             ways[edge.before].append((edge,))
+    # With `apart`, an rw edge is usable only as the second half of a two-edge step that starts with another
+    # kind of edge. Two rw edges can then never be adjacent.
     for known in ways.values():
         known += [(*way, edge) for way in known for edge in missed[way[-1].after]]
     try:

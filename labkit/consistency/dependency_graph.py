@@ -1,12 +1,15 @@
-"""Cycle detection in a dependency graph whose size is linear in the history.
+"""Find cycles in the dependency graph of a history's transactions.
 
-Many-to-many dependencies, such as "all these readers missed all these appends", pass through a *hub*: a
-node with a negative number. The edge into a hub has the dependency's kind, and the edges out of it have
-the kind ``via``. A reported cycle contains no hubs.
+An edge says that one transaction must precede another: the second overwrote (``ww``) or read (``wr``) the
+first's write, or the first did not see the second's write (``rw``).
+
+If m readers all missed the same n appends, direct edges would number m * n. To keep the graph linear in the
+size of the history, they pass through a *hub*, an extra node with a negative number. The m edges into the hub
+have the dependency's kind, and the n edges out of it have the kind ``via``. A reported cycle has no hubs.
 
 Snapshot isolation forbids the cycles in which no two ``rw`` edges are adjacent (Cerone and Gotsman 2016,
-theorem 10). These are the cycles of the graph in which each transaction T is split into two events, its
-start (node 2T) and its commit (node 2T + 1): see `event_graph`.
+theorem 10). To find just these, `event_graph` splits each transaction T into its start (node 2T) and its
+commit (node 2T + 1). An ``rw`` edge leads from a start to a commit, so no ``rw`` edge can directly follow it.
 """
 
 from __future__ import annotations
@@ -70,7 +73,11 @@ def find_cycle(graph: Graph) -> Way:
 
 
 def _cycle_through(graph: Graph, start: int, shorter_than: int) -> tuple[Way, int]:
-    """Find the shortest cycle through `start` by 0-1 BFS. Also return the number of edges examined."""
+    """Return the shortest cycle through `start`, and the number of edges examined.
+
+    The cycle is () if none has fewer than `shorter_than` dependencies. This is a 0-1 breadth-first search:
+    edges out of a hub, and from a transaction's start to its commit, have length 0.
+    """
     parents: dict[int, tuple[int, Dependency | None]] = {}
     queue: deque[tuple[int, int, int, Dependency | None]] = deque()
     node, length, followed = start, 0, 0
@@ -92,6 +99,7 @@ def _cycle_through(graph: Graph, start: int, shorter_than: int) -> tuple[Way, in
 
 
 def _without_hubs(parents: dict[int, tuple[int, Dependency | None]], start: int) -> Way:
+    """Rebuild the cycle from the search's parent pointers, merging each path through hubs into one edge."""
     path: list[Dependency] = []
     node = start
     while True:

@@ -30,7 +30,7 @@ GUARANTEES = {
     "MW": "monotonic writes",
     "WFR": "writes follow reads",
 }
-# (older write, newer write or None for the initial value, guarantee, operation that requires the edge).
+# An edge: (older write, newer write or None for the initial value, guarantee, operation that requires it).
 Precedence = tuple[Operation, Operation | None, str, Operation]
 
 
@@ -80,7 +80,11 @@ def _check(found: ReadsFrom, guarantees: tuple[str, ...]) -> None:
 
 
 def _with_unanswered(found: ReadsFrom) -> Iterator[list[Operation]]:
-    """Yield the sessions, prefixing each indeterminate write with its process's earlier operations."""
+    """Yield each session (one process's operations) as the guarantees apply to it.
+
+    In `found`, a write without a response is alone in a separate session. The guarantees still relate it to
+    its process's earlier operations, so these are put in front of it.
+    """
     ends = {op.id: session for session in found.sessions for op in session}
     for session in found.sessions:
         before = found.after.get(session[0].id) if session else None

@@ -1,10 +1,12 @@
-"""The checker for bounded staleness, based on a lower bound on how stale each read was.
+"""The checker for bounded staleness: no read may be more than a set number of versions or ms out of date.
 
-A write is *certainly newer* than the one that a read returned if it was invoked after that write completed,
-and completed before the read was invoked. In any order that respects real time, the read is behind by at
-least the number of such writes, and its value has been stale at least since the first of them completed.
-These are lower bounds, so there are no false positives. (Compare Golab, Li and Shah, "Analyzing consistency
-properties for fun and profit", 2011.)
+Suppose that a read returned the value of write W. It has certainly missed every write that was invoked after
+W completed, and that completed before the read was invoked. Its staleness in versions is the number of these
+missed writes. Its staleness in time runs from the first completion of a missed write to the read's
+invocation.
+
+Concurrent writes are not counted, so both measures are lower bounds, and every reported violation is real.
+(Compare Golab, Li and Shah, "Analyzing consistency properties for fun and profit", 2011.)
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from labkit.nodes.plain import counted
 
 @dataclass(frozen=True, slots=True)
 class Staleness:
-    """How stale a read was, in versions and in milliseconds (None without timestamps), and what it missed."""
+    """The staleness of one read. `newer` holds the writes it missed; `ms` is None without timestamps."""
 
     read: Operation
     versions: int

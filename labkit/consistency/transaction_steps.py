@@ -1,4 +1,4 @@
-"""The steps of a transaction, validated: a response must repeat the steps of its call."""
+"""Validate a transaction's steps (its reads and appends): the response must repeat those of the call."""
 
 from __future__ import annotations
 

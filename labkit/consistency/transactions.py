@@ -3,6 +3,10 @@
 A transaction appends to lists and reads whole lists, and no value is appended to a list twice. A read
 therefore reveals which appends preceded it, and their version order (Kingsbury and Alvaro 2020, "Elle",
 section 3). Transactions are named T1, T2 and so on, in order of invocation.
+
+The dependencies are Adya's: a transaction overwrote (``ww``) or read (``wr``) another's append, or read a
+version that lacks it (``rw``). An *unread* append is a committed one that no other transaction read. It comes
+after the longest version that was read, but its order among the key's other unread appends is unknown.
 """
 
 from __future__ import annotations
@@ -24,9 +28,10 @@ List = tuple[Any, ...]
 
 
 class Read(NamedTuple):
-    """Transaction `by` read the list `whole` in `key`, after appending `own` values to it.
+    """One read: transaction `by` read `key` and got the list `whole`.
 
-    `seen` is that list without the transaction's own values, if they are at its end.
+    `own` is the number of values that the transaction had itself appended to the key before this read. `seen`
+    is `whole` without these values, or all of `whole` if it does not end with them.
     """
 
     by: Operation
@@ -174,11 +179,14 @@ class Transactions:
         return [edge for edge in edges if edge.before != edge.after]
 
     def compact_dependencies(self) -> list[Dependency]:
-        """Like `dependencies`, but in linear size, using one hub per key (see `dependency_graph`).
+        """Return the dependencies in a form whose size is linear in the history's length.
 
-        The hub connects the readers of the key's latest version to its unread appends. A reader with an
-        unread append of its own bypasses the hub, which would lead back to itself. Only the first such reader
-        of a key gets edges: a second one is a lost update, see `lost_updates`.
+        Every reader of a key's latest version has an ``rw`` dependency on every unread append to that key.
+        Instead of one edge per pair, these pass through a *hub*, an extra node with a negative number.
+
+        A reader that made one of the unread appends gets direct edges, because the hub would give it a false
+        cycle with itself. This is done only for a key's first such reader. If there is a second, the two form
+        a lost update, which `lost_updates` reports.
         """
         edges, unread = list(self._between_versions()), self.unread_appends()
         hubs = {key: -number for number, key in enumerate(unread, 1)}
@@ -253,8 +261,12 @@ class Transactions:
                 answered = [known for known in answered if (known.returned or 0) > op.invoked] + [op]
 
     def compact_in_time(self) -> Iterator[Dependency]:
-        """Like `in_time`, but in a linear number of edges, using a chain of hubs with one per response."""
-        hubs = count(-len(self._writers) - 1, -1)  # numbered below the keys' hubs
+        """Yield the real-time order of the transactions in a linear number of edges.
+
+        Each response gets a hub (an extra node), and the hubs are linked in time order. A transaction has an
+        edge to the hub of its response, and an edge from the last hub before its invocation.
+        """
+        hubs = count(-len(self._writers) - 1, -1)  # avoids the hub numbers of `compact_dependencies`
         ends = [
             (op.returned or 0, True, number) for number, op in self.committed.items() if op.outcome == "ok"
         ]

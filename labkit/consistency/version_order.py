@@ -1,9 +1,17 @@
 """Search for a version order of unread appends that satisfies snapshot isolation.
 
-Reads do not reveal the order of these appends, but it exists: of two transactions that append to one key,
-one commits before the other starts. Serializability needs no such search, because any topological order
-of the known dependencies also orders the unread appends. The same argument orders transactions in
-different strongly connected components, so each component is searched on its own.
+Transactions append to lists, and reads normally reveal the order of the appends to a list (its version
+order). For appends that nobody read, the order is unknown. Snapshot isolation still requires one: of two
+transactions that append to the same key, one must commit before the other starts. A history is therefore
+valid only if some order of these appends avoids the dependency cycles that snapshot isolation forbids.
+
+The search tries to schedule all starts and commits in dependency order, with each writer locking its keys
+from start to commit. If that deadlocks, it picks a lock holder and a writer that waits for it, and tries both
+orders of the two by adding a write-write (``ww``) edge. It backtracks when the added edges close a cycle.
+
+Each strongly connected component of the dependency graph is searched separately, because the components can
+run one after another in topological order. Serializability needs no search at all: its graph must be acyclic,
+and any topological order also orders the unread appends.
 """
 
 from __future__ import annotations
@@ -71,6 +79,7 @@ def _search(edges: list[Dependency], appends: Appends, budget: Budget) -> tuple[
         assumed = stack.pop()
         budget.spend(len(edges) + len(assumed))
         graph = event_graph([*edges, *assumed])
+        # A schedule without locks gets stuck only if the assumed edges have closed a cycle.
         if assumed and _Schedule(graph, {}, budget).run():
             example = example or find_cycle(graph)
             continue
@@ -85,7 +94,10 @@ def _search(edges: list[Dependency], appends: Appends, budget: Budget) -> tuple[
 
 
 class _Schedule:
-    """A greedy topological sort of starts and commits. Writers lock their keys from start to commit."""
+    """A greedy topological sort of starts and commits. Writers lock their keys from start to commit.
+
+    In `graph`, node 2T is the start of transaction T, and node 2T + 1 is its commit.
+    """
 
     def __init__(self, graph: Graph, appends: Appends, budget: Budget) -> None:
         self._graph, self._appends, self._budget = graph, appends, budget

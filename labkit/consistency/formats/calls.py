@@ -35,7 +35,10 @@ def _not_empty(value: Any) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Signature:
-    """Validators for an operation's argument and result (None if absent), and a description for errors."""
+    """The validators of an operation's argument (`takes`) and result (`gives`).
+
+    A validator is None if there is no such value. `words` describes a valid value in error messages.
+    """
 
     takes: Callable[[Any], bool] | None = None
     gives: Callable[[Any], bool] | None = None
@@ -58,6 +61,7 @@ def _is_access(value: Any) -> bool:
 ACCESSES = 'a list of ["append", "x", 1] and ["r", "x", null] (in a response: ["r", "x", [1]])'
 WRITE = Signature(takes=_anything)
 CAS = Signature(takes=_is_pair, words="[expected, new]")
+# For each --model name: its sequential specification, and the signature of each operation.
 CALLS: dict[str, tuple[type[Model] | None, dict[str, Signature]]] = {
     "register": (Register, {"read": Signature(gives=_anything), "write": WRITE, "cas": CAS}),
     "kv": (
@@ -89,6 +93,7 @@ CALLS: dict[str, tuple[type[Model] | None, dict[str, Signature]]] = {
     "lock": (Lock, {"acquire": Signature(), "release": Signature()}),
     "transactions": (None, {"txn": Signature(_is_transaction, _is_transaction, ACCESSES)}),
 }
+# For the models that restrict their initial state: a validator, and a description for error messages.
 INITIAL: dict[str, tuple[Callable[[Any], bool], str]] = {
     "counter": (is_number, "a number"),
     "set": (_is_list, "a list"),

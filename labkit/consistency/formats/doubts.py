@@ -14,7 +14,7 @@ from labkit.nodes.history import History
 
 
 def hints(recording: HistoryBuilder, history: History, model: Model | None) -> Iterator[str]:
-    """Yield other possible causes of a violation."""
+    """Yield a hint for each recording mistake or missing option that could explain a violation."""
     if hint := type_hint(history):
         yield hint
     written = [op.value for op in history if op.f in ("write", "put", "add", "append", "enqueue")]

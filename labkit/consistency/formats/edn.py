@@ -1,8 +1,9 @@
 """Read events from EDN, the format of Jepsen's and Maelstrom's history.edn and of Porcupine's logs.
 
-Values become JSON values: a keyword or symbol becomes a string, a set becomes a sorted list, and tags
-are dropped. The `edn_format` package parses them. It needs about a millisecond per call, so the few
-constructs that make up almost every history have a shortcut, which the tests compare with it.
+Values become JSON values: a keyword or symbol becomes a string, a set becomes a sorted list, and tags are
+dropped. The `edn_format` package can parse any value, but takes about a millisecond per call. The faster
+`parse_simple` therefore handles the few constructs that make up almost every history. Tests check that the
+two parsers agree.
 """
 
 from __future__ import annotations
@@ -74,9 +75,10 @@ def _event(form: str) -> Entry:
         event: Entry = parse(form)
     except BadInput:
         if re.search(r"[{\s,]:process\s+:nemesis\b", STRING.sub("", form)):
-            # nemesis events may contain printed Java objects, and the checkers ignore them anyway
+            # Jepsen's fault injector may log Java objects that are not EDN. Its events are ignored anyway.
             return {"process": "nemesis", "type": "info", "f": None}
-        # Non-finite numbers are allowed in unused fields. To test for that, parse with two substitutes.
+        # ##Inf and ##NaN are allowed in fields that the checkers ignore. Parse once with 0 and once with 1 in
+        # their place: if the fields that are used come out the same, they contain no such number.
         one, other = (_used_fields(form, number) for number in ("0", "1"))
         if one != other:
             raise

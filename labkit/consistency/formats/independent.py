@@ -15,7 +15,10 @@ def is_pair(value: Any) -> bool:
 
 
 def has_independent_keys(events: Iterable[dict[str, Any]], model: str) -> bool:
-    """Whether every invocation's value is a pair, and at least one can only mean ``[key, value]``."""
+    """Whether every invocation's value is a pair, and at least one can only mean ``[key, value]``.
+
+    A write of ``[1, 2]`` is ambiguous, since it may write a list. A read invoked with ``[1, null]`` is not.
+    """
     invocations = [
         event for event in events if _name(event, "type") == "invoke" and _name(event, "process") != "nemesis"
     ]

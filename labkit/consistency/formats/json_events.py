@@ -10,7 +10,7 @@ from typing import Any, NoReturn
 from labkit.consistency.formats.recording import BadInput, Entry, shown
 
 MAX_DEPTH = 100
-# This package uses atomic groups, because possessive repeats of a group are broken in Python 3.11.2.
+# The atomic group (?>...) prevents backtracking. The shorter form (...)*+ is broken in Python 3.11.2.
 INSIDE_STRING = r'(?>(?:[^"\\]+|\\.)*)'
 STRING = re.compile(rf'(?<!\\)"{INSIDE_STRING}"')
 """Matches a string literal. The lookbehind avoids quadratic time on an unclosed string with escaped quotes.
@@ -55,7 +55,7 @@ def decode(text: str, start: int = 0) -> tuple[Any, int]:
         raise BadInput(f"not JSON: {error.msg} (line {error.lineno}, character {error.colno})") from None
     except BadInput:
         raise
-    except ValueError as error:  # Python's limit on the digits of an integer
+    except ValueError as error:  # an integer exceeds Python's limit; only the message gives its length
         digits = re.search(r"has (\d+) digits", str(error))
         raise BadInput(f"a number of {digits[1] if digits else 'so many'} digits is too large") from None
     if end - start > 2 * MAX_DEPTH and _is_too_deep(text[start:end]):

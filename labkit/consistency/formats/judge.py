@@ -55,7 +55,7 @@ def judge(recording: HistoryBuilder, model: Model | None, level: Level, order: s
 
 
 def _lacks_times(recording: HistoryBuilder) -> bool:
-    """Whether times are missing, or are all the same: a placeholder, or rounded by a spreadsheet."""
+    """Whether the timestamps are unusable: some are missing, or all are equal (as after rounding)."""
     return None in recording.times or len(set(recording.times)) == 1
 
 

@@ -22,7 +22,7 @@ LEVELS = ("linearizable", "sequential", *READ_WRITE_LEVELS, *isolation.LEVELS)
 
 @dataclass(frozen=True, slots=True)
 class Level:
-    """One level with its parameters."""
+    """A consistency or isolation level, with the search budget and the bounds for bounded staleness."""
 
     name: str
     budget: int
@@ -39,7 +39,7 @@ class Level:
             raise BadInput("--level bounded-staleness and its bound, --max-versions or --max-ms, go together")
 
     def check(self, history: History, model: Model | None) -> Judgement:
-        """Check the history. Transactions have no model."""
+        """Check the history against this level. `model` is None for a history of transactions."""
         if model is None:
             return isolation.check_isolation(history, self.name, self.budget)
         if self.name == "linearizable":

@@ -39,11 +39,13 @@ def is_concatenated(recording: HistoryBuilder) -> bool:
 
 
 def time_order(recording: HistoryBuilder, *, ties_overlap: bool = False) -> list[int]:
-    """Return the indexes of the events, sorted by time. Each process keeps the order of its own events.
+    """Return the indexes of the events, sorted by time. Each process's events stay in file order.
 
-    An event without a time takes that of the line before it. Among equal times, invocations come as early
-    as their process allows. With `ties_overlap` they even precede the response that their process waited
-    for, so that nothing at all is assumed about the order of events with equal times.
+    An event without a time gets the time of the event before it. Among events with equal times, invocations
+    come as early as possible, so that the operations count as concurrent.
+
+    With `ties_overlap`, an invocation precedes all responses with the same time, even the previous response
+    of its own process. Nothing at all is then assumed about the order of events with equal times.
     """
     starts = {call.start for call in recording.calls}
     latest: dict[Any, tuple[float, int]] = {}

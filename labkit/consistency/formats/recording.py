@@ -27,7 +27,7 @@ class BadInput(ValueError):
 
 @dataclass(slots=True)
 class Call:
-    """An operation while it is being read. `start` and `end` are indexes of the file's events."""
+    """An operation that is being parsed. `start` and `end` index its invocation and response events."""
 
     process: Any
     f: str
@@ -62,7 +62,7 @@ class HistoryBuilder:
 
     def add(self, event: Entry, line: int = 0) -> None:
         """Record one event. Raises `BadInput` if it is malformed or inconsistent with earlier events."""
-        if self._model == "transactions" and "f" not in event:  # as in Elle's examples
+        if self._model == "transactions" and "f" not in event:  # the Elle checker's examples omit "f"
             event = {**event, "f": "txn"}
         try:
             process, kind, f = event["process"], event["type"], event["f"]
@@ -176,7 +176,10 @@ def _keyword(name: Any) -> Any:
 
 
 def _with_key(event: Entry, signature: Signature, call: Call | None) -> Entry:
-    """Split the event's ``[key, value]`` pair into two fields. A call without a key takes its response's."""
+    """Return the event with its ``[key, value]`` pair split into the fields "key" and "value".
+
+    For a response, `call` is the pending operation. If it has no key yet, it gets the key of the response.
+    """
     value = event.get("value")
     if not is_pair(value):
         is_needed = signature.takes if call is None else signature.gives or signature is CAS

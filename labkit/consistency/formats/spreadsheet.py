@@ -32,7 +32,7 @@ class _Separators:
     """
 
     def __init__(self, delimiter: str) -> None:
-        self._point_may_group = delimiter == ";"  # the delimiter of locales with a decimal comma
+        self._point_may_group = delimiter == ";"  # locales that use ";" may write 1500 as 1.500
         self._decimal_marks: set[tuple[str, str]] = set()
         self._ambiguous: dict[tuple[str, str], tuple[int, str]] = {}
 

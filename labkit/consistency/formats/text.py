@@ -64,7 +64,7 @@ def _limit_size(size: int) -> None:
 
 
 def _limited(chunks: Iterator[bytes], *, lines: bool) -> Iterator[bytes]:
-    """Pass the chunks on, and raise as soon as the size or, with `lines`, a line limit is exceeded."""
+    """Yield the chunks. Raise `BadInput` at too many bytes or, with `lines`, too many or too long lines."""
     size = count = line_start = 0
     is_array = False
     for chunk in chunks:

@@ -15,6 +15,6 @@ means that the budget ran out, and is never a pass.
 from labkit.consistency.linearizability.check import check_linearizable
 from labkit.consistency.linearizability.judgement import Contradiction, Judgement, timeline
 
-Violation = Contradiction  # its name in the first release
+Violation = Contradiction  # an alias for code written against the first release
 
 __all__ = ["Contradiction", "Judgement", "Violation", "check_linearizable", "timeline"]

@@ -1,12 +1,17 @@
 """Fast linearizability check for logs and for key-value stores with append, when values are unique.
 
-A read of a log, or of a string built by appends, reveals all of its writers in order. So the longest read
-after each put defines a chain (see `chains`, which has the rest of the argument), and every other read after
-that put must be a prefix of it. The cost is one pass over the values read.
+A read reveals the order of all the writes that it contains. For example, a read of "abc" shows that put("a"),
+append("b") and append("c") took effect in that order, with no other write in between. Such a sequence is a
+*chain*. The check has three steps:
 
-A string splits uniquely into the written strings if none of them is a prefix of another, because at most one
-then matches at each position. The check does not apply to other strings, duplicate values, deletes or
-compare-and-set.
+1. Split each read into *tokens*, the individual values that were written.
+2. Group the reads by their *root*, the put or initial value that they start with. The longest read of a group
+   gives the chain, and every other read of the group must be a prefix of it.
+3. Let `chains.check_chains` decide whether the chains can be ordered consistently with real time.
+
+Steps 1 and 2 take one pass over the values read. A log's tokens are its entries. A string can be split
+unambiguously if no written string is a prefix of another, because at most one then matches at each position.
+Otherwise the check raises `NotApplicable`, as it does for duplicate values, deletes and compare-and-set.
 """
 
 from __future__ import annotations
@@ -106,7 +111,7 @@ def _add_chain(root: Value, reads: list[tuple[list[Token], Operation]], values: 
 
 
 class _Cutter:
-    """Splits the strings that were read into the written strings (tokens). None is the initial value."""
+    """Splits each string that was read into tokens. The token None stands for the initial value."""
 
     def __init__(self, values: dict[Token, Value], initial: Any) -> None:
         self.values = values

@@ -12,16 +12,19 @@ from labkit.consistency.linearizability.window import Window
 from labkit.consistency.models import Model
 from labkit.nodes.history import Operation
 
-EASY = 200  # skip the overapproximation if the first pass took at most this many nodes
+EASY = 200  # the second approximation is skipped if the first visited at most this many search nodes
 
 
 def find_order(operations: Sequence[Operation], model: Model, initial: Any, budget: int) -> Outcome:
-    """Search for a linearization of one object's operations, visiting at most `budget` nodes.
+    """Search for a linearization of one object's operations, visiting at most `budget` search nodes.
 
-    If there are indeterminate operations, two cheap searches come first. The *hasty* search
-    underapproximates: it keeps only the first path to each configuration, so only its success is conclusive.
-    The *generous* search overapproximates: it may apply an indeterminate operation any number of times, so
-    only its failure is conclusive.
+    Indeterminate writes (those without a response) make the exact search expensive, because it must track
+    which subset of them has taken effect. If there are any, two cheaper approximations are tried first:
+
+    - The *hasty* search never revisits a point of the search with a different subset. It can miss a
+      linearization, so only its success is conclusive.
+    - The *generous* search lets each indeterminate write take effect any number of times. It can accept an
+      invalid history, so only its failure is conclusive.
     """
     steps = Steps(model, initial)
     window = Window(operations, steps)
@@ -30,7 +33,7 @@ def find_order(operations: Sequence[Operation], model: Model, initial: Any, budg
         return hasty
     nodes = hasty.nodes
     if nodes > EASY:
-        limit = min(budget - nodes, 2 * nodes)  # its state space may be infinite
+        limit = min(budget - nodes, 2 * nodes)  # repeated writes can make the state space infinite
         generous = OrderSearch(steps, window, generous=True).run(limit)
         nodes += generous.nodes
         if generous.legal is False:

@@ -1,20 +1,30 @@
-"""Fast linearizability check for registers with unique written values, including compare-and-set.
+"""Fast linearizability check for registers with unique written values, including compare-and-set (cas).
 
-Each value is written once, so a read identifies the write that it saw, and a successful ``cas([expected,
-new])`` identifies the value that it replaced. Likewise, a read of "abc" or [a, b, c] reveals the order of its
-appends (see `appends`). Values linked in this way form a *chain*. In every linearization, a chain's
-operations are one contiguous block, whose internal order is fixed except among reads of the same value.
+Because each value is written once, a read identifies the write that it saw, and a successful cas identifies
+the value that it replaced. A *chain* is a sequence of values in which each directly replaced the one before.
+For example, write(1), cas(1, 2) and cas(2, 3) form the chain 1, 2, 3. The module `appends` builds chains from
+appends in the same way.
 
-The algorithm extends the zones of Gibbons and Korach ("Testing shared memories", 1997) from single values to
-chains. Block A must precede block B if and only if A's first return is before B's last invocation. Any cycle
-of this relation contains two blocks that must each precede the other: the one with the earliest first return,
-and its predecessor. So a linearization exists if and only if (1) no chain's internal order contradicts real
-time, and (2) no two blocks must each precede the other. Call a block *forward* if its first return is before
-its last invocation. Then (2) says that forward blocks do not overlap, and that no other block's span lies
-inside a forward block's. Sorting decides both in O(n log n).
+A linearization must list a chain's first write, then the reads of that value, then the next write, and so on.
+No other operation can come in between, since it would need or write a different value. So the history is
+linearizable if and only if:
 
-An indeterminate write that was never observed is treated as if it never happened. The check does not apply to
-duplicate values, deletes, or an unsuccessful cas in an otherwise linearizable history.
+1. Within each chain, that order agrees with real time.
+2. The chains, each taken as a whole, can be put in an order that agrees with real time.
+
+Chain A must precede chain B if A's first return is before B's last invocation, and condition 2 says that this
+relation has no cycle. It is enough to look for cycles of two chains. In a longer cycle, the chain with the
+earliest first return must precede all the others, including its own predecessor.
+
+Such pairs are found with the zones of Gibbons and Korach ("Testing shared memories", 1997), extended from
+single values to chains. A chain's *zone* is the interval between its first return and its last invocation.
+The zone is *forward* if the return comes first: the chain then occupies the register for the whole zone.
+Otherwise it is *backward*: the whole chain can take effect at any one instant of the zone. Two chains must
+each precede the other exactly if they have overlapping forward zones, or if a backward zone lies inside a
+forward one. Sorting the zones decides this in O(n log n).
+
+A write with an unknown outcome is ignored unless its value was observed. Duplicate values and deletes raise
+`NotApplicable`. So does an unsuccessful cas, unless the other operations already contain a violation.
 """
 
 from __future__ import annotations
@@ -29,8 +39,9 @@ from labkit.nodes.history import Operation
 
 READS = frozenset({"read", "get"})
 WRITES = frozenset({"write", "put"})
+# The imaginary write of the initial value, which precedes every real operation.
 BEFORE_ALL = Operation(-1, "", "", "initial", outcome="ok", invoked=-1, returned=-1)
-NEVER = float("inf")
+NEVER = float("inf")  # the return time of an operation without a response
 
 
 class NotApplicable(Exception):
@@ -45,9 +56,10 @@ class Contradiction(Exception):
 
 
 class Value:
-    """One value of the object: its writer, its earliest and latest reads, and its neighbors in the chain.
+    """One written value, as a link of a chain: it replaced `parent`, and was replaced by `child`.
 
-    ``proof`` is the read that reveals the value's position in its chain, where a read is needed for that.
+    Of its reads, only two matter: `first_read` returned first, and `last_read` was invoked last. For an
+    appended value, `proof` is the read that revealed its position in the chain.
     """
 
     __slots__ = ("child", "first_read", "last_read", "parent", "proof", "writer")
@@ -81,6 +93,8 @@ class Value:
 
 def check_chains(values: Iterable[Value]) -> None:
     """Raise `Contradiction` unless these values' writes and reads can be linearized."""
+    # The forward zones and the backward (`other`) zones. Each is (time of the first return, time of the last
+    # invocation, the operation that returned first, the one invoked last, the chain's first value).
     forward: list[tuple[float, float, Operation, Operation, Value]] = []
     other: list[tuple[float, float, Operation, Operation, Value]] = []
     for value in values:
@@ -100,10 +114,10 @@ def check_chains(values: Iterable[Value]) -> None:
 
 
 def _ends(value: Value) -> tuple[Operation, Operation]:
-    """Return the chain's operation that returns first, and the one that is invoked last.
+    """Return the first operation to return and the last to be invoked, in the chain that starts at `value`.
 
-    Also walks the groups (writer, its reads, next writer, ...), and raises `Contradiction` if an operation of
-    a later group returned before one of an earlier group was invoked.
+    Raises `Contradiction` if the chain's order contradicts real time: an operation returned before the
+    invocation of one that must precede it.
     """
     first = last = value.writer
     link: Value | None = value
@@ -133,10 +147,12 @@ def _later(one: Operation, other: Operation) -> Operation:
 
 
 def _of(value: Value, operation: Operation) -> list[Operation]:
+    """Return `operation` together with the write of `value` and the read that located it in its chain."""
     return [operation, value.writer] + ([value.proof] if value.proof else [])
 
 
 def _proof(block: tuple[float, float, Operation, Operation, Value]) -> list[Operation]:
+    """Return the operations that define a zone, for use in a counterexample."""
     return [block[2], *_of(block[4], block[3])]
 
 
@@ -156,7 +172,7 @@ def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:
 
 
 def _add_writers(values: dict[Any, Value], operations: Sequence[Operation]) -> bool:
-    """Add a `Value` for each write. Return True if there is an unsuccessful cas, which cannot be placed."""
+    """Add a `Value` for each write or cas. Skip any unsuccessful cas, and return whether there was one."""
     refused = False
     for op in operations:
         if op.f in READS:

@@ -17,8 +17,10 @@ from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 
 BUDGET = 1_000_000
-TO_SHOW = 20_000  # search nodes allowed for finding one object's witness order
-FIRST_TRY = 1_000  # search nodes per key in round one, so a hard key cannot hide an easy violation
+TO_SHOW = 20_000  # search nodes allowed for finding a linearization of one key to show to the user
+# Keys are searched in rounds, so that one hard key cannot use up the budget and hide a violation on another.
+# Each key gets about FIRST_TRY search nodes in the first round, and GROWTH times more in each further round.
+FIRST_TRY = 1_000
 GROWTH = 8
 RECHECK = 2_000  # search nodes allowed for each check while shrinking a counterexample
 
@@ -68,7 +70,7 @@ def _search_all(objects: list[_Object], count: int, budget: int) -> Judgement:
 
 
 def _by_key(history: Iterable[Operation], model: Model) -> Iterable[list[Operation]]:
-    """Group the operations by object, omitting failed operations and indeterminate reads."""
+    """Group the operations by key, omitting failed operations and reads without a response."""
     groups: dict[Any, list[Operation]] = {}
     for op in history:
         if op.outcome == "ok" or (op.outcome == "info" and not model.is_read(op)):
@@ -117,7 +119,10 @@ Conflict = Callable[[Sequence[Operation], Any], list[Operation]]
 
 
 def _special_algorithm(model: Model, operations: Sequence[Operation]) -> Conflict | None:
-    """Return the specialized algorithm for `model`, if any. Subclasses get none: semantics may differ."""
+    """Return the fast algorithm for `model`, or None if there is none.
+
+    The model's type must match exactly, because a subclass may change the semantics of the operations.
+    """
     special: dict[type[Model], Conflict] = {
         Register: chains.conflict,
         KeyValue: chains.conflict,

@@ -1,19 +1,29 @@
 """Fast linearizability check for counters whose adds all have the same amount, such as +1.
 
-A read that shows v adds must be linearized after exactly v of them. Let *place* k be the linearization point
-of the k-th add: after all reads of fewer than k adds, and before all reads of k or more. Its window runs from
-the last invocation among the former to the first return among the latter, and windows only move right as k
-grows. Adds are interchangeable, so any assignment of overlapping adds to places can be sorted into a valid
-order. The history is therefore linearizable if and only if there is a bipartite matching of adds to places in
-which
+A read of such a counter reveals how many adds took effect before it, but not which ones. The check therefore
+numbers the increments 1, 2, 3 and so on, calls each of them a *slot*, and tries to assign an add to each
+slot.
 
-- every place that a read requires has an add that overlaps its window, and
-- every completed add has a place (there are enough places after the last required one).
+The reads limit when a slot can take effect. Slot k comes after every read that counted fewer than k adds, and
+before every read that counted k or more. So its *window* opens at the last invocation of a read of the first
+kind, and closes at the first return of a read of the second kind. An add *fits* a slot if it was in progress
+at some time in that window. For example, if a read of 0 was invoked at time 3 and a read of 1 returned at
+time 8, then slot 1 needs an add that was in progress at some time between 3 and 8.
 
-By the Mendelsohn-Dulmage theorem (1958), one matching meets both conditions if each is met by some matching.
-The places that fit an add are consecutive, so each matching is found greedily: give each place in turn the
-add whose last possible place comes first (Glover, "Maximum matching in a convex bipartite graph", 1967). The
-cost is O(n log n).
+The history is linearizable if and only if no window closes before it opens, and the adds can be matched to
+distinct slots that they fit, such that:
+
+1. Every slot up to the highest count that was read has an add.
+2. Every completed add has a slot. Spare slots above the highest count take the adds that no read saw. An add
+   with an unknown outcome may stay unmatched, because it may never have happened.
+
+Such a matching may put two adds in the wrong real-time order. That is harmless: the adds have the same
+effect, and a higher slot's window never opens or closes earlier, so the two can swap slots.
+
+The two conditions are tested separately. If each has a matching, then one matching meets both (the
+Mendelsohn-Dulmage theorem, 1958). Since each add fits a consecutive range of slots, each test is
+earliest-deadline-first scheduling: go through the slots in order, and give each the unused fitting add whose
+range ends first (Glover, "Maximum matching in a convex bipartite graph", 1967). The cost is O(n log n).
 """
 
 from __future__ import annotations
@@ -29,7 +39,10 @@ from labkit.nodes.history import Operation
 
 
 def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:
-    """Return conflicting operations, or [] if the counter is linearizable."""
+    """Return conflicting operations, or [] if the counter is linearizable.
+
+    Raises `NotApplicable` unless the counter is an integer and all adds have the same nonzero integer amount.
+    """
     adds = [op for op in operations if op.f == "add"]
     reads = [op for op in operations if op.f == "read"]
     amount = adds[0].value if adds else 1
@@ -56,7 +69,11 @@ def _count(read: Operation, amount: int, initial: int, most: int) -> int:
 
 
 class _Places:
-    """The window of each place, numbered from 1. `needed` is the most adds that any read observed."""
+    """The time window of each slot: slot k, from 1 to `all`, lies between `floors[k]` and `ceilings[k]`.
+
+    `counted` pairs each read with the number of adds that it observed, and `needed` is the highest such
+    number. The constructor raises `Contradiction` if a window closes before it opens.
+    """
 
     def __init__(self, counted: list[tuple[int, Operation]], adds: int) -> None:
         self.counted = counted
@@ -73,18 +90,19 @@ class _Places:
                 raise Contradiction(*self.reads_at(k))
 
     def span(self, add: Operation) -> tuple[int, int]:
-        """Return the first and last place that this add can take."""
+        """Return the first and the last slot that this add fits."""
         first = bisect_right(self.ceilings, add.invoked, 1)
         return first, bisect_left(self.floors, _return(add), 1, self.all + 1) - 1
 
     def reads_at(self, k: int) -> list[Operation]:
-        """Return the reads that bound the window of place `k`."""
+        """Return the reads that bound the window of slot `k`."""
         before = [op for count, op in self.counted if count < k]
         after = [op for count, op in self.counted if count >= k]
         return sorted(before, key=lambda op: op.invoked)[-1:] + sorted(after, key=_return)[:1]
 
 
 def _pair(adds: list[Operation], places: _Places) -> None:
+    """Raise `Contradiction` unless every observed slot can get an add, and every completed add a slot."""
     spans = sorted((*places.span(op), op.id, op) for op in adds)
     _greedily(spans, places, places.needed, every_place=True)
     answered = [span for span in spans if span[-1].outcome == "ok"]
@@ -92,7 +110,11 @@ def _pair(adds: list[Operation], places: _Places) -> None:
 
 
 def _greedily(spans: list[Any], places: _Places, last: int, *, every_place: bool) -> None:
-    """Fill places 1 to `last`, each with the available add whose last possible place comes first."""
+    """Fill slots 1 to `last` in order, each with the unused add whose range of slots ends first.
+
+    `spans` holds (first slot, last slot, id, add), sorted. With `every_place`, raise `Contradiction` if a
+    slot gets no add. Without it, raise if an add gets no slot.
+    """
     waiting: list[Any] = []
     arriving = iter(spans)
     arrival = next(arriving, None)

@@ -1,14 +1,17 @@
 """Shrink a linearizability violation to a minimal counterexample, and explain it.
 
 Shrinking uses delta debugging (Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input",
-2002). Deleting a write would make its reads invalid for the wrong reason, so operations are *weakened*
-instead: a read is dropped, and a write becomes indeterminate. Weakening preserves linearizability, so any
-violation that remains is real and does not depend on the weakened operations. In a queue, a value's enqueue
-and dequeue are removed together, which preserves the order of the other values.
+2002). It cannot simply delete a write: the reads of that value would become a new, false violation. Instead
+it *weakens* operations. A weakened read is dropped. A weakened write loses its response and becomes
+indeterminate: it may take effect at any time after its invocation, or never. Weakening never makes a
+linearizable history invalid, so a violation that remains is real. In a queue, a value's enqueue and dequeue
+are dropped together, which does not affect the order of the other values.
 
-The operations that remain are the *core*. It is minimal (weakening any one more makes it linearizable) unless
-the work limit ran out first. The *culprit* is the first operation of the core whose response no linearization
-can reach, whatever the weakened operations did. In a minimal core, it returns last.
+The operations that were not weakened are the *core*. Unless shrinking reached one of its limits, the core is
+minimal: weakening any one more operation makes the history linearizable.
+
+The *culprit* is the operation to blame: the history is linearizable until just before its response, but not
+once that response is included. In a minimal core, the culprit is the operation that returns last.
 """
 
 from __future__ import annotations
@@ -25,8 +28,8 @@ from labkit.consistency.models import Model, Queue, canonical
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 
-WORK = 2_000_000  # total operations examined in all rechecks
-NODE = 20  # the cost of one search node, in operations
+WORK = 2_000_000  # the budget for shrinking: the total number of operations in all the candidates checked
+NODE = 20  # each search node is charged to WORK as this many operations
 LAST_LOOK = 20_000  # search nodes allowed for ordering the core
 MOST_DOUBTS = 60  # the most weakened operations that are tested individually for relevance
 MOST_FAILURES = 150  # stop shrinking after this many failed removals in a row
@@ -69,7 +72,7 @@ def _sentence(
     headline = f"not linearizable: {where}{described(stuck)} by {stuck.process} cannot be ordered"
     if why:
         return f"{headline}; {why}"
-    if len(core) == 1 or not states:  # the states would mislead, as they ignore all writes
+    if len(core) == 1 or not states:  # states computed without the weakened writes would mislead
         return f"{headline}; no order of the other operations explains it"
     values = " or ".join(shortened(state) for state in states[:4])
     more = f" or one of {len(states) - 4} others" if len(states) > 4 else ""
@@ -77,6 +80,12 @@ def _sentence(
 
 
 class _Shrinking:
+    """Shrinks one violation.
+
+    `answered` lists the completed operations in order of return. `weak` maps the id of each write to its
+    weakened form. For a queue, `units` maps an operation's id to all the operations on the same value.
+    """
+
     def __init__(self, operations: Sequence[Operation], model: Model, wrong: Wrong) -> None:
         self.model = model
         self.wrong = wrong
@@ -114,7 +123,7 @@ class _Shrinking:
         possible = [op for op in weak if op.value is not None and not mentioned.isdisjoint(_parts(op))]
         if len(possible) > MOST_DOUBTS:
             return [], Outcome(False, 0, stuck=last)
-        # more weakened operations may be needed to reach `last`
+        # If the search fails before it reaches `last`, add the weakened writes that let it get further.
         if self._search([*core, *possible]).stuck is not last:
             furthest = self._search([*core, *weak])
             if furthest.legal is None:
@@ -146,6 +155,7 @@ class _Shrinking:
         return find_order(operations, self.model, self.model.initial_for(self.answered[0].key), budget)
 
     def _wrong_with(self, core: Sequence[Operation]) -> bool:
+        """Whether the violation remains if all but `core` is weakened. False once the budget is used up."""
         kept = self._whole(core)
         ids = {op.id for op in kept}
         end = max((_return(op) for op in kept), default=-1)

@@ -52,13 +52,16 @@ class Later(Sequence[Operation]):
 
 @dataclass(frozen=True, slots=True)
 class Contradiction:
-    """A counterexample: why a history has no legal order.
+    """A counterexample that shows why a history has no legal order.
 
-    ``core`` holds operations that cannot be ordered, whatever the others did. After shrinking, each of them
-    is necessary. ``possible`` holds the indeterminate or weakened operations that the core observed.
-    ``order`` is the longest legal order of the core, ``stuck`` is the operation that cannot come next, and
-    ``states`` lists the object's possible values at that point. ``judged`` is the number of operations
-    checked.
+    - ``sentence`` summarizes the violation, and ``key`` is the key on which it occurred.
+    - ``core`` holds operations that cannot be ordered, whatever the others did. After shrinking, each of them
+      is necessary.
+    - ``possible`` holds other writes whose values the core observed. They are shown without a response,
+      because the violation does not depend on when they took effect.
+    - ``order`` is the longest legal order of the core, ``stuck`` is the operation that cannot come next, and
+      ``states`` lists the object's possible values at that point.
+    - ``judged`` is the number of operations that were checked.
     """
 
     sentence: str
@@ -119,7 +122,7 @@ class Judgement:
 
 
 def needs_complete_run(checker: Checker) -> Checker:
-    """Make a checker return "unknown" for the history of a run that stopped at an unwritten exercise."""
+    """Decorate a checker to return "unknown" if the run stopped at an exercise that is still a stub."""
 
     @wraps(checker)
     def guarded(history: Any, *args: Any, **kwargs: Any) -> Judgement:

@@ -1,24 +1,25 @@
-"""Fast linearizability check for FIFO queues with unique values.
+"""Fast linearizability check for FIFO queues with unique values, in O(n log n).
 
-Henzinger, Sezgin and Vafeiadis ("Aspect-oriented linearizability proofs", 2013) show that a complete queue
-history is not linearizable if and only if it has one of these patterns:
+Henzinger, Sezgin and Vafeiadis ("Aspect-oriented linearizability proofs", 2013) show that a queue history in
+which every operation has a response is linearizable unless it has one of these patterns:
 
-- a value is dequeued twice, before its enqueue was invoked, or without being enqueued;
-- x is enqueued strictly before y, but y is dequeued strictly before x, or y is dequeued and x never is;
-- a dequeue returns empty, although at every instant of it some value is certainly in the queue (its enqueue
-  has returned and its dequeue has not been invoked).
+- A value is dequeued twice, before its enqueue was invoked, or without being enqueued.
+- x is enqueued strictly before y, but y is dequeued strictly before x, or y is dequeued and x never is.
+  ("Strictly before" means that one operation returns before the other is invoked.)
+- A dequeue returns empty, although at every instant of it some value is certainly in the queue: that value's
+  enqueue has returned, and its dequeue has not been invoked.
 
-Indeterminate operations are completed first. An enqueue whose value was never dequeued is dropped. A dequeue
-may have taken any leftover value, at any time after its invocation. Match these dequeues, in order of
-invocation, to the leftover values in the order in which their enqueues returned. This is optimal:
+To use this result, each operation without a response is first given the outcome that is most favorable to the
+history. Such an enqueue is dropped unless its value was dequeued. Such a dequeue may have removed any
+*leftover* value, one that no completed dequeue returned. The first of these dequeues to be invoked gets the
+leftover value whose enqueue returned first, the second gets the next, and so on. If this assignment shows one
+of the patterns, so does every other:
 
-- If x was enqueued strictly before z and z is taken, then x is taken too, so FIFO order holds among them.
-- A value must leave before those enqueued after it, so its deadline grows with its enqueue's return time. By
-  an exchange argument, this matching meets all deadlines if any matching does.
-- The queue is certainly non-empty during a subset of the time that it is under any other matching.
-- Taking one more value never causes a violation.
-
-The cost is O(n log n).
+- Removing a leftover value is never worse than leaving it, so it is best to use all these dequeues.
+- Leftover values are removed oldest first, so they cannot violate FIFO order among themselves.
+- A value must leave before the values enqueued after it, so older values have earlier deadlines. Serving the
+  earliest deadline first meets all deadlines if any assignment does.
+- Whenever the queue is certainly non-empty under this assignment, it is under every other too.
 """
 
 from __future__ import annotations
@@ -36,7 +37,11 @@ from labkit.nodes.history import Operation
 
 @dataclass(slots=True)
 class Item:
-    """A queued value. `entered` is its enqueue's return; its dequeue lasts from `out` to `gone`."""
+    """A value in the queue, with its operations and their times.
+
+    The enqueue returned at `entered`. The dequeue was invoked at `out` and returned at `gone`. The time of an
+    event that did not happen is `NEVER` (infinity).
+    """
 
     enqueue: Operation
     entered: float
@@ -97,6 +102,7 @@ def _take(items: dict[Any, Item], operations: Sequence[Operation]) -> list[Opera
 
 
 def _give_unanswered(present: list[Item], operations: Sequence[Operation]) -> None:
+    """Assign the leftover values, oldest first, to the dequeues that have no response."""
     left = sorted((item for item in present if not item.dequeue), key=lambda item: item.entered)
     takers = sorted(op.invoked for op in operations if op.f == "dequeue" and op.outcome == "info")
     for item, invoked in zip(left, takers, strict=False):

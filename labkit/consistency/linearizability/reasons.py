@@ -1,4 +1,4 @@
-"""Say in the model's own terms why an operation of a minimal counterexample cannot be ordered."""
+"""Explain a linearizability violation in terms of the data type, such as "the lock is already held"."""
 
 from __future__ import annotations
 

@@ -1,22 +1,26 @@
 """The general linearizability search, which works for any sequential specification.
 
 This is Wing and Gong's backtracking search ("Testing and verifying concurrent objects", 1993) with Lowe's
-cache of visited configurations ("Testing for linearizability", 2017). To *place* an operation is to linearize
-it next. An operation is *open* between its invocation and its return. Four optimizations reduce the search
-space:
+cache of visited configurations ("Testing for linearizability", 2017).
 
-- A configuration is (next return, open operations already placed, state), not the set of all placed
-  operations. Everything that returned earlier is necessarily placed.
+The search builds a linearization from left to right; to *place* an operation is to append it. It goes through
+the history's returns in time order, and can pass a return only once that operation is placed. Until then, it
+tries to place one of the *open* operations, those that were invoked but have not yet returned. If the
+specification allows none of them, it backtracks. Four optimizations reduce the search space:
+
+- A cached *configuration* is just (next return, open operations already placed, object state). It need not
+  list the operations that returned earlier, because they are all placed.
 - A legal read is placed immediately. It changes no state, so any linearization that has it later stays valid
   if the read is moved here.
 - Of several open operations with the same call and result, the one that returns first is placed first. They
   can be swapped in any linearization that has them the other way around.
-- An indeterminate operation is used ("spent") only when the search is stuck, as few as possible, and only if
-  some call can observe its effect. A configuration is pruned if an equal one was reached with a subset of its
-  spent operations.
+- An *indeterminate* write, one without a response, may be placed once or never. It is placed (*spent*) only
+  when the search stops making progress, and only if some operation could observe its effect. A configuration
+  is skipped if it was reached before by spending a subset of the same writes, since that earlier visit had at
+  least the same options.
 
-If the search is exhausted, the first return that it never passed identifies the operation that cannot be
-placed. Linearizability is prefix-closed, so this operation does not depend on the search order.
+If the search fails, it blames the operation whose return it never passed. That return ends the shortest
+prefix of the history that is not linearizable, so the blame does not depend on the search order.
 """
 
 from __future__ import annotations
@@ -34,12 +38,19 @@ PATIENCE = 50  # nodes without progress before an indeterminate operation is tri
 COMPARISONS = 16  # this many comparisons with cached configurations cost as much as one node
 
 Trail = Any  # placed operations as a linked list: (earlier trail, operation index) or None
-Point = tuple[int, int, int, frozenset[int], Trail]  # next return, mask, state, spent, trail
+# A search node: (index of the next return, bit mask of the open operations that are placed, id of the
+# object's state, indexes of the spent writes, trail).
+Point = tuple[int, int, int, frozenset[int], Trail]
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """The result of a search. `legal` is None if the budget ran out."""
+    """The result of a search that visited `nodes` search nodes.
+
+    `legal` says whether a linearization exists, and is None if the budget ran out. On success, `order` is the
+    linearization. On failure, it is the partial one that got furthest, `stuck` is the operation that could
+    not be placed, and `states` lists the object's possible states at that point.
+    """
 
     legal: bool | None
     nodes: int
@@ -49,7 +60,11 @@ class Outcome:
 
 
 class OrderSearch:
-    """One run of the search. See `attempts.find_order` for the `hasty` and `generous` approximations."""
+    """One run of the search, which is exact unless an approximation is chosen.
+
+    With `hasty`, no configuration is visited twice, whichever writes were spent, so a linearization may be
+    missed. With `generous`, a write may be spent repeatedly, so an invalid history may be accepted.
+    """
 
     def __init__(self, steps: Steps, window: Window, *, hasty: bool = False, generous: bool = False) -> None:
         self.steps = steps
@@ -57,7 +72,10 @@ class OrderSearch:
         self.hasty = hasty
         self.generous = generous
         self.seen: dict[tuple[int, int, int], list[frozenset[int]]] = {}
-        self.stack: list[tuple[Point, int]] = []  # (node, next operation); ~k is window.maybe[k]
+        # The moves to try, as (node, j). A move places the completed operation window.done[j] or, if j is
+        # negative, the indeterminate write window.maybe[~j].
+        self.stack: list[tuple[Point, int]] = []
+        # A heap of the nodes at which a write could still be spent, with the furthest node first.
         self.saved: list[tuple[int, int, int, Point]] = []
         # For each state, the indeterminate operations with an observable effect.
         self.useful: dict[int, list[int]] = {}
@@ -81,6 +99,7 @@ class OrderSearch:
         return self._stuck()
 
     def _follow(self, node: Point, j: int) -> bool:
+        """Place operation `j` at `node`. Return True if that completes the linearization."""
         i, mask, state, spent, trail = node
         if j < 0:
             after = self.steps.rows[state][self.window.maybe_calls[~j]]
@@ -111,6 +130,7 @@ class OrderSearch:
         return False
 
     def _remember(self, node: Point) -> None:
+        """Cache the node and push its moves, unless an earlier visit already covers it."""
         i, mask, state, spent, trail = node
         before = self.seen.setdefault((i, mask, state), [])
         if before and (self.hasty or any(fewer <= spent for fewer in before)):

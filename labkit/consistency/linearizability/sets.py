@@ -1,18 +1,24 @@
-"""Fast linearizability check for grow-only sets. Added values may repeat.
+"""Fast linearizability check for grow-only sets. The same element may be added more than once.
 
-In a linearizable history, the reads are ordered by inclusion: sorted by size, each contains the previous one.
-This divides the operations into *layers*: the adds of the members that a read is the first to show, then all
-reads equal to that read, and so on. The adds of members that are never read form the last layer. In a
-linearization,
+The set only grows, so when the reads are sorted by size, each must contain the previous one. That fixes most
+of the order, as a sequence of *layers*. For example, reads of {a} and {a, b, c} give five layers:
 
-- no operation precedes a read of an earlier layer, or all the adds of a member of an earlier layer;
-- every member that is read has an add that was invoked early enough.
+1. the adds of a
+2. the reads of {a}
+3. the adds of b and c
+4. the reads of {a, b, c}
+5. the adds of elements that were never read
 
-We can assume that the first-invoked add of a member takes effect first, since the others can come later. So
-the history is linearizable if and only if no operation returned before the invocation of a read, or of a
-member's first add, in an earlier layer. (Give each layer the time of the latest such invocation up to and
-including that layer. These times never decrease, and no operation returns before it can be linearized.) Adds
-in one layer commute. The cost is one pass over the values read.
+Operations within a layer commute. A read must precede all later layers, and so must one add of each element.
+We choose the add that was invoked first; the element's other adds change nothing and may come later. Call the
+reads and these first adds *required*.
+
+The history is linearizable if and only if every element that was read was added (or initially present), and
+no operation returned before a required operation of an earlier layer was invoked. To see that this is
+sufficient, linearize each operation as soon as both it and all required operations of earlier layers have
+been invoked. That instant respects the order of the layers, and is before the operation's return.
+
+Apart from sorting, the cost is one pass over the values read.
 """
 
 from __future__ import annotations
@@ -25,7 +31,7 @@ from labkit.consistency.linearizability.chains import NEVER, Contradiction
 from labkit.consistency.models import GrowSet, canonical
 from labkit.nodes.history import Operation
 
-# (operations that must precede all later layers, all operations of the layer).
+# A layer is a pair: (its required operations, all of its operations).
 Layer = tuple[list[Operation], list[Operation]]
 
 
@@ -44,6 +50,7 @@ def conflict(operations: Sequence[Operation], initial: frozenset[Any]) -> list[O
 
 
 def _layers(operations: Sequence[Operation], initial: frozenset[Any]) -> Iterator[Layer]:
+    """Yield the layers in order. Raises `Contradiction` if a read loses an element or invents one."""
     adds: dict[Any, list[Operation]] = {}
     for op in sorted(operations, key=_invoked):
         if op.f == "add":

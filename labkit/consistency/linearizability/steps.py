@@ -69,9 +69,10 @@ class Steps:
         return self.state_id(after)
 
     def matters(self, state: int, call: int) -> bool:
-        """Whether any call in the history can observe that `call` was applied in `state`.
+        """Whether applying `call` in `state` could help to explain any call in the history.
 
-        If none can, the next call that changes the state leads to the same state with or without it.
+        It does if some call is legal afterwards that would otherwise be illegal or lead to another state. If
+        there is no such call, a search can skip `call` when its outcome is unknown.
         """
         found = self._matters.get((state, call))
         if found is None:

@@ -1,9 +1,12 @@
-"""Precompute which operations are open at each return, for the general linearizability search.
+"""Precompute which operations are in progress at each return, for the general linearizability search.
 
-Completed operations are indexed in order of return. When the search is at return i, all operations before i
-are placed, and the candidates are the others that were invoked before return i. Each has its own bit among
-the operations that are open at the same time. Bits are reused after a return, so masks stay small in long
-histories. Indeterminate operations never return, so they get no bit and are tracked separately.
+Completed operations are numbered in order of return. When the search reaches return i, it has linearized
+operations 0 to i - 1. The candidates to come next are the *open* operations: those numbered i or higher that
+were invoked before return i.
+
+The search uses a bit mask to record which open operations it has already linearized. Operations that overlap
+in time get different bits, and a bit is reused once its operation has returned, so masks stay small in long
+histories. Indeterminate writes (those without a response) get no bit and are tracked separately.
 """
 
 from __future__ import annotations
@@ -16,7 +19,12 @@ from labkit.nodes.history import Operation
 
 
 class Window:
-    """`done` lists the completed operations by return, and `maybe` the indeterminate writes by invocation."""
+    """One object's operations, indexed for the search.
+
+    `done` lists the completed operations in order of return, and `bits` has the mask bit of each. `maybe`
+    lists the indeterminate writes in order of invocation. `calls` and `maybe_calls` give the ids that the
+    operations of these two lists have in the transition table `steps`.
+    """
 
     def __init__(self, operations: Sequence[Operation], steps: Steps) -> None:
         model = steps.model

@@ -44,7 +44,10 @@ class Witness(Sequence[Operation]):
 
 
 def earliest(order: Iterable[Operation]) -> list[tuple[tuple[int, int], Operation]]:
-    """Pair each operation with its earliest linearization point: (preceding event, rank after that event)."""
+    """Return (point, operation) pairs, with the earliest linearization points that respect `order`.
+
+    The point (e, n) lies just after event number e of the history, and n orders the points that share an e.
+    """
     moments, after = [], (-1, 0)
     for operation in order:
         after = (operation.invoked, 0) if operation.invoked > after[0] else (after[0], after[1] + 1)
