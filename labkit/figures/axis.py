@@ -68,6 +68,7 @@ class Axis:
 
 
 def _bounded(times: list[float]) -> list[tuple[float, float]]:
+    """Return knots for `times`, with each gap's width clamped to between 0.6 and 3 times the median."""
     gaps = [later - earlier for earlier, later in pairwise(times)]
     typical = sorted(gaps)[len(gaps) // 2] or 1.0
     widths = [min(max(gap, 0.6 * typical), 3.0 * typical) for gap in gaps]

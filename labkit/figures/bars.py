@@ -13,13 +13,13 @@ from labkit.nodes.telling import cut
 
 WIDTH, LEFT, ROW, BAR = 760, 76.0, 40, 24
 BESIDE_MAX = 5
-"""The longest label that is written beside its bar; history.js has the same limit."""
+"""The maximum length of a label that is drawn beside a narrow bar. js/history.js has the same limit."""
 STRIPES = "", "2 3", "6 3", "6 3 2 3", "1 5", "12 4", "2 2 6 2", "4 4"
 """A dash pattern per operation type, so that the types can be distinguished without colour."""
 
 
 class Bars:
-    """Renders the operations `shown` of `figure`, a ``HistoryFigure``."""
+    """Renders a ``HistoryFigure`` as SVG, drawing only the operations in `shown`."""
 
     def __init__(self, figure: Any, shown: Sequence[Operation]) -> None:
         self.figure, self.shown = figure, shown
@@ -93,7 +93,7 @@ class Bars:
         return tag("g", parts, opacity=DIM if self.figure.core and not is_marked else None)
 
     def _label(self, op: Operation, start: float, width: float, y: float) -> str:
-        """Draw the label inside the bar. With `to_scale`, a short label goes beside a narrow bar."""
+        """Draw the label inside the bar. On a true time axis, a short label may go beside a narrow bar."""
         label, gist, room = self.figure.label(op), self.figure.gist(op), int((width - 4) / 6.4)
         if self.figure.places.to_scale and room < len(gist) <= BESIDE_MAX:
             row, x = self.figure.row_name(op), start + width + 4

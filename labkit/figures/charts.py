@@ -92,7 +92,10 @@ def _shades(source: Any, last_ms: float) -> tuple[list[Any], int]:
 
 
 def instead(title: str, said: str, rows: Iterable[Record] = ({},)) -> Any:
-    """Return a placeholder chart that shows the message `said`. Pass `rows` if the chart will be filtered."""
+    """Return a placeholder chart that shows the message `said`.
+
+    If a filter will be applied to the chart, pass the data as `rows`, or the filter would hide the message.
+    """
     alt = enable()
     words = _of(rows).mark_text(align="left", fontSize=12, color=INK)
     words = words.encode(x=alt.value(0), y=alt.value(8), text=alt.value(said), order="count()")
@@ -166,7 +169,7 @@ def sweep(records: Any, x: str, y: str, *, by: str = "", theory: Any = (), title
     look = {"title": by or None, "legend": LINES if by else None, "scale": scale}
     series = {"color": alt.Color("series:N", **look), "strokeDash": alt.StrokeDash("series:N", **look)}
     whole = all(row[x] % 1 == 0 for row in rows)
-    across = alt.X(f"{x}:Q", axis=alt.Axis(tickMinStep=1.0001 * whole))  # exactly 1 still allows ticks at 0.5
+    across = alt.X(f"{x}:Q", axis=alt.Axis(tickMinStep=1.0001 * whole))  # a step of 1 still gives half ticks
     base = _of(rows).encode(x=across, **series)
     band = base.mark_area(opacity=0.2).encode(y=f"min({y}):Q", y2=f"max({y}):Q")
     line = base.mark_line(point=True).encode(y=alt.Y(f"median({y}):Q", title=y))

@@ -19,7 +19,7 @@ from labkit.nodes.history import Annotation, History, Operation
 from labkit.nodes.plain import counted
 
 BARS_MAX, ROWS_MAX = 120, 14
-"""The maximum number of bars in the static image, and of per-process rows (then rows are per client)."""
+"""The static image has at most BARS_MAX bars. Above ROWS_MAX processes, each client gets a single row."""
 
 
 def history_figure(
@@ -175,7 +175,7 @@ class HistoryFigure(Figure):
 
     def gist(self, operation: Operation) -> str:
         """Return a short label for a narrow bar: only the value written or read."""
-        # with to_scale, the bar's outline already shows the outcome
+        # On a true time axis, the "?" for a missing result is omitted: the bar's outline shows the outcome.
         no_result = "" if self.places.to_scale else "?"
         if operation.value is not None:
             return str(operation.value)
@@ -201,7 +201,10 @@ class HistoryFigure(Figure):
 
 
 def _points(order: Sequence[Operation]) -> dict[int, tuple[int, float]]:
-    """Map each operation id to its number in `order` and a linearization point, in event-index units."""
+    """Map each operation's id to its 1-based rank in `order` and its linearization point.
+
+    A point is a fractional event index: 3.4 lies between the history's events 3 and 4.
+    """
     points, latest = {}, 0.0
     for number, operation in enumerate(order, 1):
         latest = max(latest + 0.01, operation.invoked + 0.4)

@@ -1,6 +1,6 @@
 """Label placement for the static space-time diagram; js/labels.js does the same for the interactive one.
 
-Arrows, signs and labels are all modelled as line segments with a thickness.  A label takes the first
+Arrows, event markers and labels are all modelled as line segments with a thickness. A label takes the first
 candidate position that touches nothing else, and is left out if there is none.
 """
 
@@ -14,7 +14,7 @@ from typing import NamedTuple
 from labkit.nodes.telling import cut
 
 TEXT_RADIUS, ARROW_RADIUS, SIGN_RADIUS = 5.5, 3.0, 5.0
-"""Half the thickness of each shape, in pixels. An arrow's includes its head."""
+"""Half the thickness of a label, an arrow (including its head) and an event marker, in pixels."""
 OFFSET = 9.0
 """Distance from an arrow to the centre line of its label."""
 POSITIONS = (0.5, 0.35, 0.65, 0.2, 0.8)
@@ -39,7 +39,7 @@ class Label(NamedTuple):
 
 
 class Layout:
-    """The space that is occupied so far, between the x coordinates `left` and `right`."""
+    """Places labels between the x coordinates `left` and `right`, avoiding obstacles and each other."""
 
     def __init__(self, obstacles: Iterable[Segment], left: float, right: float) -> None:
         self.occupied, self.left, self.right = list(obstacles), left, right
@@ -64,7 +64,10 @@ class Layout:
         return label is not None
 
     def add_best(self, blocks: Iterable[Sequence[Label]]) -> None:
-        """Place the free lines of the first block that has the most of them."""
+        """Place a multi-line label, for which each block is one candidate layout.
+
+        The first block in which the most lines fit is chosen, and its lines that do not fit are left out.
+        """
         best: list[Label] = []
         for block in blocks:
             if len(block) > len(best):
@@ -74,7 +77,7 @@ class Layout:
 
 
 def width_of(text: str) -> float:
-    """Estimate the width at 11 px, erring on the wide side: the reader's font is not known."""
+    """Estimate the text's width in pixels in an 11 px font. It errs high, because fonts vary by browser."""
     return sum(4.4 if c in " ,.:;'()[]ijltfr" else 10.6 if c in "mwMW=→…" else 7.4 for c in text)
 
 
@@ -118,7 +121,7 @@ def around(lines: Sequence[str], x: float, y: float) -> Iterator[list[Label]]:
 def _touch(a: Segment, b: Segment) -> bool:
     reach = a.radius + b.radius
     if _apart(a.x1, a.x2, b.x1, b.x2, reach) or _apart(a.y1, a.y2, b.y1, b.y2, reach + 1):
-        return False  # the extra pixel leaves borderline cases to the exact test below
+        return False  # the bounding boxes are apart; the + 1 leaves borderline cases to the exact test
     if _straddles(a, b) and _straddles(b, a):
         return True
     ends = (a.x1, a.y1, b), (a.x2, a.y2, b), (b.x1, b.y1, a), (b.x2, b.y2, a)

@@ -19,7 +19,7 @@ HANG = 4
 
 
 class Listing(Code):
-    """The result of ``show_source``: ``Listing(text, language="python")``."""
+    """A highlighted code listing for a notebook. Create one with ``Listing(text, language="python")``."""
 
     def _repr_html_(self) -> str:
         head, _, rest = super()._repr_html_().partition("<pre>")

@@ -82,8 +82,8 @@ def with_fallback(bundle: Any, picture: Drawable) -> tuple[dict[str, Any], dict[
 def placed(bundle: Any, still: str, beside: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return a widget's MIME bundle and metadata, with the fallback formats in `beside` added.
 
-    In JupyterLab, the widget is replaced by a placeholder that shows the HTML `still` until the widget
-    renders.
+    In JupyterLab, the bundle holds a placeholder instead of the widget. The argument `still` is the static
+    HTML that the placeholder shows until the widget renders into it.
     """
     data, about = bundle if isinstance(bundle, tuple) else (bundle or {}, {})
     if VIEW in data and _in_jupyterlab():

@@ -25,11 +25,12 @@ def load_chart(
     end_ms: float | None = None,
     bin_ms: int = 100,
 ) -> Any:
-    """Chart the successful operations that were invoked from `start_ms` on, below the servers' roles.
+    """Chart the servers' roles, and the throughput and latency of operations invoked from `start_ms` on.
 
     Each period has a "server", a "role", a "start_ms" and an "end_ms"; other keys appear in its tooltip.
     `roles` lists the protocol's names for its leading, secondary, passive and crashed roles, in that order,
-    which determines their colours. The chart ends at `end_ms`, or after the last response.
+    which determines their colours. Only successful operations count. The chart ends at `end_ms` or after the
+    last response, whichever is later.
     """
     latencies = [
         {"time_ms": end / 1000 - start_ms, "latency_ms": max(end - start, 1) / 1000}

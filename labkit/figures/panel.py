@@ -28,7 +28,8 @@ STATUS = {"start": "up", "crash": "down", "pause": "paused", "resume": "up"}
 SILENCE_MAX, BUSY_TICKS = 40, 5
 """Refreshing stops after SILENCE_MAX ticks without a heartbeat from a visible view.
 
-A busy cluster is refreshed only once every BUSY_TICKS ticks.
+A real cluster is *busy* if at least FLIGHTS_MAX messages arrived or were lost since the last refresh. It is
+then refreshed only once every BUSY_TICKS ticks, because polling slows its nodes down.
 """
 
 
@@ -151,7 +152,8 @@ class Panel:
     def _do_alive(self) -> None:
         """Handle a heartbeat from a visible view, and resume refreshing if it had stopped."""
         was_resting, self._silence = self._silence >= SILENCE_MAX, 0
-        if was_resting and self._task is not None:  # clicks may come on any thread
+        if was_resting and self._task is not None:
+            # Widget messages may be handled on another thread than the event loop's.
             self._task.get_loop().call_soon_threadsafe(self.start)
 
     def _do_play(self, on: bool) -> None:
@@ -230,7 +232,7 @@ class Panel:
     async def _live(self) -> None:
         while self._silence < SILENCE_MAX and not self.is_over:
             self._widget.state = state = self.step()
-            self._ticks_left = BUSY_TICKS if state["isBusy"] else 1  # polling slows the nodes down
+            self._ticks_left = BUSY_TICKS if state["isBusy"] else 1
             while self._ticks_left > 0:
                 self._ticks_left, self._silence = self._ticks_left - 1, self._silence + 1
                 await asyncio.sleep(self.tick_s)

@@ -38,15 +38,15 @@ from labkit.nodes.telling import as_words, cut
 
 WIDTH, TOP = 760, 50
 LABELS_MAX, SIGNS_MAX = 44, 150
-"""Above these message counts, arrow labels and routine event markers, respectively, are omitted."""
+"""Labels are omitted above LABELS_MAX messages, and routine markers (such as timers) above SIGNS_MAX."""
 STEPS_MAX = 16
 """A counterexample with more steps is drawn without its state changes."""
 STUB = 22.0
-"""How far to the right a message that never arrives is drawn, in pixels."""
+"""The horizontal length, in pixels, of the arrow for a message that never arrives."""
 
 
 class Picture:
-    """Renders `scene`, which is all or part of the scene `whole`."""
+    """Renders `scene` as SVG. `whole` is the full run, of which `scene` may be only an excerpt."""
 
     def __init__(self, scene: Scene, whole: Scene) -> None:
         self.scene, self.whole, self.axis = scene, whole, Axis.of(scene)
@@ -102,7 +102,7 @@ class Picture:
     def _gap(self, span: Span) -> str:
         x1, x2, y = self._x(span.start), self._x(span.end), self._y(span.node)
         latest = next((m for m in reversed(self.scene.moments) if m.node == span.node), None)
-        if latest and latest.kind in ("crash", "pause") and latest.at <= span.start:  # it never recovered
+        if latest and latest.kind in ("crash", "pause") and latest.at <= span.start:  # the fault never ends
             x2 = max(x2, WIDTH - 12.0)
         dots = line(x1, y, x2, y, INK, 2, stroke_dasharray="1 5") if span.kind == "paused" else ""
         return line(x1, y, x2, y, PAPER, 5) + dots
@@ -146,7 +146,7 @@ class Picture:
             layout.add_best(block for texts in shortened for block in around(texts, x, y))
 
     def _place_messages(self, layout: Layout) -> None:
-        """Label each arrow. Failing that, name a message from the first or last node next to its sender."""
+        """Label each arrow. If there is no room and the sender is the top or bottom node, label the send."""
         named = set()
         # Label identical, overlapping arrows only once.
         for arrow in {(self._ends(a), a.text): a for a in self.scene.arrows}.values():
@@ -161,7 +161,10 @@ class Picture:
         return mark in SIGNS and not (self.is_dense and mark in ROUTINE)
 
     def _signs(self, moment: Moment) -> Iterator[tuple[str, float, float]]:
-        """Yield (mark, x, y) per marker. A dot and ON_LANE marks go on the lane; the rest go beside it."""
+        """Yield (letter, x, y) for each marker of an event. The letter "" stands for the event's dot.
+
+        The dot and the ON_LANE markers are on the node's line. The others are stacked above or below it.
+        """
         x, y = self._x(moment.at), self._y(moment.node)
         outward = -11 if moment.node < len(self.scene.nodes) / 2 else 11
         marks = [mark for mark in dict.fromkeys(moment.marks) if self._is_drawn(mark)]

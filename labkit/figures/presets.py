@@ -13,8 +13,8 @@ Groups = tuple[tuple[str, ...], ...]
 def groups_of(preset: str, nodes: Sequence[str], leader: str) -> Groups:
     """Return the groups for "isolate" (the leader is cut off), "split" (two halves) or "bridge".
 
-    In a bridge, the two halves are connected only through the middle node, which needs an odd number of
-    nodes.
+    In a bridge, the two halves are connected only through the middle node. With an even number of nodes there
+    is no middle node, so a bridge is the same as a split.
     """
     nodes, half = tuple(nodes), len(nodes) // 2
     if preset == "isolate":

@@ -13,16 +13,18 @@ from typing import NamedTuple
 from labkit.nodes.plain import counted
 
 Change = tuple[str, str, str]
-"""(name, before, after)."""
+"""A change to a node's state, formatted for display: (variable name, old value, new value)."""
 
 
 @dataclass(slots=True)
 class Moment:
     """An event and its effects at `node` (an index into ``Scene.nodes``, or -1 for the network).
 
-    ``marks`` has one letter per marker: C crash, R restart, E error, V invariant violation, s disk write, d
-    state change, t timer, i operation invoked, o succeeded, x failed, u unknown outcome, f fact recorded, p
-    printed output, n note.
+    ``marks`` has one letter for each marker to draw at the event:
+
+    - Failures: C crash, R restart, E error, V invariant violation.
+    - Client operations: i invoked, o succeeded, x failed, u unknown outcome.
+    - Others: s disk write, d state change, t timer, f fact recorded for invariants, p printed output, n note.
     """
 
     at: float

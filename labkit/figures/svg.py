@@ -1,7 +1,7 @@
 """SVG drawing primitives, which return markup as strings.
 
-Attribute values and text are escaped here, so callers must not escape them. Pass existing markup as
-`content`.
+Attribute values and text are escaped here, so callers must not escape them. The exceptions are the `content`
+of `tag` and the `parts` of `picture`, which must already be markup.
 """
 
 from __future__ import annotations

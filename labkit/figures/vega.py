@@ -47,7 +47,8 @@ def rendered(spec: dict[str, Any], **_: Any) -> tuple[dict[str, Any], dict[str, 
         import vl_convert
 
         picture = vl_convert.vegalite_to_svg(spec)
-        bundle |= {} if "e+308" in picture else {"image/svg+xml": picture}  # skip if a legend is empty
+        # An empty legend puts near-infinite numbers into the SVG, so such an image is left out.
+        bundle |= {} if "e+308" in picture else {"image/svg+xml": picture}
     bundle["text/plain"] = _said(spec)
     return bundle, EMBEDDED
 
@@ -60,7 +61,7 @@ def _said(spec: Mapping[str, Any]) -> str:
 
 def _theme() -> Any:
     words = {"labelFontSize": 11, "titleFontSize": 12, "titleFontWeight": "normal"}
-    ink = {"labelColor": INK, "titleColor": INK}  # otherwise white in JupyterLab's dark theme
+    ink = {"labelColor": INK, "titleColor": INK}  # JupyterLab's dark theme would make the text white
     return {
         "config": {
             "background": "white",
@@ -68,7 +69,7 @@ def _theme() -> Any:
             "title": {"anchor": "start", "fontSize": 13, "offset": 16, "color": INK},
             "axis": {**words, **ink, "gridColor": BAND, "domainColor": FAINT, "tickColor": FAINT},
             "axisQuantitative": {"labelFlush": False, "labelOverlap": True, "labelSeparation": 8},
-            "scale": {"rectBandPaddingInner": 0.06},  # so that cells can be told apart
+            "scale": {"rectBandPaddingInner": 0.06},  # leaves a gap between the cells of a heat map
             "header": ink,
             "legend": {**words, **ink, "orient": "bottom"},
             "range": {"category": list(NODE_COLOURS)},

@@ -13,6 +13,7 @@ function shape(name, attributes = {}, parent = null, text = null) {
   return dress(document.createElementNS(SVG, name), attributes, parent, text);
 }
 
+/** Set the attributes and text of the element `made`, append it to `parent`, and return it. */
 function dress(made, attributes, parent, text) {
   for (const [name, value] of Object.entries(attributes)) {
     if (value !== null && value !== false) made.setAttribute(name, value);
@@ -115,8 +116,8 @@ function themeOf(root) {
  * Call `redraw` when `root` is resized or the page's theme changes. Returns a cleanup function.
  *
  * Nothing calls the cleanup function for a plain HTML output, and an observer of the page would keep a closed
- * figure in memory. So the theme is observed only while `root` has a size. If JupyterLab hides or detaches the
- * output and later shows it again, that counts as a resize, which redraws it and resumes observing the theme.
+ * figure in memory. So the theme is observed only while `root` has a size. Showing a hidden or detached
+ * output again counts as a resize, which redraws the figure and resumes observing the theme.
  */
 function follow(root, redraw) {
   const themes = new MutationObserver(redraw);

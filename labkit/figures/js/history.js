@@ -2,7 +2,7 @@
 
 const BAR = { row: 40, height: 24, besideMax: 5 };
 const TINTS = ["#E69F00", "#56B4E9", "#009E73", "#0072B2", "#CC79A7", "#A0C060", "#C06000", "#A080FF"];
-const STRIPES = [[], [2, 3], [6, 3], [6, 3, 2, 3], [1, 5], [12, 4], [2, 2, 6, 2], [4, 4]]; // for greyscale
+const STRIPES = [[], [2, 3], [6, 3], [6, 3, 2, 3], [1, 5], [12, 4], [2, 2, 6, 2], [4, 4]]; // dash patterns
 
 /** The interactive view of one history. */
 class HistoryView {
@@ -194,7 +194,7 @@ class HistoryView {
     this.ink.font = "11px system-ui, sans-serif";
     this.paintBands(labels);
     this.paintTicks();
-    const next = []; // where the next bar starts in each row
+    const next = []; // for each row, the x of the bar to the right of the one being drawn
     for (const operation of this.visible().reverse()) {
       this.paintBar(operation, next[operation.row] ?? Infinity);
       next[operation.row] = this.x(operation.start);

@@ -1,5 +1,5 @@
 // Label placement for the interactive space-time diagram; labels.py does the same for the static one.
-// Arrows, signs and labels are all segments with a thickness: [x1, y1, x2, y2, radius].
+// Arrows, event markers ("signs") and labels are all segments with a thickness: [x1, y1, x2, y2, radius].
 
 const RADIUS = { text: 5.5, arrow: 3, sign: 5 };
 const LABEL_OFFSET = 9; // from an arrow to the centre line of its label
@@ -7,7 +7,7 @@ const LABEL_POSITIONS = [0.5, 0.35, 0.65, 0.2, 0.8];
 const LABELLED_ARROWS_MAX = 60;
 const LABELLED_STEPS_MAX = 16;
 
-/** The space that is occupied so far, and the labels placed in it: {text, at, opacity}. */
+/** Places labels without overlaps. A label is {text, at, opacity}, where `at` is the segment it covers. */
 class Layout {
   constructor(occupied, left, right, widthOf) {
     Object.assign(this, { occupied, left, right, widthOf, labels: [] });
@@ -23,14 +23,14 @@ class Layout {
     this.occupied.push(label.at);
   }
 
-  /** Place the first candidate that is free. Returns false if none is. */
+  /** Place the first candidate that is in bounds and overlaps nothing. Returns false if there is none. */
   addFirst(candidates, opacity) {
     const label = candidates.find((candidate) => this.isFree(candidate));
     if (label) this.add(label, opacity);
     return Boolean(label);
   }
 
-  /** Place the free lines of the first block that has the most of them. */
+  /** Each block is one layout of a multi-line label. Pick the one where most lines fit, and place those. */
   addBest(blocks, opacity) {
     blocks.map((block) => block.filter((label) => this.isFree(label)))
       .reduce((best, block) => (block.length > best.length ? block : best), [])
@@ -105,7 +105,7 @@ Object.assign(Painter.prototype, {
     }
   },
 
-  /** Label each arrow. If that fails for the first or last node, label the send event instead. */
+  /** Label each arrow. If there is no room and the sender is the top or bottom node, label its send event. */
   placeMessages(layout) {
     const { types, nodes } = this.scene;
     const opacity = (arrow) => Math.max(0.25, this.strength(arrow));

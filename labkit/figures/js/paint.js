@@ -3,13 +3,14 @@
 
 const DASHES = [[], [7, 3], [2, 3], [9, 3, 2, 3], [12, 4], [2, 2, 6, 2], [4, 4], [1, 4]];
 const LANE_TOP = 54;
+// The event markers, by letter (SIGN_WORDS in signs.js names them): [SVG path, stroke width or 0 to fill].
 const SIGN_PATHS = {
   C: ["m-5 -5l10 10m0 -10l-10 10", 2.8], R: ["m-4 5l9 -5l-9 -5z", 0], d: ["m0 -4.5l4.5 4.5l-4.5 4.5l-4.5 -4.5z", 0],
   i: ["m-4 -3h8l-4 7z", 0], t: ["m-4 -4h8l-8 8h8z", 1.2], s: ["m-3.5 -3.5h7v7h-7z", 0],
   o: ["m-4 0l3 4l6 -8", 1.8], x: ["m-3 -3l6 6m0 -6l-6 6", 1.8], f: ["m-3 5v-10l8 3l-8 3", 1],
 };
 const SIGN_LETTERS = { E: "!", u: "?" };
-const ON_LANE = "CRdV";
+const ON_LANE = "CRdV"; // these markers are drawn on the node's line, and the others beside it
 
 const NAME_MAX = 14;
 
@@ -78,7 +79,7 @@ class Painter {
     this.ink.fillText(text, x, y);
   }
 
-  /** The bounds of a span in pixels, or null if it is not in the window. */
+  /** Return the [left, right] of a fault interval in pixels, or null if it is outside the visible range. */
   reach(span) {
     const [from, to] = [Math.max(this.left, this.x(span.start)), Math.min(this.right, this.x(span.end))];
     return to < this.left || from > this.right ? null : [from, Math.max(to, from + 2)];
@@ -182,7 +183,7 @@ class Painter {
     this.shown = shown;
   }
 
-  /** Paint within the lanes only, not over the names. */
+  /** Call `paint` with the canvas clipped, so that it cannot draw over the node names. */
   clip(paint) {
     this.ink.save();
     this.ink.beginPath();
@@ -192,7 +193,7 @@ class Painter {
     this.ink.restore();
   }
 
-  /** Return an arrow's opacity: low if not yet played, or outside the selected event's causal cone. */
+  /** Return an arrow's opacity: low if playback has not reached it, or it is concurrent with the selection. */
   strength(arrow) {
     const { now, side } = this.view;
     if (arrow.start > now) return 0.1;

@@ -24,13 +24,13 @@ class PanelView {
     this.model.send({ do: name, given });
   }
 
-  /** Return whether the panel is on screen. Only then does it send the heartbeats that keep it updated. */
+  /** Return whether the panel is on screen. It asks the kernel for updates only while it is. */
   isInSight() {
     const { top, bottom } = this.root.getBoundingClientRect();
     return !document.hidden && bottom > Math.max(top, 0) && top < window.innerHeight;
   }
 
-  // -- parts ---------------------------------------------------------------------------------
+  // -- building the DOM ----------------------------------------------------------------------
 
   build(el) {
     this.root = element("div", { class: "lk lk-panel", role: "group",

@@ -116,7 +116,7 @@ Object.assign(SpaceTime.prototype, pointing);
 
 /** Draw the overview: a histogram of sends over time, search hits, violations and the visible range. */
 function paintOverview(canvas, scene, axis, view, theme) {
-  const width = Math.max(0, canvas.parentNode.clientWidth - 16); // 0 once it is off the page
+  const width = Math.max(0, canvas.parentNode.clientWidth - 16); // a detached parent has no width
   const height = 22;
   Object.assign(canvas, { width, height });
   const ink = canvas.getContext("2d");

@@ -1,6 +1,6 @@
-// A practice question as a form. The kernel marks the answers and chooses the next question.
+// A practice question as a form. The kernel grades the answers and chooses the next question.
 
-/** Add the inputs for one part to `group`. Returns a function that reads the answer as text. */
+/** Add the inputs for one sub-question to `group`. Returns a function that reads the answer as text. */
 function answerField(group, part) {
   const bar = element("div", { class: "lk-bar" }, group);
   if (part.options.length === 0) {
@@ -56,7 +56,7 @@ function questionForm(root, { number, heading, notice, body, parts }, send) {
   };
 }
 
-/** Draw the question of `model` into `el`. Returns a function that cleans up. */
+/** Draw the question of `model` into `el`. Returns a cleanup function. */
 function render({ model, el }) {
   const root = element("div", { class: "lk lk-practice tex2jax_ignore mathjax_ignore" }, el);
   keepKeys(root);

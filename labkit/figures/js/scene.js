@@ -91,7 +91,10 @@ class Scene {
       .map((moment) => moment.index);
   }
 
-  /** Return the previous (-1) or next (1) shown event. If none, return `index`, or -1 if out of range. */
+  /**
+   * Return the index of the nearest shown event before (`direction` -1) or after (1) event `index`.
+   * If there is none, return `index` itself, or -1 if `index` is not a valid event index.
+   */
   neighbour(index, direction, isShown) {
     for (let i = index + direction; i >= 0 && i < this.moments.length; i += direction) {
       if (isShown(this.moments[i])) return i;
@@ -100,7 +103,7 @@ class Scene {
   }
 }
 
-/** Format a state change, omitting the old value if it is None or too long. Mirrors telling.py. */
+/** Format a state change like `as_words` in labkit/nodes/telling.py. A None or long old value is omitted. */
 function asWords([name, before, after]) {
   if (!before) return `${name} ${after}`;
   const isShort = before !== "None" && before.length + after.length <= 24;
@@ -113,7 +116,11 @@ function cut(text, limit) {
   return text.length <= limit ? text : `${text.slice(0, limit - 1 - end)}…${text.slice(text.length - end)}`;
 }
 
-/** A zoomable time axis (see axis.py). A "share" is a fraction of it; `from` and `to` bound the view. */
+/**
+ * A zoomable time axis. A "share" is a position on the whole axis, from 0 to 1, and the visible range runs
+ * between the shares `from` and `to`. `knots` are the [time, share] points of a piecewise linear mapping:
+ * either `plain` (to scale) or `even` (with idle periods compressed, as computed by axis.py).
+ */
 class Axis {
   constructor(scene) {
     const [first, last] = scene.ends;

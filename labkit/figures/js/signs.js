@@ -45,7 +45,7 @@ Object.assign(Painter.prototype, {
     ink.globalAlpha = 1;
   },
 
-  /** Return [mark, x, y] for an event's dot, the markers on its lane, and those stacked beside it. */
+  /** Return [letter, x, y] for each marker of an event. The first, with the letter "", is the event's dot. */
   signsOf(moment, isDense = false) {
     const [x, y] = [this.x(moment.at), this.y(moment.node)];
     const outward = moment.node < this.scene.nodes.length / 2 ? -11 : 11;
@@ -88,7 +88,7 @@ Object.assign(Painter.prototype, {
     if (x >= this.left && x <= this.right) this.line(x, 8, x, this.height - 32, this.theme.ink, 1.2, [3, 2]);
   },
 
-  /** The moment or arrow under a point: {moment} or {arrow}, or null. */
+  /** Return the event at (x, y) as {moment}, or else the message there as {arrow}, or else null. */
   at(x, y) {
     const moment = closest(this.visible, 9, (m) => Math.hypot(this.x(m.at) - x, this.y(m.node) - y));
     if (moment) return { moment };

@@ -1,6 +1,11 @@
 // The controls of the interactive space-time diagram: playback, selection, filters, search and zoom.
 
-/** One diagram. In `view`, `now` is the playback position, and `side` is `Scene.cone` of `chosen`. */
+/**
+ * One interactive diagram. `view` holds its display state, with events identified by index (-1 for none):
+ * - `now` is the playback position, and `hits` lists the search results.
+ * - `chosen` is the selected event, and `other` is a second event to compare it with.
+ * - `side` says for each event whether it happened before, after or concurrently with `chosen`.
+ */
 class SpaceTime {
   constructor(model, el) {
     this.model = model;
