@@ -113,7 +113,7 @@ def _arguments(argv: list[str], *, can_draw: bool) -> argparse.Namespace:
     add("--level", type=_level_name, choices=LEVELS, metavar="LEVEL", help=f"one of {levels} {default}")
     add("--initial", metavar="JSON", help="the object's initial state")
     add("--independent-keys", action="store_true", help="every value is a [key, value] pair, as in Jepsen")
-    orders = "take the order of events from the lines, or from their times (default: tell from the file)"
+    orders = "take the order of events from the lines, or from their times (default: detect)"
     add("--order", choices=("auto", "lines", "time"), default="auto", help=orders)
     add("--max-versions", type=int, metavar="N", help="for bounded-staleness: writes that a read may miss")
     add("--max-ms", type=float, metavar="MS", help="for bounded-staleness: how stale a read may be")

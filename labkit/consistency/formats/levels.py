@@ -36,7 +36,9 @@ class Level:
         if self.name in READ_WRITE_LEVELS and model not in ("register", "kv"):
             raise BadInput(f"the level {self.name!r} needs --model register or --model kv")
         if (self.name == "bounded staleness") == (self.max_versions is None and self.max_ms is None):
-            raise BadInput("--level bounded-staleness and its bound, --max-versions or --max-ms, go together")
+            raise BadInput(
+                "--level bounded-staleness needs --max-versions or --max-ms; no other level accepts them"
+            )
 
     def check(self, history: History, model: Model | None) -> Judgement:
         """Check the history against this level. `model` is None for a history of transactions."""
