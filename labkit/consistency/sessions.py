@@ -60,7 +60,7 @@ def _check(found: ReadsFrom, guarantees: tuple[str, ...]) -> None:
     writes = [[op] for op in found.operations if op.f not in READS]
     order = Order(ReadsFrom(sessions=writes))
     reasons: dict[tuple[str, int], str] = {}
-    for session in _with_unanswered(found):
+    for session in _full_sessions(found):
         for older, newer, guarantee, reader in _edges(session, found, "MW" in guarantees):
             if guarantee not in guarantees:
                 continue
@@ -79,7 +79,7 @@ def _check(found: ReadsFrom, guarantees: tuple[str, ...]) -> None:
     order.sorted()
 
 
-def _with_unanswered(found: ReadsFrom) -> Iterator[list[Operation]]:
+def _full_sessions(found: ReadsFrom) -> Iterator[list[Operation]]:
     """Yield each session (one process's operations) as the guarantees apply to it.
 
     In `found`, a write without a response is alone in a separate session. The guarantees still relate it to

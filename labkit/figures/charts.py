@@ -217,7 +217,7 @@ def log_table(
         {
             "node": node,
             index: place,
-            "entry": cut(_said(entry), room) if room else "",
+            "entry": cut(_command_text(entry), room) if room else "",
             term: str(getattr(entry, "term", "")),
             "committed": place - first < (view.get("commit_index") or 0),
         }
@@ -232,7 +232,7 @@ def log_table(
     return finished(chart, rows, title, width=alt.Step(cell), height=34 * max(1, len(views)))
 
 
-def _said(entry: Any) -> str:
+def _command_text(entry: Any) -> str:
     """Format a log entry's command."""
     command = getattr(entry, "command", entry)
     return " ".join(map(str, command)) if isinstance(command, tuple) else str(command)

@@ -113,17 +113,17 @@ class Panel:
         }  # fmt: skip
 
     def _read_trace(self) -> None:
-        for event in self._news():
+        for event in self._new_events():
             if event.kind in ("deliver", "drop") and event.peer:
                 lost = event.kind == "drop"
                 self._flights.append((event.peer, event.node, type(event.data).__name__, lost))
-            self._hear_client(event)
+            self._track_operation(event)
             if event.kind in STATUS:
                 self.status[event.node] = STATUS[event.kind]
             if event.kind not in ("send", "set_timer", "cancel_timer"):
                 self._lines = [*self._lines[1 - LINES_MAX :], clip(str(event), 120)]
 
-    def _news(self) -> list[Event]:
+    def _new_events(self) -> list[Event]:
         """Return the events since the last call. For a busy cluster, return only the most recent ones."""
         if hasattr(self.cluster, "since"):
             events, self._read = self.cluster.since(self._read, NEWS_MAX)
@@ -132,7 +132,7 @@ class Panel:
         self._read = len(trace)
         return [trace[index] for index in range(first, self._read)]
 
-    def _hear_client(self, event: Event) -> None:
+    def _track_operation(self, event: Event) -> None:
         if event.kind == "invoke":
             f, *given = event.data
             said = ", ".join(repr(part) for part in given if part is not None)

@@ -49,14 +49,14 @@ def rendered(spec: dict[str, Any], **_: Any) -> tuple[dict[str, Any], dict[str, 
         picture = vl_convert.vegalite_to_svg(spec)
         # An empty legend puts near-infinite numbers into the SVG, so such an image is left out.
         bundle |= {} if "e+308" in picture else {"image/svg+xml": picture}
-    bundle["text/plain"] = _said(spec)
+    bundle["text/plain"] = _description(spec)
     return bundle, EMBEDDED
 
 
-def _said(spec: Mapping[str, Any]) -> str:
+def _description(spec: Mapping[str, Any]) -> str:
     """Return the chart's text description, or the joined descriptions of a concatenated chart's parts."""
     several = spec.get("hconcat") or spec.get("vconcat") or ()
-    return spec.get("description") or "\n".join(map(_said, several)) or "<Altair chart>"
+    return spec.get("description") or "\n".join(map(_description, several)) or "<Altair chart>"
 
 
 def _theme() -> Any:

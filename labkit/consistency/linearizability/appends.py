@@ -61,16 +61,16 @@ def _entries(read: Operation) -> Sequence[Any]:
 def conflict_of_strings(operations: Sequence[Operation], initial: Any) -> list[Operation]:
     """Return conflicting operations, or [] if the gets, puts and appends are linearizable."""
     values = _writers(operations)
-    cutter = _Cutter(values, initial)
+    tokenizer = _Tokenizer(values, initial)
     try:
         chains: dict[Token, list[Operation]] = {}
         for op in operations:
             if op.f in READS:
-                chains.setdefault(cutter.root(op), []).append(op)
+                chains.setdefault(tokenizer.root(op), []).append(op)
         roots = {token: value for token, value in values.items() if value.writer.f in WRITES}
         roots[None] = Value(BEFORE_ALL)
         for token, reads in chains.items():
-            _add_chain(roots[token], cutter.cut_all(token, reads), values)
+            _add_chain(roots[token], tokenizer.split_all(token, reads), values)
         check_chains([*values.values(), roots[None]])
     except Contradiction as contradiction:
         return contradiction.operations
@@ -110,7 +110,7 @@ def _add_chain(root: Value, reads: list[tuple[list[Token], Operation]], values: 
         chain[len(tokens)].read_by(read)
 
 
-class _Cutter:
+class _Tokenizer:
     """Splits each string that was read into tokens. The token None stands for the initial value."""
 
     def __init__(self, values: dict[Token, Value], initial: Any) -> None:
@@ -141,7 +141,7 @@ class _Cutter:
             raise Contradiction(read)
         return token if self.values[token].writer.f in WRITES else None
 
-    def cut_all(self, root: Token, reads: list[Operation]) -> list[tuple[list[Token], Operation]]:
+    def split_all(self, root: Token, reads: list[Operation]) -> list[tuple[list[Token], Operation]]:
         """Return the appended tokens in each read. Every read must be a prefix of the longest."""
         longest = max(reads, key=lambda read: len(read.result or ""))
         text, start = longest.result or "", len((self.initial if root is None else root) or "")

@@ -124,11 +124,11 @@ def _ends(value: Value) -> tuple[Operation, Operation]:
     while link is not None:
         writer, read = link.writer, link.first_read
         if _return(writer) < last.invoked:
-            raise Contradiction(*_of(link, writer), *_of(value, last))
+            raise Contradiction(*_evidence(link, writer), *_evidence(value, last))
         first, last = _earlier(first, writer), _later(last, writer)
         if read is not None:
             if _return(read) < last.invoked:
-                raise Contradiction(read, *_of(link, last))
+                raise Contradiction(read, *_evidence(link, last))
             first, last = _earlier(first, read), _later(last, link.last_read or read)
         link = link.child
     return first, last
@@ -146,14 +146,14 @@ def _later(one: Operation, other: Operation) -> Operation:
     return other if other.invoked > one.invoked else one
 
 
-def _of(value: Value, operation: Operation) -> list[Operation]:
+def _evidence(value: Value, operation: Operation) -> list[Operation]:
     """Return `operation` together with the write of `value` and the read that located it in its chain."""
     return [operation, value.writer] + ([value.proof] if value.proof else [])
 
 
 def _proof(block: tuple[float, float, Operation, Operation, Value]) -> list[Operation]:
     """Return the operations that define a zone, for use in a counterexample."""
-    return [block[2], *_of(block[4], block[3])]
+    return [block[2], *_evidence(block[4], block[3])]
 
 
 def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:

@@ -52,7 +52,7 @@ def conflict(operations: Sequence[Operation], initial: Any) -> list[Operation]:
         raise NotApplicable
     try:
         counted = [(_count(op, amount, initial, len(adds)), op) for op in reads]
-        _pair(adds, _Places(counted, len(adds)))
+        _match_adds(adds, _Slots(counted, len(adds)))
     except Contradiction as contradiction:
         return contradiction.operations
     return []
@@ -68,7 +68,7 @@ def _count(read: Operation, amount: int, initial: int, most: int) -> int:
     return count
 
 
-class _Places:
+class _Slots:
     """The time window of each slot: slot k, from 1 to `all`, lies between `floors[k]` and `ceilings[k]`.
 
     `counted` pairs each read with the number of adds that it observed, and `needed` is the highest such
@@ -101,18 +101,18 @@ class _Places:
         return sorted(before, key=lambda op: op.invoked)[-1:] + sorted(after, key=_return)[:1]
 
 
-def _pair(adds: list[Operation], places: _Places) -> None:
+def _match_adds(adds: list[Operation], slots: _Slots) -> None:
     """Raise `Contradiction` unless every observed slot can get an add, and every completed add a slot."""
-    spans = sorted((*places.span(op), op.id, op) for op in adds)
-    _greedily(spans, places, places.needed, every_place=True)
-    answered = [span for span in spans if span[-1].outcome == "ok"]
-    _greedily(answered, places, places.all, every_place=False)
+    spans = sorted((*slots.span(op), op.id, op) for op in adds)
+    _fill_slots(spans, slots, slots.needed, every_slot=True)
+    completed = [span for span in spans if span[-1].outcome == "ok"]
+    _fill_slots(completed, slots, slots.all, every_slot=False)
 
 
-def _greedily(spans: list[Any], places: _Places, last: int, *, every_place: bool) -> None:
+def _fill_slots(spans: list[Any], slots: _Slots, last: int, *, every_slot: bool) -> None:
     """Fill slots 1 to `last` in order, each with the unused add whose range of slots ends first.
 
-    `spans` holds (first slot, last slot, id, add), sorted. With `every_place`, raise `Contradiction` if a
+    `spans` holds (first slot, last slot, id, add), sorted. With `every_slot`, raise `Contradiction` if a
     slot gets no add. Without it, raise if an add gets no slot.
     """
     waiting: list[Any] = []
@@ -124,12 +124,12 @@ def _greedily(spans: list[Any], places: _Places, last: int, *, every_place: bool
             arrival = next(arriving, None)
         while waiting and waiting[0][0] < k:
             late = heappop(waiting)[-1]
-            if not every_place:
-                raise Contradiction(late, *places.reads_at(k))
+            if not every_slot:
+                raise Contradiction(late, *slots.reads_at(k))
         if waiting:
             heappop(waiting)
-        elif every_place:
-            raise Contradiction(*places.reads_at(k))
+        elif every_slot:
+            raise Contradiction(*slots.reads_at(k))
         elif arrival is None:
             return
 

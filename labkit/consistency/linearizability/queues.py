@@ -60,7 +60,7 @@ def conflict(operations: Sequence[Operation], initial: tuple[Any, ...]) -> list[
     try:
         empties = _take(items, operations)
         present = [item for item in items.values() if item.dequeue or item.enqueue.outcome == "ok"]
-        _give_unanswered(present, operations)
+        _assign_leftovers(present, operations)
         _check_order(present)
         _check_empty(present, empties)
     except Contradiction as contradiction:
@@ -101,7 +101,7 @@ def _take(items: dict[Any, Item], operations: Sequence[Operation]) -> list[Opera
     return empties
 
 
-def _give_unanswered(present: list[Item], operations: Sequence[Operation]) -> None:
+def _assign_leftovers(present: list[Item], operations: Sequence[Operation]) -> None:
     """Assign the leftover values, oldest first, to the dequeues that have no response."""
     left = sorted((item for item in present if not item.dequeue), key=lambda item: item.entered)
     takers = sorted(op.invoked for op in operations if op.f == "dequeue" and op.outcome == "info")

@@ -5,16 +5,16 @@ const SVG = "http://www.w3.org/2000/svg";
 
 /** Create an HTML element in `parent`. `text` is never interpreted as markup. */
 function element(name, attributes = {}, parent = null, text = null) {
-  return dress(document.createElement(name), attributes, parent, text);
+  return setUpElement(document.createElement(name), attributes, parent, text);
 }
 
 /** Create an SVG element in `parent`. */
 function shape(name, attributes = {}, parent = null, text = null) {
-  return dress(document.createElementNS(SVG, name), attributes, parent, text);
+  return setUpElement(document.createElementNS(SVG, name), attributes, parent, text);
 }
 
 /** Set the attributes and text of the element `made`, append it to `parent`, and return it. */
-function dress(made, attributes, parent, text) {
+function setUpElement(made, attributes, parent, text) {
   for (const [name, value] of Object.entries(attributes)) {
     if (value !== null && value !== false) made.setAttribute(name, value);
   }
@@ -134,7 +134,7 @@ function follow(root, redraw) {
 }
 
 /** Return a stub of anywidget's model for views without a kernel. It stores values but syncs nothing. */
-function lonelyModel(state) {
+function offlineModel(state) {
   return {
     get: (name) => state[name],
     set: (name, value) => { state[name] = value; },
@@ -153,7 +153,7 @@ function mount(name, data, css, draw) {
   for (const place of document.querySelectorAll(`.lk-figure[data-lk="${name}"]:not([data-live])`)) {
     place.dataset.live = "";
     place.replaceChildren();
-    draw({ model: lonelyModel({ data, chosen: -1 }), el: place });
+    draw({ model: offlineModel({ data, chosen: -1 }), el: place });
   }
 }
 

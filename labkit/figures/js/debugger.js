@@ -104,7 +104,7 @@ function build({ root, send, sendLatest }) {
 
 /** Create a button with a stable `key`, by which `draw` restores its focus after a redraw. */
 function keyed(parent, key, face, label, action, kind = "") {
-  return dress(button(parent, face, label, action), { "data-key": key, class: kind }, null, null);
+  return setUpElement(button(parent, face, label, action), { "data-key": key, class: kind }, null, null);
 }
 
 function drawControls(parts, state) {
