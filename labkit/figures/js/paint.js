@@ -193,7 +193,7 @@ class Painter {
     this.ink.restore();
   }
 
-  /** Return an arrow's opacity: low if playback has not reached it, or it is concurrent with the selection. */
+  /** Return an arrow's opacity: low if it is ahead of playback, or concurrent with the selected event. */
   strength(arrow) {
     const { now, side } = this.view;
     if (arrow.start > now) return 0.1;
