@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 from labkit.figures.assets import image, module, stylesheet
-from labkit.nodes.stops import exercise_in
 
 PAGE = '<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>labkit</title>\n<body>\n{}\n'
 
@@ -82,7 +81,7 @@ def nothing_yet(source: Any) -> str:
     broken: Any = getattr(source, "violation", None)
     if not getattr(broken, "is_unwritten", False):
         return ""
-    exercise = exercise_in(broken.what)
+    exercise = broken.exercise
     return f"Nothing to draw yet: {f'exercise {exercise}' if exercise else 'an exercise'} is not written."
 
 

@@ -67,3 +67,12 @@ def test_a_chart_of_nothing_says_what_is_missing() -> None:
     flat = charts.sweep([{"w": 1, "lost": 0}, {"w": 2, "lost": 0}], "w", "lost", title="?")
     for chart, why in ((empty, "all logs are empty."), (flat, "lost is 0 everywhere.")):
         assert chart._repr_mimebundle_()[0]["text/plain"].endswith(why)
+
+
+def test_the_simulators_link_faults_are_recognized_in_its_trace() -> None:
+    run = cluster()
+    run.at(10, run.partition, ["n1"], ["n2"]).at(20, run.heal)
+    run.at(30, run.cut, "n1", "n2").at(40, run.heal)
+    run.at(50, run.slow, "n1", (20, 30)).at(60, run.heal)
+    spans = spacetime(run.run(100).trace).scene.spans
+    assert [(span.start, span.end) for span in spans] == [(10, 20), (30, 40), (50, 60)]
