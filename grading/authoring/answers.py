@@ -6,12 +6,13 @@
 
 An answers file is parsed, never imported. Each answer becomes an exercise cell, with the ``@exercise`` line
 from the lab's source. Reference solutions fill in all other exercises, and any functions of this exercise
-that the answer omits. The rest of the file (imports, functions without ``@answer``) goes before it, like a
-cell that the learner added. Answers with the same ``variant`` form one program.
+that the answer omits. The rest of the file (imports, functions without ``@answer``) runs before the answer,
+like a cell that the learner added. Answers with the same ``variant`` form one program.
 
 A long wrong answer is an ``edit(...)`` call, which lists its differences from the reference solution.
 
-A project's wrong answers are ``bug(...)`` calls instead, which ``grading.authoring.bugs`` parses.
+A project is a lab in which the student writes one whole program, graded in milestones. Its wrong answers are
+``bug(...)`` calls instead, which ``grading.authoring.bugs`` parses.
 """
 
 from __future__ import annotations
@@ -115,7 +116,10 @@ def parse_file(path: Path) -> tuple[str, ast.Module]:
 
 @lru_cache(maxsize=16)
 def _parsed(text: str) -> ast.Module:
-    """Parse with a cache, since each of a project's bugs reads its program. Do not modify the result."""
+    """Parse Python source. The tree is cached, so do not modify it.
+
+    Without the cache, a project's program would be parsed again for each wrong answer that edits it.
+    """
     return ast.parse(text)
 
 

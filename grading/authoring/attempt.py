@@ -1,7 +1,7 @@
 """``python -m grading try``: run the checks on an answers file, and compare with the expected verdicts.
 
 A wrong answer must fail the check named in its ``rejected_by``. A right answer must pass every check of its
-exercises, and the part checks (such as 9.E), which test all of a notebook's exercises together.
+exercises, and the integration checks (with ids such as 9.E), which test a notebook's exercises together.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ def _concerns(lab: CourseLab, answer: Answer, check: Check) -> bool:
     """Whether to run `check` on `answer`.
 
     The checks of the answer's own exercises always run. A wrong answer also runs against its ``rejected_by``
-    check, and a right answer against the part checks of its notebook.
+    check, and a right answer against the integration checks of its notebook.
     """
     if answer.rejected_by:
         return check.exercise in answer.exercises or check.name in answer.rejecting

@@ -17,7 +17,7 @@ from multiprocessing.connection import Connection, Pipe
 from typing import Any
 
 GC_ALLOCATIONS = 100_000
-"""The collector's threshold. With the default, it scans the imported libraries again and again."""
+"""Allocations between garbage collections. Python's default wastes time rescanning imported libraries."""
 
 
 def run_notebook(client: Any) -> None:
@@ -50,7 +50,7 @@ def _serve_charts(connection: Connection) -> None:
             spec = connection.recv()
             try:
                 connection.send(vl_convert.vegalite_to_svg(spec, allowed_base_urls=[]))
-            except Exception as error:  # raised in the cell that shows the chart
+            except Exception as error:  # the kernel re-raises it in the cell that shows the chart
                 connection.send(error)
 
 
@@ -71,8 +71,8 @@ def remote_renderer(connection: Connection) -> Callable[[Any], str]:
 
 def _launch(descriptor: int) -> None:
     gc.set_threshold(GC_ALLOCATIONS)
-    atexit.register(gc.freeze)  # saves the interpreter's final collections
-    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # NumPy's idle threads spin
+    atexit.register(gc.freeze)  # exit faster by skipping garbage collection at shutdown
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # idle BLAS threads would busy-wait and waste CPU
     os.environ.setdefault("LABKIT_FORK_SERVER", "1")
     os.set_inheritable(descriptor, False)
     sys.modules["debugpy"] = None  # type: ignore[assignment]  # ipykernel then starts without its debugger

@@ -7,6 +7,9 @@
         edits={"reference": [("self.storage.save(voted_for=candidate)", "pass")]},
     )
 
+A project is a lab in which the student writes one whole program, graded in milestones such as "25.3". Each
+correct program in its ``programs/`` folder is called a design.
+
 The ``wrong*.py`` files are parsed, never imported. ``grading.authoring.edits`` applies the edits.
 """
 
@@ -59,7 +62,7 @@ class Bug:
         return f"{self.milestone} {self.misconception} [{self.design}]"
 
     def program(self, lab: CourseLab) -> Section:
-        """Return the edited program. Raises AnswersError if the bug does not fit the programs or checks."""
+        """Return the edited program. Raises AnswersError for an unknown name or an invalid edit."""
         self._verify_names(lab)
         right = read_program(designs(lab)[self.design])
         try:
@@ -88,12 +91,12 @@ class Bug:
             raise self.error(f"milestone {self.milestone} has no public check called {self.rejected_by!r}")
 
     def error(self, what: str) -> AnswersError:
-        """Return an error that names this bug's place and design."""
+        """Return an error with the message `what`, prefixed with this bug's file, line and design."""
         return AnswersError(f"{self.place}: design {self.design!r}: {what}")
 
 
 def read_bugs(lab: CourseLab) -> list[Bug]:
-    """Return the bugs in all the project's ``wrong*.py`` files, once for each design."""
+    """Return the bugs in all the project's ``wrong*.py`` files, one for each program that a bug edits."""
     return [one for path in lab.files("wrong") for one in bugs_in(path)]
 
 
@@ -168,6 +171,9 @@ def outcome(one: Bug, last: Result) -> str:
 
 
 def raised(result: Result) -> str:
-    """Return the name of the exception that the program raised, if that is why the check failed."""
-    found = re.search(r"\b[A-Z]\w*(Error|Exception)(?=: )", result.summary)  # there may be no traceback
+    """Return the name of the exception that the program raised, if that is why the check failed.
+
+    The failure's first line is searched first, because ``origin`` needs a traceback, which may be missing.
+    """
+    found = re.search(r"\b[A-Z]\w*(Error|Exception)(?=: )", result.summary)
     return found[0] if found else origin(result.verdict.what).partition(" ")[0]

@@ -1,6 +1,6 @@
 """``python -m grading build``: generate a lab's notebooks and hints from its source, and verify them.
 
-The build is reproducible: the same source and cell history give the same bytes on every machine. ``--check``
+The build is reproducible: the same source and saved cell ids give the same bytes everywhere. ``--check``
 compares the files on disk with a fresh build, and executes each notebook twice. With the reference solutions,
 every check must pass. Without any answers, every exercise must report that it is not written yet, and no cell
 may crash or show misleading output. Both runs evaluate the claims, which are the author's assertions about
@@ -109,7 +109,10 @@ def solved_notebook(id: str, root: Path = ROOT) -> list[Path]:
 
 
 def both_ways(lab: CourseLab, only: str = "") -> Iterator[str]:
-    """Execute each notebook (or `only` one) solved and as handed out. Yield a message for each problem."""
+    """Execute each notebook with and without the solutions, and yield a message for each problem.
+
+    If `only` is a file name, execute just that notebook.
+    """
     for name, solved in lab.notebooks(solved=True).items():
         if only in ("", name):
             claims = lab.claims(name, solved=True)

@@ -19,7 +19,7 @@ class FalseClaim(Exception):
 
 
 def kernel_code(source: str, file: str, line: int, output: str) -> str:
-    """Code that evaluates a claim in a kernel without defining any name there."""
+    """Return code that evaluates a claim in a kernel without defining any name there."""
     arguments = f"{source!r}, {file!r}, {line}, {output!r}, globals()"
     return f"__import__('importlib').import_module('grading.authoring.claims').evaluate({arguments})"
 
@@ -52,11 +52,11 @@ def _spans(statement: ast.stmt, line: int | None) -> bool:
 
 
 def _operands(assertion: ast.Assert, names: dict[str, Any]) -> str:
-    """The values on both sides of a failed comparison."""
+    """Format the operands of a failed comparison for the error message, as in ", where n is 4"."""
     test, values = assertion.test, []
     for operand in [test.left, *test.comparators] if isinstance(test, ast.Compare) else []:
         text = ast.unparse(operand)
-        with suppress(Exception):  # for example, a local variable of a function in the claim
+        with suppress(Exception):  # skip an operand that cannot be evaluated here, such as a local variable
             if (value := repr(eval(text, names))) != text:
                 values.append(f"{text} is {value[:VALUE_CHARS_MAX]}")
     return f", where {' and '.join(values)}" if values else ""

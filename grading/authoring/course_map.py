@@ -21,7 +21,7 @@ DURATION = re.compile(r"(\d+(?:\.\d)?) h(?:ours?)?\b(?: (\d+) min)?|(\d+) min")
 
 
 def write_map(root: Path) -> None:
-    """Update the generated part of the course's first page, if it has one."""
+    """Regenerate the text between the BEGIN and END markers in ``labs/README.md``, if it has them."""
     path = root / "labs" / "README.md"
     page = path.read_text(encoding="utf-8") if path.exists() else ""
     if BEGIN in page and END in page:
@@ -106,7 +106,7 @@ def hours(folder: Path) -> float:
 
 
 def _minutes(notebook: Path) -> float:
-    """The first duration in the notebook's "Time" row, or the one that is followed by "in all"."""
+    """Parse the notebook's "Time" row into minutes: the total marked "in all", or else the first value."""
     row = "".join(re.findall(r"(?m)^\| Time \|.*", read_notebook(notebook)[0].source)).replace("½", ".5")
     found = re.search(f"(?:{DURATION.pattern}) in all", row) or DURATION.search(row)
     return 60 * float(found[1] or 0) + int(found[2] or found[3] or 0) if found else 0

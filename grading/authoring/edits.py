@@ -12,7 +12,7 @@ from labkit.notebook.cells import Definition
 
 
 class EditError(ValueError):
-    """The replacements do not fit the source."""
+    """The replacements cannot be applied, or do not produce a different, valid program."""
 
 
 def is_edit_list(pairs: Any) -> bool:

@@ -26,13 +26,16 @@ from labkit.notebook.lab import SOLUTIONS
 
 CELL_TIMEOUT_S = 300
 UNWANTED = shutil.ignore_patterns(".ipynb_checkpoints", "__pycache__", ".labkit", "answers.json")
-"""Not copied. ``answers.json`` is written in the copy, so it must never be a hard link to the original."""
+"""Files to omit from the copy. If ``answers.json`` were hard-linked, a run would overwrite the original."""
 KIT = Path(__file__).resolve().parents[2]
 
 
 @dataclass(frozen=True, slots=True)
 class Executed:
-    """The result of one code cell: its output as text, its exceptions, its stderr, and its false claims."""
+    """The result of one code cell: its output as text, its exceptions and its stderr.
+
+    `false_claims` has a message for each failed claim, which is an author's assertion about the cell.
+    """
 
     id: str
     text: str
@@ -102,7 +105,8 @@ async def _evaluate(kernel: Any, lab: CourseLab, claim: Claim, output: str) -> s
     file, line = f"grading/{lab.name}/{claim.cell.file}", claim.cell.line
     code = kernel_code(claim.cell.text, file, line + 1, output)
     options = {"silent": True, "store_history": False, "stop_on_error": False, "allow_stdin": False}
-    # Wait until the kernel is idle, not just for its reply: a shutdown begins with an interrupt.
+    # Wait until the kernel is idle, not just for its reply. Otherwise, the interrupt signal that starts the
+    # kernel's shutdown could arrive while it is still busy with the last claim.
     response = await kernel.execute_interactive(
         code, timeout=CELL_TIMEOUT_S, output_hook=lambda _: None, **options
     )
@@ -128,7 +132,7 @@ def course_copy(
 
     def copy(source: str, target: str) -> None:
         if link_other_labs and source.startswith(str(lab.lab.root / "labs")) and lab.name not in source:
-            with suppress(OSError):  # for example, across file systems
+            with suppress(OSError):  # fall back to copying if linking fails, as across file systems
                 os.link(source, target)
                 return
         shutil.copy2(source, target)
@@ -163,7 +167,10 @@ def hide_installed_solutions(folder: Path) -> None:
 
 @contextmanager
 def environment(*, strict: bool, cluster: str, record: bool = False, budget: str = "small") -> Iterator[None]:
-    """Temporarily set the environment for new kernels: the kit on the path, and no LABKIT_ROOT."""
+    """Temporarily set the environment for new kernels: LABKIT_* options, and labkit on PYTHONPATH.
+
+    LABKIT_ROOT is unset, so that a kernel uses the course in its working directory.
+    """
     wanted = {
         "LABKIT_STRICT": str(int(strict)),
         "LABKIT_RECORD": str(int(record)),

@@ -2,7 +2,7 @@
 
 Simulations are deterministic. So if a cell's output without any answers differs from its solved output, it
 depends on an exercise, and it must say which one. Real processes never give the same output twice, so cells
-that use them are only searched for signs of an empty result.
+that start a cluster are only searched for signs of an empty result, such as "None" or "0 operations".
 """
 
 from __future__ import annotations

@@ -37,7 +37,7 @@ class Mutant:
 
 
 def survivors(lab: CourseLab, exercise: str, host: str, budget: str) -> Iterator[Mutant]:
-    """Yield the mutants of an exercise's solution that pass all checks of the exercise and of its part."""
+    """Yield the solution's mutants that pass the exercise's checks and its notebook's integration checks."""
     names = {check.name for check in lab.checks if exercise in lab.exercises_of(check.exercise)}
     with judging(lab, host) as judge:
         for mutant in mutants(lab.exercises[exercise].solved):

@@ -31,5 +31,5 @@ def write_skeleton(name: str, root: Path) -> Iterator[Path]:
 
 
 def _numbered(text: str, number: str) -> str:
-    """Fill in the lab number for "LL": unpadded in exercise ids (5.1), and two digits elsewhere (05)."""
+    """Replace the placeholder "LL" with the lab number: "5" in exercise ids (5.1), and "05" elsewhere."""
     return text.replace("LL.", f"{int(number)}.").replace("LL", number)

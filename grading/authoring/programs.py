@@ -1,5 +1,6 @@
 """Load a project's programs, and run the project's checks on them in this process.
 
+A project is a lab in which the student writes one whole program, graded in milestones.
 A program is one Python file, as a student would write it. Every file in ``grading/<lab>/programs/`` is a
 right answer, and its name without ".py" is its *design*. Nothing here needs the lab's ``source.py``, so an
 author can develop the checks before the notebook.
@@ -26,18 +27,18 @@ REFERENCE = "reference"
 
 
 def is_project(lab: CourseLab) -> bool:
-    """Whether the lab's right answers are whole programs."""
+    """Whether the lab is a project, which is the case if its grading folder contains ``programs/``."""
     return (lab.own / "programs").is_dir()
 
 
 def open_unbuilt(id: str, root: Path = ROOT) -> CourseLab:
-    """Like ``open_lab``, but the lab need not have a source yet."""
+    """Return the lab with this number. Unlike ``open_lab``, this does not require its ``source.py``."""
     lab = load_lab(id, root)
     return CourseLab(lab, sources_of(root) / lab.folder.name)
 
 
 def open_project(id: str, root: Path = ROOT) -> CourseLab:
-    """Return the project with this number, even if it has no source yet, after loading its checks."""
+    """Return the project with this number. Raises CourseError if it is not a project or has no checks."""
     lab = open_unbuilt(id, root)
     if not is_project(lab):
         raise CourseError(f"lab {lab.id} is not a project: the folder {lab.own / 'programs'} does not exist")
@@ -81,7 +82,7 @@ def read_program(path: Path) -> Section:
 
 
 def bundle_of(lab: CourseLab, program: Section) -> Bundle:
-    """Bundle a program with the given code, as for a student's file. Raises AnswersError if it is invalid."""
+    """Combine a program with the code that the lab provides. Raises AnswersError if it is invalid."""
     try:
         return program_bundle(lab.lab, program.source, lab.bases)
     except ProjectError as error:
@@ -98,7 +99,10 @@ def base_seeds(count: int) -> list[str]:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """One check's verdict under one base seed. `goals` counts the runs by (goal, whether it was reached)."""
+    """One check's verdict under one base seed.
+
+    `goals` maps (name of a ``Goal``, whether it was reached) to a number of runs.
+    """
 
     verdict: Verdict
     seed: str
@@ -107,7 +111,7 @@ class Result:
 
     @property
     def summary(self) -> str:
-        """The first line of the failure message, or the evidence of a pass."""
+        """The first line of the failure message, or of the description of what a passing check tested."""
         return (self.verdict.what or self.verdict.evidence).partition("\n")[0]
 
 
@@ -131,7 +135,10 @@ class Runner:
 
 @dataclass(frozen=True, slots=True)
 class Goal:
-    """A situation that a check steers its runs toward, with the numbers of runs that tried and reached it."""
+    """A coverage goal: a state that a check tries to drive the system into, such as "a leader is elected".
+
+    `tried` counts the runs that aimed for it, and `reached` those that got there.
+    """
 
     check: str
     name: str

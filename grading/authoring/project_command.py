@@ -1,4 +1,8 @@
-"""``python -m grading project``: run a project's checks on one program, or on all its wrong answers."""
+"""``python -m grading project``: run a project's checks on one program, or on all its wrong answers.
+
+A project is a lab in which the student writes one whole program. Each of its wrong answers ("bugs") is an
+edit of a correct program.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +34,7 @@ from labkit.notebook.lab import CourseError
 from labkit.notebook.report import Report
 
 SUMMARY_MAX = 200
-"""The most characters of evidence or of a failure message that are shown without ``--report``."""
+"""The maximum length, in characters, of the one-line summary of a check's result."""
 
 
 def add_to(commands: Any) -> None:
@@ -118,7 +122,7 @@ def _try(given: argparse.Namespace) -> int:
 
 
 def _check_lines(results: Sequence[Result], with_report: bool) -> Iterator[str]:
-    """Describe one check's results under all seeds: the mean CPU time, and the evidence or the failures."""
+    """Describe one check's results under all seeds: the mean CPU time, and what was tested or failed."""
     failed = [result for result in results if not result.verdict.passed]
     first, seconds = (failed or results)[0], sum(result.cpu_seconds for result in results) / len(results)
     status = first.verdict.status.upper() if failed else "passed"
@@ -166,7 +170,7 @@ def _bugs(given: argparse.Namespace) -> int:
 
 
 def _try_bug(lab: CourseLab, one: Bug, given: argparse.Namespace) -> str:
-    """Print what happens to a bug under each seed, and return its worst outcome."""
+    """Run the checks on a bug under each seed, print the results, and return the worst outcome."""
     try:
         runner = one.runner(lab)
     except AnswersError as error:
@@ -196,7 +200,7 @@ def _surprises(one: Bug, results: Sequence[Result]) -> Iterator[str]:
 
 
 def _failure(result: Result) -> str:
-    """One line about a failure. For an exception, it ends with the line that raised."""
+    """Summarize a failure in one line. For an exception, append the source location that raised it."""
     frames = result.verdict.what.splitlines()[1:] if raised(result) else []
     where = f" ({frames[-1].strip()})" if frames else ""
     return _shortened(result.summary) + where

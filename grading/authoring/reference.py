@@ -30,10 +30,10 @@ GROUPS = {
         "walks", "Walk", "scenarios", "reach", "all_orders", "linearizable", "dice", "CheckFailed",
     ),
 }  # fmt: skip
-"""The public names of ``labkit`` by purpose, except ``NodeId``, which is just ``str``."""
+"""The page's headings, each with the ``labkit`` exports listed under it. The alias ``NodeId`` is omitted."""
 
 CONSTRUCTED = {"Link", "Bounds", "Stage", "Walk", "Violation", "System", "Simulation", "Operation"}
-"""The classes whose constructors the page shows. Users subclass the others, or get them from a function."""
+"""The classes that users instantiate directly. The page shows a constructor signature only for these."""
 
 HELPERS = {
     "nodes.program": {
@@ -97,7 +97,7 @@ HELPERS = {
         "load_recording": "Read a file that `Cluster.save_recording` wrote.",
     },
 }
-"""The names that labs import most often from the kit's modules, with a summary for lab authors."""
+"""The names that labs import most often from ``labkit``'s submodules, as {submodule: {name: summary}}."""
 
 HEAD = """\
 # API reference
@@ -147,7 +147,7 @@ def _group(title: str, names: tuple[str, ...]) -> Iterator[str]:
 def _calls(cls: type) -> Iterator[str]:
     """Yield a table row for each public, documented method and property that the class itself defines.
 
-    ``Simulation`` also lists the faults that it inherits from ``Interception``.
+    ``Simulation`` also lists the fault-injection methods that it inherits from ``Interception``.
     """
     for name, member in {**vars(cls), **(vars(Interception) if cls is labkit.Simulation else {})}.items():
         function = getattr(member, "fget", member)
@@ -162,7 +162,7 @@ def _given(function: Any, without: tuple[str, ...] = ()) -> str:
     parameters = signature.parameters.items()
     given = [one.replace(annotation=one.empty) for name, one in parameters if name not in without]
     text = str(signature.replace(parameters=given, return_annotation=signature.empty))
-    return re.sub(r"<function (\w+) at \w+>", r"\1", text)  # an address would differ in every process
+    return re.sub(r"<function (\w+) at \w+>", r"\1", text)  # drop memory addresses, which vary between runs
 
 
 def _prose(thing: Any) -> str:

@@ -1,4 +1,7 @@
-"""Record each edit of an exercise's stub, which its author classifies as reworded, relaxed or changed."""
+"""Record each edit of an exercise's stub, which its author classifies as reworded, relaxed or changed.
+
+A stub is the exercise's cell as students get it: the signature and docstring, without the solution.
+"""
 
 from __future__ import annotations
 
@@ -78,5 +81,5 @@ def as_text(revisions: Mapping[str, Sequence[Revision]]) -> str:
 
 
 def _stubs(lab: CourseLab) -> dict[str, str]:
-    """The stub of each exercise. A project has one, which is named after its first milestone."""
+    """Return the stubs by exercise id. A project's starter code is listed under its first milestone's id."""
     return {cell.name: cell.released for cell in lab.exercises.values()}

@@ -52,7 +52,7 @@ def witnesses(
 ) -> dict[str, list[str]]:
     """Find a wrong answer that each check rejects, and return {wrong answer: names of rejecting checks}.
 
-    An answer's ``rejected_by`` is trusted without running the check, because the ``try`` command verifies it.
+    The check that an answer names in ``rejected_by`` is assumed to reject it; ``grading try`` verifies that.
     For any other check, the relevant wrong answers are run until one is rejected. `try_first` maps a check's
     name to the wrong answer to start with, which shortens the search.
     """
@@ -79,8 +79,8 @@ def _falls(lab: CourseLab, answer: Answer, name: str, budget: str) -> bool:
 def _seeing(lab: CourseLab, answer: Answer) -> set[str]:
     """Return the names of the checks that are relevant to an answer.
 
-    These are the checks of its exercises, the part checks of its notebook, and its ``rejected_by`` check. For
-    a project's bug, they are only the checks of the bug's milestone.
+    These are the checks of its exercises, its notebook's integration checks, and its ``rejected_by`` check.
+    For a project's bug, they are only the checks of the bug's milestone.
     """
     own = set(answer.exercises)
     if is_project(lab):
@@ -93,7 +93,7 @@ def _row(answer: Answer) -> str:
 
 
 def late(lab: CourseLab, rejected: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
-    """Yield a line for each check that rejects some wrong answer only after its first run."""
+    """Yield a line for each check that needs more than one randomized run to reject some wrong answer."""
     for check in lab.checks:
         needed = max((names.get(check.name, 0) for names in rejected.values()), default=0)
         if needed > 1:

@@ -14,14 +14,14 @@ from labkit.nodes.bundle import Bundle
 
 @dataclass(frozen=True, slots=True)
 class ProgramAnswer(Answer):
-    """An answer to a project. Its only section is the whole program."""
+    """An answer to a project, which is one whole program. ``sections[0]`` holds its source."""
 
     def bundle(self, lab: CourseLab) -> Bundle:
         return bundle_of(lab, self.sections[0])
 
 
 def answers_in(lab: CourseLab, path: Path) -> list[Answer]:
-    """Return the answers in a file. For a project, that is a file of bugs or one right program."""
+    """Return the answers in a file. A project's file holds either ``bug`` calls or one correct program."""
     if not is_project(lab):
         return read_answers(lab, path)
     if declares_bugs(path):

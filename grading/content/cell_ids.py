@@ -1,8 +1,8 @@
 """Give each cell of a lab an id that survives insertions, removals, moves and edits.
 
 Exercises, checks and hints get ids from their numbers: ``ex-01-3``. Every other cell inherits its id
-from the previous build, so authors never write ids. The lab's cell history records the result,
-which makes a rebuild of unchanged sources reproduce the same ids.
+from the previous build, so authors never write ids. The cell history (``.cell_history.json``) records
+each id with the hashes of its texts, so rebuilding unchanged sources reproduces the same ids.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ Ids = dict[SourceCell, str]
 
 
 def assign_ids(lab: str, notebooks: Notebooks, folder: Path | None = None) -> Ids:
-    """The id of each cell. `folder` has the lab's previous build, if there was one."""
+    """Return an id for each cell, reusing the ids of the lab's previous build in `folder`, if any."""
     written = {name: [cell for cell in cells if not cell.is_outcome] for name, cells in notebooks.items()}
     ids = _inherited_ids(lab, written, folder)
     cells = [cell for notebook in notebooks.values() for cell in notebook]
@@ -156,7 +156,7 @@ def _gaps(cells: Sequence[tuple[str, str]], is_matched: Callable[[str], bool]) -
 
 
 def _built_cells(path: Path) -> list[Cell]:
-    """The released cells of a built notebook; none if it is missing or damaged."""
+    """Read a built notebook's cells, except those added by hand. Return [] if it is missing or damaged."""
     with suppress(ValueError):
         return [cell for cell in read_notebook(path) if kind_of(cell.id) != "own"]
     return []

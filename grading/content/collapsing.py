@@ -1,7 +1,9 @@
 """Choose the cells to collapse, which students run but need not read: predictions, outcomes and charts.
 
-JupyterLab shows only the first line of a collapsed cell, so each one gets a caption that says to run it. A
-cell collapses as a whole. To keep an experiment visible, its final ``reveal`` moves to a cell of its own.
+JupyterLab shows only the first line of a collapsed cell, so each one gets a caption that says to run it.
+
+An experiment often ends with a call of ``reveal``, which compares the student's prediction with the outcome.
+Only whole cells can collapse, so that call moves to a separate cell and the experiment stays visible.
 """
 
 from __future__ import annotations
@@ -27,7 +29,7 @@ SHORT_CHART_LINES = 3
 def collapsed(part: Part) -> Part:
     """Return the notebook with captions on the cells to collapse, and final ``reveal`` calls split off.
 
-    A claim about a cell that was split is attached to the second half, so it runs after both.
+    If a cell is split, the author's assertions about its output (claims) run after the second half.
     """
     pieces = {cell: _pieces(cell) for cell in part.cells}
     claims = (replace(claim, about=claim.about and pieces[claim.about][-1]) for claim in part.claims)
@@ -56,7 +58,7 @@ def _pieces(cell: SourceCell) -> list[SourceCell]:
 def _statements(text: str) -> list[ast.stmt]:
     try:
         return ast.parse(text).body
-    except SyntaxError:  # IPython magics
+    except SyntaxError:  # the cell uses IPython magics, so leave it expanded
         return []
 
 

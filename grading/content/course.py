@@ -1,8 +1,9 @@
 """``CourseLab``: the instructor's view of one lab, with its source, notebooks, checks and solutions.
 
 A lab is two folders with the same name: one in ``labs/`` (what students get) and one in ``grading/`` (source,
-hidden checks, test answers). From them come the released text of each cell, the reference solutions, and the
-programs that the grader runs.
+hidden checks, test answers). The *given code* is the code that the lab provides in ``given.py``. A *part* is
+one notebook; the checks with a part id, such as 9.E, test its exercises together. A *project* is a lab whose
+answer is one whole program, graded in milestones.
 """
 
 from __future__ import annotations
@@ -87,7 +88,7 @@ class CourseLab:
         return self.checks_over(self.given)
 
     def checks_over(self, given: types.ModuleType | None) -> list[Check]:
-        """Load the public and hidden checks with the classes of `given`. Cluster checks are omitted."""
+        """Load the public and hidden checks with the classes of `given`. Only simulated ones are kept."""
         public = self.lab.load_checks_modules(given)
         hidden = load_modules(self.files("hidden"), given, public)
         return [c for c in checks_in([*public.values(), *hidden.values()]) if c.runtime == "simulation"]
@@ -175,7 +176,7 @@ class CourseLab:
         }
 
     def claims(self, notebook: str, *, solved: bool) -> dict[str, list[Claim]]:
-        """Return the claims that must hold in a notebook, by the id of the cell that they test."""
+        """Return the author's assertions about a notebook's outputs, by the id of the cell that they test."""
         found: dict[str, list[Claim]] = {}
         for claim in self.parts[self.number_of(notebook)].claims:
             if claim.about and (solved or not claim.needs_solutions):
@@ -202,7 +203,7 @@ class CourseLab:
     # -- programs -----------------------------------------------------------------------------
 
     def program(self, own: Iterable[Section], exercises: Iterable[str]) -> Bundle:
-        """Build a program from the student's `own` sections for `exercises`, and solutions for the rest.
+        """Build a program from the student's cells (`own`) for `exercises`, and solutions for the rest.
 
         The reference solutions come last, so that the student's cells cannot override them. They are left out
         if the answers are whole node classes. Such answers are self-contained, and the solutions' message
@@ -222,7 +223,7 @@ class CourseLab:
         return Section(f"{REFERENCE} {exercise}", self.exercises[exercise].solved)
 
     def submitted(self, cells: Iterable[Cell] = ()) -> list[Section]:
-        """Return the program in submitted cells: the released setup, exercises, and the student's cells.
+        """Extract the code to grade from `cells`: the original setup cells, answers, and added cells.
 
         Deleted setup cells are restored at the start. With no cells, the result is just the setup.
         """

@@ -9,7 +9,10 @@ from labkit.notebook.lab import PACKED, CourseError
 
 
 def require_matching_kit() -> None:
-    """Raise CourseError if the versions differ: hidden checks import the public ones in the kit."""
+    """Raise CourseError if the installed ``labkit`` and ``labkit-grader`` have different versions.
+
+    They must match, because the grader's hidden checks import the public checks that ship with ``labkit``.
+    """
     if ROOT != PACKED:
         return
     kit, grader = metadata.version("labkit"), metadata.version("labkit-grader")

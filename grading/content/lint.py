@@ -21,7 +21,7 @@ CODE_CELLS_IN_A_ROW = 3
 HINTS = 3
 
 Finding = tuple[tuple[str, int], str]
-"""((file, line of the cell's marker), message)."""
+"""A lint error, as ((file, line number of the cell's ``# %%`` marker), message)."""
 
 
 class SourceError(Exception):

@@ -25,7 +25,7 @@ METADATA = {
 
 
 def cell_ids(lab: str, parts: Iterable[Part]) -> dict[SourceCell, str]:
-    """The id of each cell in a lab's first build: ``ex-01-3``, ``text-01-5f0c2a91``."""
+    """Assign cell ids, such as ``ex-01-3`` or ``text-01-5f0c2a91``, without regard to any earlier build."""
     return assign_ids(lab, {part.name: part.cells for part in parts})
 
 

@@ -12,7 +12,10 @@ from labkit.nodes.system import System
 
 
 def roles_in(checks: Iterable[Check], given: ModuleType | None) -> set[type]:
-    """Return the given node classes that these checks, their helpers or their systems refer to."""
+    """Return the node classes that these checks refer to, directly or through a helper or a ``System``.
+
+    Class names in strings are looked up in `given`, the module with the code that the lab provides.
+    """
     roles: set[type] = set()
     seen: dict[int, Any] = {}
     waiting: list[Any] = [check.function for check in checks]

@@ -3,7 +3,10 @@
 A marker ("head") such as ``# %% exercise=1.3`` tells the builder what to generate, so the source remains a
 Python file that can be linted and reviewed. We do not parse it with jupytext, which would read ``1.10`` as
 the number 1.1. Solutions are between ``# BEGIN SOLUTION`` and ``# END SOLUTION``, and ``SourceCell.released``
-is the text that a learner gets instead. A project's cell is handed out as it is, and its solution is a file.
+is the text that a learner gets instead.
+
+In a project, the student writes one whole program, graded in milestones. The cell with its starter code is
+handed out unchanged, and its solution is a separate file.
 """
 
 from __future__ import annotations
@@ -49,7 +52,7 @@ class SourceCell:
     caption: str = ""
     """If set, the cell's source is collapsed in JupyterLab, and this comment is its visible first line."""
     is_outcome: bool = False
-    """Whether it is the ``reveal`` call that the build split from the cell above."""
+    """Whether the build split this cell off the one above, to hide the code that answers a prediction."""
 
     @property
     def place(self) -> tuple[str, int]:

@@ -1,7 +1,8 @@
 """Record each check's original title, so that rewording a title does not rename a gradebook column.
 
 A check is identified by its function name, so its title can be reworded. The first title remains
-its column in ``grades.csv`` and a valid ``rejected_by`` key. ``build`` adds new checks to the file.
+its column in ``grades.csv``, and stored wrong answers may still use it to name the check.
+``python -m grading build`` adds new checks to the lab's ``check_titles.json``.
 """
 
 from __future__ import annotations

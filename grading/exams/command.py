@@ -1,4 +1,4 @@
-"""The ``exam`` command."""
+"""The ``exam`` command: validate its options, generate the questions, and write exams and answer keys."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from labkit.notebook.lab import CourseError
 DEFAULT_TITLE = "Distributed Systems Exam"
 MAX_VERSIONS, MAX_MINUTES, MAX_TITLE_LENGTH, MAX_NAME_LENGTH = 26, 600, 120, 60
 BLANK_BYTES = b" \t\r\n\0" + codecs.BOM_UTF8 + codecs.BOM_UTF16
-"""The bytes that an editor may write when it saves a blank file."""
+"""Whitespace, NUL and byte order marks. A secret that consists only of these counts as empty."""
 
 
 def add_to(commands: Any) -> None:

@@ -13,19 +13,19 @@ from labkit.notebook.course_folder import HANDOUT, is_course
 from labkit.notebook.lab import PACKED, CourseError
 
 RECORD = "used-questions.json"
-"""The file that lists question fingerprints in each exam's folder.
+"""The file that lists question fingerprints (hashes that identify a question) in each exam's folder.
 
 "fingerprints" has every question ever written to the folder, so that other exams can avoid them. "avoided"
 has the questions that were excluded when this exam was drawn.
 """
 PUBLISHED = ("labs", "datasets", "labkit", "grading")
-"""The folders of a course that are copied into handouts or packages, whatever Git ignores."""
+"""The folders of a course that are copied into handouts or packages, regardless of ``.gitignore``."""
 PACKAGES = (PACKED.parent, Path(__file__).resolve().parents[1])
 GITIGNORE = "# Exams and answer keys must not be committed.\n*\n"
 
 
 def require_private(folder: Path) -> None:
-    """Raise CourseError if files in `folder` could reach students, or if it holds something else."""
+    """Raise CourseError if files in `folder` could reach students, or if it is in use but not by an exam."""
     if reason := _exposure(Path(os.path.realpath(folder))):
         raise CourseError(
             f"Students could get an exam in {folder}, because {reason}. Nothing was written. "
@@ -39,7 +39,7 @@ def require_private(folder: Path) -> None:
 
 
 def used_by_others(folder: Path) -> set[str]:
-    """The fingerprints of the questions in the exams next to `folder`."""
+    """The fingerprints of the questions of all other exams, which are in sibling folders of `folder`."""
     records = sorted(folder.parent.glob(f"*/{RECORD}"))
     others = (path for path in records if not (folder.exists() and path.parent.samefile(folder)))
     return {fingerprint for path in others for fingerprint in _recorded(path)}

@@ -53,10 +53,10 @@ def duration_for(minutes: int) -> int:
 
 
 def plan(labs: Sequence[str], duration: int | None) -> list[str]:
-    """The kind of each question, in lab order.
+    """Choose the kind (the generator's name) of each question of an exam, and return them in lab order.
 
-    Without a duration, every kind occurs once. With one, each lab gets a question, and the remaining
-    time goes to the labs' other kinds, and then to second instances.
+    Without a `duration` in minutes, every kind occurs once. Otherwise, each lab first gets one question. The
+    remaining time is filled with the labs' other kinds, and then with a second question of each kind.
     """
     if missing := [lab for lab in labs if not kinds_of(lab)]:
         covered = ", ".join(dict.fromkeys(kind.lab for kind in KINDS.values()))

@@ -26,7 +26,11 @@ from labkit.notebook.question_format import Question
 
 @dataclass(frozen=True)
 class Kind:
-    """A family of questions that have the same parts and points. `minutes` is an estimate."""
+    """A question template, whose instances all have the same subquestions and points.
+
+    `sample` generates a random instance, or returns None to be called again. `minutes` is the estimated time
+    to answer one.
+    """
 
     lab: str
     sample: Callable[[Draw], Draft | None]

@@ -1,4 +1,8 @@
-"""Questions for lab 02: logical clocks and consistent cuts."""
+"""Questions for lab 02: logical clocks and consistent cuts.
+
+See Lamport (1978) for scalar clocks, Fidge (1988) and Mattern (1989) for vector clocks, and Chandy and
+Lamport (1985) for snapshots.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Questions for lab 06: merging PN-counters and observed-remove sets."""
+"""Questions for lab 06: merging PN-counters and observed-remove sets (Shapiro et al., 2011)."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def counter_merge(draw: Draw) -> Draft | None:
 def _members(
     prompt: str, added: dict[int, str], removed: dict[int, int], known: set[int], intro: str
 ) -> Part:
-    """Build the question part that asks which elements are in the OR-set.
+    """Build the subquestion that asks which elements are in the OR-set.
 
     `added` maps each tag to its element, and `removed` maps a tag to the step that deleted it. `known` holds
     the steps and initial tags that the replica has observed.

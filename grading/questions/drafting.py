@@ -1,4 +1,4 @@
-"""The building blocks of a generator: reproducible random choices, and constructors for parts and tables."""
+"""Helpers for question generators: seeded random choices, and constructors for subquestions and tables."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def numbered(header: Iterable[str], rows: Iterable[Iterable[object]]) -> Table:
 
 
 def numbers(count: int) -> list[str]:
-    """The options that name the rows of a numbered table."""
+    """Return the strings "1" to `count`, as answer options that refer to the rows of a numbered table."""
     return [str(number) for number in range(1, count + 1)]
 
 

@@ -1,4 +1,4 @@
-"""Small SVG figures. They are black on an opaque white background, for print and for dark themes."""
+"""SVG figures for questions. They are black on opaque white, to be legible in print and in dark themes."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def _arrow(x1: float, y1: float, x2: float, y2: float, gap: int = 0) -> str:
 
 
 def space_time(processes: dict[str, list[str]], order: list[str], messages: list[list[str]]) -> Figure:
-    """One line per process, with its events placed from left to right in `order`."""
+    """Draw a space-time diagram: one line per process, with the events from left to right in `order`."""
     at: dict[str, tuple[int, int]] = {}
     shapes = []
     for row, (process, events) in enumerate(processes.items()):
@@ -68,7 +68,7 @@ def space_time(processes: dict[str, list[str]], order: list[str], messages: list
 
 
 def history(name: str, operations: list[dict[str, Any]]) -> Figure:
-    """Operations as bars from their start to their end, with one row per client."""
+    """Draw operations as bars from their start to their end, with one row per client."""
     shapes = [_text(24, 14, name)]
     for time in range(max(op["end"] for op in operations) + 1):
         shapes += [_line(52 + 26 * time, 26, 52 + 26 * time, 132, "silver"), _text(52 + 26 * time, 14, time)]
@@ -83,7 +83,7 @@ def history(name: str, operations: list[dict[str, Any]]) -> Figure:
 
 
 def raft_logs(logs: dict[str, list[int]]) -> Figure:
-    """One row of boxes per server. Each box shows the term of an entry."""
+    """Draw each server's Raft log as a row of boxes. Each box shows the term of an entry."""
     longest = max(map(len, logs.values()))
     shapes = [_text(30, 14, "index"), *(_text(78 + 36 * i, 14, i + 1) for i in range(longest))]
     for row, (server, log) in enumerate(logs.items()):
@@ -95,7 +95,7 @@ def raft_logs(logs: dict[str, list[int]]) -> Figure:
 
 
 def ring(tokens: dict[int, str], keys: dict[str, int]) -> Figure:
-    """A ring of 100 positions, with tokens outside and keys inside."""
+    """Draw a consistent-hashing ring of 100 positions, with servers labelled outside and keys inside."""
 
     def at(position: int, radius: int) -> tuple[float, float]:
         angle = position * math.tau / 100

@@ -12,11 +12,11 @@ from grading.questions.drafting import Draft, Draw, choice
 MODELS = ["linearizable", "sequential", "causal", "none of these"]
 CLIENTS = (0, 1, 2)
 Edges = dict[tuple[int, int], str]
-"""Pairs of operations that must be in this order, each with the reason."""
+"""Ordering constraints: {(index of the earlier operation, index of the later one): reason}."""
 
 
 def _path(edges: Edges, start: int, goal: int) -> list[int]:
-    """A shortest path of at least one edge, or []."""
+    """Return a shortest path from `start` to `goal` with at least one edge, or [] if there is none."""
     queue, seen = deque([[start]]), set()
     while queue:
         path = queue.popleft()
@@ -72,11 +72,15 @@ class Analysis:
         return ()
 
     def overwritten(self, edges: Edges) -> list[tuple[int, int]]:
-        """Return the (read, write) pairs in which, by `edges`, the write overwrites the value read."""
+        """Return the (read, write) pairs where `edges` orders the write after the value that was read."""
         return [(r, w) for r, w in self.rivals if r not in self.source or _path(edges, self.source[r], w)]
 
     def contradiction(self, edges: Edges) -> list[str]:
-        """A cycle of forced orderings, as sentences; [] if one round of inference finds none."""
+        """Explain why no valid total order respects `edges`, with a sentence for each edge of a cycle.
+
+        One rule adds edges, in a single pass: a read precedes every write that overwrites the value it
+        returned. Return [] if that creates no cycle.
+        """
         forced = dict(edges)
         for read, write in self.overwritten(edges):
             old = self.names[self.source[read]] if read in self.source else "the initial value"
@@ -142,7 +146,7 @@ class Analysis:
 
 
 def _operations(draw: Draw) -> list[dict[str, Any]]:
-    """Draw three writes and three reads. Starts are even and ends odd, so a start never equals an end."""
+    """Draw three writes and three reads. Start times are even and end times odd, to avoid ties."""
     free = [2 * draw.between(0, 2) for _ in range(3)]
     clients = draw.pick([[0, 0, 1, 1, 2, 2], [0, 1, 2, *draw.sample([0, 0, 1, 1, 2, 2], 3)]])
     ops: list[dict[str, Any]] = []

@@ -1,4 +1,4 @@
-"""Questions for lab 12: dependency graphs and isolation anomalies."""
+"""Questions for lab 12: dependency graphs and isolation anomalies (Adya, 1999)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ ANOMALIES = {
     "no anomaly": "",
 }
 Graph = dict[tuple[str, str], dict[str, str]]
-"""For each ordered pair of transactions, its types of edge, each with the reason."""
+"""A dependency graph: {(from transaction, to transaction): {"ww", "wr" or "rw": reason for the edge}}."""
 
 
 def _schedule(draw: Draw) -> list[list]:
@@ -41,7 +41,7 @@ def _graph(steps: list[list]) -> Graph:
 
 
 def _cycles(graph: Graph) -> dict[str, str]:
-    """One cycle for each anomaly in the graph."""
+    """Return {anomaly: description of one cycle that shows it} for the anomalies in the graph."""
     found: dict[str, str] = {}
     for nodes in [*permutations(TRANSACTIONS, 2), *permutations(TRANSACTIONS)]:
         pairs = list(zip(nodes, nodes[1:] + nodes[:1], strict=True))

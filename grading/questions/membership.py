@@ -1,4 +1,7 @@
-"""Questions for labs 03 and 04: SWIM's membership updates, and the views of a primary-backup store."""
+"""Questions for labs 03 and 04: SWIM's membership updates, and the views of a primary-backup store.
+
+SWIM is the membership protocol of Das, Gupta and Motivala (2002).
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Questions for lab 08: the value that a Paxos proposer must choose."""
+"""Questions for lab 08: the value that a Paxos proposer must choose (Lamport, "Paxos Made Simple")."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Questions for labs 05 and 11: read and write quorums, and Byzantine quorums."""
+"""Questions for labs 05 and 11: read and write quorums, and PBFT quorums (Castro and Liskov, 1999)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Questions for lab 09: Raft's election restriction and commit rule, on logs from a simulated run."""
+"""Questions for lab 09: Raft's election restriction and commit rule, on logs from a simulated run.
+
+See Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014).
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,10 @@ def _shared(one: list[int], other: list[int]) -> int:
 
 
 def _run(draw: Draw, committed: int) -> tuple[Logs, list[dict[str, Any]]]:
-    """Start with `committed` entries of term 1 on every server, and run three more leaders."""
+    """Simulate three leaders' terms, and return the resulting logs and a record of each term.
+
+    Every server starts with `committed` entries of term 1.
+    """
     logs = {server: [1] * committed for server in SERVERS}
     terms = []
     for term in sorted(draw.sample(range(2, 7), 3)):
@@ -44,7 +50,8 @@ def raft_election(draw: Draw) -> Draft | None:
     logs, terms = _run(draw, committed)
     winners = [server for server in SERVERS if len(_voters(logs, server)) >= 3]
     candidate, leader = draw.pick(SERVERS), draw.pick(winners)
-    rivals = [server for server in SERVERS if server != leader]  # the last part reveals that `leader` can win
+    # Do not ask whether `leader` can win, because the last subquestion gives that away.
+    rivals = [server for server in SERVERS if server != leader]
     follower = draw.pick(rivals)
     voters, shared = _voters(logs, candidate), _shared(logs[leader], logs[follower])
     by_length = [s for s in SERVERS if sum(len(log) <= len(logs[s]) for log in logs.values()) >= 3]

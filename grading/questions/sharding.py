@@ -1,4 +1,4 @@
-"""Questions for lab 12: consistent hashing, and recovery in two-phase commit."""
+"""Questions for lab 12: consistent hashing (Karger et al., 1997), and recovery in two-phase commit."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Questions for lab 27: fencing tokens, cache leases, and record append in GFS."""
+"""Questions for lab 27: fencing tokens, cache leases, and record append in GFS.
+
+See Gray and Cheriton (1989) for leases, and Ghemawat, Gobioff and Leung (2003) for GFS.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Questions for lab 13: Kafka's high watermark, and event-time windows."""
+"""Questions for lab 13: Kafka's high watermark, and event-time windows (Akidau et al., 2015)."""
 
 from __future__ import annotations
 
