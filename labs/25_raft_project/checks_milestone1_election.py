@@ -18,6 +18,7 @@ from checks_leader_changes import deaf_pre_candidate, late_pre_votes
 from given import AppendEntries, RequestVote
 
 from labkit import Link, checks, expect
+from labkit.nodes.instrumentation import time_ms
 from labkit.nodes.program import Program
 from labkit.nodes.trace import Event, event_of
 
@@ -114,7 +115,7 @@ def lonely_candidates(driver: Driver) -> None:
         started: dict[int, float] = {}
         for event in sent_between_servers(driver):
             if event.node == id and isinstance(event.data, RequestVote):
-                started.setdefault(event.data.term, (event.time_us or 0) / 1000)
+                started.setdefault(event.data.term, time_ms(event))
         timeouts = [later - earlier for earlier, later in pairwise(started.values())]
         shortest, longest = min(timeouts, default=TIMEOUT_MS[0]), max(timeouts, default=TIMEOUT_MS[1])
         measured = f"{id} heard nothing, and started elections {shortest:.0f} to {longest:.0f} ms apart"

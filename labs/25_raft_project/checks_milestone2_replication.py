@@ -23,6 +23,7 @@ from checks_milestone1_votes import campaigns
 from given import AppendEntries, AppendEntriesReply
 
 from labkit import Link, checks, expect
+from labkit.nodes.instrumentation import elapsed_ms
 from labkit.nodes.program import Program
 
 WRITES = ("put", "append")
@@ -220,7 +221,7 @@ def cost_of(driver: Driver, f: str, count: int, value: str | None = None) -> Cos
     row, start_ms, latencies = len(driver.run.trace), driver.run.now_ms, []
     for _ in range(count):
         operation = driver.call(f, "x", value)
-        latencies.append(((operation.returned_us or 0) - (operation.invoked_us or 0)) / 1000)
+        latencies.append(elapsed_ms(operation))
         driver.wait(driver.random.between(10, 30))
     sent, shares = sent_between_servers(driver, row), count * (len(driver.servers) - 1)
     size = sum(size_of(event.data) for event in sent)

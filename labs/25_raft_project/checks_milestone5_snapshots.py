@@ -34,6 +34,27 @@ def outgrow_log(driver: Driver, threshold: int, client: NodeId = "c1") -> None:
     driver.finish(client)
 
 
+def learn_commit_in_next_term(driver: Driver, old: NodeId, new: NodeId, follower: NodeId, known: int) -> None:
+    """Commit an entry after index `known` under leader `old`, but let `follower` learn that only from `new`.
+
+    Both leaders end up crashed, and `new` commits no entry of its own term.
+    """
+    uninformed = driver.run.drop(
+        lambda _, to, message: to == follower and getattr(message, "leader_commit", 0) > known,
+        f"the new commit index for {follower}",
+    )
+    driver.call()
+    driver.until(lambda: driver.monitor.last_applied[new] > known, 100)
+    driver.run.crash(old)
+    driver.wait(12)
+    uninformed.lift()
+    unheard = driver.drop(TO_LEADER)
+    driver.elect(new)
+    driver.wait(40)
+    driver.run.crash(new)
+    unheard.lift()
+
+
 def require_restored(driver: Driver, ids: Sequence[NodeId], why: str) -> None:
     for id in ids:
         expect(

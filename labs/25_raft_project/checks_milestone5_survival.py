@@ -5,11 +5,16 @@ from __future__ import annotations
 from functools import partial
 
 from checks import TIMEOUT_MS
-from checks_common_election import FROM_LEADER, TO_LEADER
+from checks_common_election import FROM_LEADER
 from checks_driver import Driver, drive
 from checks_faults import random_faults
 from checks_milestone4_service import OPERATIONS
-from checks_milestone5_snapshots import outgrow_log, require_restored, set_threshold
+from checks_milestone5_snapshots import (
+    learn_commit_in_next_term,
+    outgrow_log,
+    require_restored,
+    set_threshold,
+)
 from given import (
     ClientReply,
     ClientRequest,
@@ -29,20 +34,7 @@ def snapshot_of_an_earlier_term(driver: Driver) -> None:
     old = driver.require_leader()
     new, follower = driver.others(old)
     known = driver.monitor.committed.place
-    uninformed = driver.run.drop(
-        lambda _, to, message: to == follower and getattr(message, "leader_commit", 0) > known,
-        f"the new commit index for {follower}",
-    )
-    driver.call()
-    driver.until(lambda: driver.monitor.last_applied[new] > known, 100)
-    driver.run.crash(old)
-    driver.wait(12)
-    uninformed.lift()
-    unheard = driver.drop(TO_LEADER)
-    driver.elect(new)
-    driver.wait(40)
-    driver.run.crash(new)
-    unheard.lift()
+    learn_commit_in_next_term(driver, old, new, follower, known)
     driver.run.restart(old)
     driver.elect(follower)
     driver.require_progress([old, follower], "after two leaders failed")

@@ -4,10 +4,15 @@ from __future__ import annotations
 
 from functools import partial
 
-from checks_common_election import FROM_LEADER, TO_LEADER
+from checks_common_election import FROM_LEADER
 from checks_driver import Driver, drive
 from checks_milestone3_persistence import crash_on_acknowledgement
-from checks_milestone5_snapshots import outgrow_log, require_restored, set_threshold
+from checks_milestone5_snapshots import (
+    learn_commit_in_next_term,
+    outgrow_log,
+    require_restored,
+    set_threshold,
+)
 from given import ClientRequest, InstallSnapshot
 
 from labkit import NodeId, checks
@@ -106,20 +111,7 @@ def snapshot_from_a_later_leader(driver: Driver) -> None:
     driver.require_progress(driver.others(behind))
     old, known = driver.require_leader(driver.others(behind)), monitor.committed.place
     new, follower, _ = driver.others(old, behind)
-    uninformed = driver.run.drop(
-        lambda _, to, message: to == follower and getattr(message, "leader_commit", 0) > known,
-        f"the new commit index for {follower}",
-    )
-    driver.call()
-    driver.until(lambda: monitor.last_applied[new] > known, 100)
-    driver.run.crash(old)
-    driver.wait(12)
-    uninformed.lift()
-    unheard = driver.drop(TO_LEADER)
-    driver.elect(new)
-    driver.wait(40)
-    driver.run.crash(new)
-    unheard.lift()
+    learn_commit_in_next_term(driver, old, new, follower, known)
     driver.run.restart(behind)
     driver.elect(follower)
     driver.until(lambda: behind in monitor.restored, 500)

@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import Any, ClassVar
 
 from labkit import Client, Node, NodeId, Operation, message
+from labkit.nodes.instrumentation import trace_report
 
 THRESHOLD_KEY = "snapshot_threshold"
 """A put to this key sets `StateMachine.snapshot_threshold`, as in put("snapshot_threshold", "10")."""
@@ -263,10 +264,8 @@ class StateMachine:
         self._last_applied = index
 
     def _report(self, report: Applied | MachineState) -> None:
-        """Record a fact in the trace. Its key names the incarnation, since a restart repeats reports."""
-        node: Any = self._node
-        incarnation = int(node.random.seed_text.rpartition("/")[2])
-        node._effects.append(("fact", ("state machine report", node.id, incarnation, report.index), report))
+        """Record the report in the trace, where the checks read it."""
+        trace_report(self._node, "state machine report", report.index, report)
 
 
 # -- the client ------------------------------------------------------------------------------------

@@ -6,8 +6,6 @@ The runs have fixed seeds and use virtual time, so the same code always gets the
 
 from __future__ import annotations
 
-import json
-import os
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -19,6 +17,7 @@ from traces import latest_leader, periods, time_ms
 
 from labkit import Node, Simulation, simulate
 from labkit.judging.watchdog import watched
+from labkit.nodes.instrumentation import elapsed_ms, reference_figures, scorecard_table
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.trace import Event
 
@@ -68,8 +67,7 @@ def _execute(run: Simulation, f: str, key: str, value: str | None = None) -> flo
     _advance(run, run.now_ms + LIMIT_MS, is_done)
     if not is_done():
         raise NoFigure(f"a {f} did not complete within 5 s")
-    operation = run.history.operations[count]
-    return ((operation.returned_us or 0) - (operation.invoked_us or 0)) / 1000
+    return elapsed_ms(run.history.operations[count])
 
 
 def _between_servers(run: Simulation, since_ms: float) -> list[Event]:
@@ -152,11 +150,7 @@ class Scorecard:
     problems: Mapping[str, str]
 
     def __repr__(self) -> str:
-        lines = [f"{'Lower is better':44}{'yours':>10}{'reference':>11}"]
-        for name, figure in self.reference.items():
-            own = f"{self.yours[name]:,.1f}" if name in self.yours else "-"
-            lines.append(f"{name:44}{own:>10}{figure:>11,.1f}")
-        return "\n".join([*lines, *(f"- {problem}" for problem in dict.fromkeys(self.problems.values()))])
+        return scorecard_table(self.yours, self.reference, self.problems.values())
 
 
 def scorecard(raft: type[Node]) -> Scorecard:
@@ -168,6 +162,4 @@ def scorecard(raft: type[Node]) -> Scorecard:
                 figures[name] = round(measure(raft), 1)
         except NoFigure as problem:
             problems[name] = str(problem)
-    if os.environ.get("LABKIT_RECORD") == "1":
-        STORED.write_text(json.dumps(figures, indent=1) + "\n", encoding="utf-8")
-    return Scorecard(figures, json.loads(STORED.read_text(encoding="utf-8")), problems)
+    return Scorecard(figures, reference_figures(STORED, figures), problems)

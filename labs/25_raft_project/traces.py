@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from labkit import NodeId
+from labkit.nodes.instrumentation import time_ms as time_ms
 from labkit.nodes.trace import Event, Trace
 
 
@@ -19,11 +20,6 @@ class Period(NamedTuple):
     term: int
     start_ms: float
     end_ms: float
-
-
-def time_ms(event: Event) -> float:
-    """Return the time of an event of a timed run."""
-    return (event.time_us or 0) / 1000
 
 
 def leaders(run: Any) -> dict[int, NodeId]:

@@ -16,6 +16,7 @@ from checks_driver import ADMIN, Driver
 from given import CONTROLLER, is_log_message
 
 from labkit import Operation, expect
+from labkit.nodes.instrumentation import elapsed_ms
 
 OPERATIONS = ("get", "get", "append", "append", "put")
 
@@ -73,7 +74,7 @@ def queue_operations(
 
 def expect_fast(operation: Operation, when: str) -> None:
     """Require that a completed operation met the latency limit."""
-    latency_ms = ((operation.returned_us or 0) - (operation.invoked_us or 0)) / 1000
+    latency_ms = elapsed_ms(operation)
     expect(
         latency_ms <= LATENCY_MS,
         f"latency: {operation} took {latency_ms:.0f} ms {when}, and the limit is {LATENCY_MS} ms",

@@ -17,6 +17,7 @@ from typing import Any, Protocol
 from given import group_of, replicas_of
 
 from labkit import Node, NodeId, message
+from labkit.nodes.instrumentation import effect_count, trace_report
 from labkit.nodes.message import plain
 
 SNAPSHOT_ENTRIES = 16
@@ -397,12 +398,10 @@ class ReplicatedLog:
 
     def _apply(self, index: int, entry: Any) -> None:
         """Apply an entry. Its report precedes its effects in the trace, so a crash cannot hide it."""
-        node: Any = self._node
-        position, self._changes = len(node._effects), []
+        position, self._changes = effect_count(self._node), []
         self._machine.apply(index, entry)
         report, self._changes = ApplyReport(index, entry, tuple(self._changes)), None
-        incarnation = int(node.random.seed_text.rpartition("/")[2])
-        node._effects.insert(position, ("fact", ("log report", node.id, incarnation, index), report))
+        trace_report(self._node, "log report", index, report, position=position)
 
     def _take_snapshot(self) -> None:
         if self._commit > self._snapshot.index:

@@ -6,8 +6,6 @@ The runs have fixed seeds and use virtual time, so the same code always gets the
 
 from __future__ import annotations
 
-import json
-import os
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from itertools import permutations
@@ -20,10 +18,11 @@ from checks_common_monitor import Monitor
 from checks_driver import Driver, system_of
 from given import Aborted, StoreClient, is_log_message
 
-from labkit import Link, Operation, Simulation
+from labkit import Link, Simulation
 from labkit.figures.charts import instead, sweep
 from labkit.judging.verdict import Broken
 from labkit.judging.watchdog import watched
+from labkit.nodes.instrumentation import elapsed_ms, reference_figures, scorecard_table
 from labkit.nodes.program import LocalProgram
 
 STORED = Path(__file__).with_name("recorded")
@@ -44,10 +43,7 @@ class Scorecard:
     problems: list[str] = field(default_factory=list)
 
     def __repr__(self) -> str:
-        own = {name: f"{figure:,.1f}" for name, figure in self.yours.items()}
-        rows = [f"{name:52}{own.get(name, '-'):>9}{value:>11,.1f}" for name, value in self.reference.items()]
-        notes = [f"- {problem}" for problem in dict.fromkeys(self.problems)]
-        return "\n".join([f"{'Lower is better':52}{'yours':>9}{'reference':>11}", *rows, *notes])
+        return scorecard_table(self.yours, self.reference, self.problems)
 
 
 def scorecard(project: Any) -> Scorecard:
@@ -88,10 +84,7 @@ def _measure(
                     card.yours[row] = round(figure, 1)
         except Broken as failure:
             card.problems.append((run.violation.what if run.violation else str(failure)).splitlines()[0])
-    path = STORED / f"{name}.json"
-    if os.environ.get("LABKIT_RECORD") == "1":
-        path.write_text(json.dumps(card.yours, indent=1) + "\n", encoding="utf-8")
-    card.reference = json.loads(path.read_text(encoding="utf-8"))
+    card.reference = reference_figures(STORED / f"{name}.json", card.yours)
     return card
 
 
@@ -102,15 +95,11 @@ def _start(driver: Driver, groups: list[str]) -> None:
         driver.call("get", driver.key_of(group))
 
 
-def _latency_ms(operation: Operation) -> float:
-    return ((operation.returned_us or 0) - (operation.invoked_us or 0)) / 1000
-
-
 def _mean_latency_ms(driver: Driver, *operation: Any) -> float:
     latencies = []
     for _ in range(REPEATS):
         driver.wait(PAUSE_MS)
-        latencies.append(_latency_ms(driver.call(*operation)))
+        latencies.append(elapsed_ms(driver.call(*operation)))
     return fmean(latencies)
 
 

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from given import GroupId, group_of
 
 from labkit import NodeId
+from labkit.nodes.instrumentation import time_ms as time_ms
 from labkit.nodes.trace import Event
 
 
@@ -21,10 +22,6 @@ class Handoff(NamedTuple):
     destination: GroupId
     start_ms: float
     end_ms: float | None
-
-
-def time_ms(event: Event) -> float:
-    return (event.time_us or 0) / 1000
 
 
 def is_report(event: Event) -> bool:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from labkit import History, Operation
+from labkit.nodes.instrumentation import elapsed_ms
 
 
 def latency_ms(operation: Operation) -> float:
     """Return how long an operation took, or infinity if it did not succeed."""
     if operation.outcome != "ok":
         return float("inf")
-    return ((operation.returned_us or 0) - (operation.invoked_us or 0)) / 1000
+    return elapsed_ms(operation)
 
 
 def stale_reads(history: History) -> list[tuple[Operation, float]]:

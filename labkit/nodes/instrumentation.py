@@ -1,0 +1,57 @@
+"""Instrumentation for the project labs: report a node's progress, time a run, and tabulate the results."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+from labkit.nodes.history import Operation
+from labkit.nodes.trace import Event
+
+
+def effect_count(node: Any) -> int:
+    """Return how many effects, such as sends and saves, the node's running handler has produced."""
+    return len(node._effects)
+
+
+def trace_report(node: Any, kind: str, index: int, report: object, *, position: int | None = None) -> None:
+    """Add a report about log index `index` to the trace, as an event of kind "fact".
+
+    The fact's key includes the node's incarnation, because a restarted node reports the same indexes again.
+    `position`, an earlier result of `effect_count`, puts the report before the effects produced since then.
+    """
+    incarnation = int(node.random.seed_text.rpartition("/")[2])  # the seed is "RUN/NODE/INCARNATION"
+    fact = ("fact", (kind, node.id, incarnation, index), report)
+    node._effects.insert(effect_count(node) if position is None else position, fact)
+
+
+def time_ms(event: Event) -> float:
+    """Return the time of an event, or 0 if its run has no clock."""
+    return (event.time_us or 0) / 1000
+
+
+def elapsed_ms(operation: Operation) -> float:
+    """Return the latency of a completed operation."""
+    return ((operation.returned_us or 0) - (operation.invoked_us or 0)) / 1000
+
+
+def reference_figures(path: Path, measured: Mapping[str, float]) -> dict[str, float]:
+    """Read the reference solution's measurements. With LABKIT_RECORD=1, first replace them by `measured`."""
+    if os.environ.get("LABKIT_RECORD") == "1":
+        path.write_text(json.dumps(measured, indent=1) + "\n", encoding="utf-8")
+    return dict(json.loads(path.read_text(encoding="utf-8")))
+
+
+def scorecard_table(
+    yours: Mapping[str, float], reference: Mapping[str, float], problems: Iterable[str]
+) -> str:
+    """Format a student's measurements beside the reference solution's, then list each distinct problem."""
+    rows = [("Lower is better", "yours", "reference")]
+    for name, figure in reference.items():
+        rows.append((name, f"{yours[name]:,.1f}" if name in yours else "-", f"{figure:,.1f}"))
+    width = max(len(row[0]) for row in rows)
+    lines = [f"{name:{width}}{left:>11}{right:>11}" for name, left, right in rows]
+    return "\n".join([*lines, *(f"- {problem}" for problem in dict.fromkeys(problems))])
