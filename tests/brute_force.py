@@ -14,7 +14,7 @@ from typing import Any
 from labkit.consistency.models import ANYTHING, ILLEGAL, Model, canonical
 from labkit.nodes.history import History, Operation
 
-Must = Callable[[Operation, Operation], bool]  # whether the first must come before the second
+Must = Callable[[Operation, Operation], bool]  # must(a, b): whether operation a must be ordered before b
 
 
 def real_time(one: Operation, other: Operation) -> bool:
@@ -23,7 +23,7 @@ def real_time(one: Operation, other: Operation) -> bool:
 
 
 def linearizable(history: History, model: Model) -> bool:
-    """Apply the definition: each object's operations have a legal order that respects real time."""
+    """Return whether each key's operations have a legal order that respects real time (Herlihy & Wing)."""
     keys = {canonical(op.key): op.key for op in history}
     return all(exists_order(_of(history, key), model, real_time) for key in keys.values())
 

@@ -11,7 +11,10 @@ MAIN_BRANCHES = ("origin/HEAD", "origin/main", "main")
 
 @dataclass(frozen=True)
 class Changes:
-    """The current commit, a description of the base, and the changed files: None if the base is unknown."""
+    """The current commit, a description of the base commit, and the paths changed since that base.
+
+    `paths` is None if the base is unknown.
+    """
 
     commit: str
     base: str
@@ -43,7 +46,10 @@ def changes(root: Path, base: str = "") -> Changes:
 
 
 def _git(root: Path, *arguments: str) -> str | None:
-    """The command's output, or None if it fails. The clone may belong to another user, as in a container."""
+    """Run git, and return its output, or None if it fails.
+
+    ``safe.directory`` lets git read a clone that belongs to another user, as is common in a container.
+    """
     command = ["git", "-c", f"safe.directory={root}", "-C", str(root), *arguments]
     try:
         done = subprocess.run(command, check=True, capture_output=True, text=True, errors="replace")

@@ -1,4 +1,4 @@
-"""Random workloads for small histories of each model, with repeated or unique values."""
+"""Random workloads that generate small histories of each data type, to test the consistency checkers."""
 
 from __future__ import annotations
 

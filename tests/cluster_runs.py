@@ -29,7 +29,7 @@ def heard(cluster: Cluster, id: str, more: int = 3) -> Any:
 
 
 def hurt_and_heal(launcher: str, turn: int) -> None:
-    """A five-node run with two crashes and a partition."""
+    """Run five nodes through two crashes and a partition, and wait for recovery. `turn` is the seed."""
     system = System.of(5, "Beat")
     with Cluster(cluster_programs.Beat, system, launcher=launcher) as cluster:
         one, two = random.Random(turn).sample(system.node_ids, 2)

@@ -24,11 +24,11 @@ hypothesis.settings.register_profile(
     derandomize=True,
     deadline=None,
     database=None,
-    suppress_health_check=[hypothesis.HealthCheck.too_slow],  # it measures the machine, not the code
+    suppress_health_check=[hypothesis.HealthCheck.too_slow],  # would fail tests on a busy machine
 )
 hypothesis.settings.load_profile("labkit")
 os.environ["LABKIT_DATABASES"] = "recorded"  # only tests/labs/test_lab22_databases.py starts real databases
-# packaging caches the platform on first use, which must not be inside a test that imitates another one.
+# Fill the `packaging` library's platform cache now, before any test mocks another operating system.
 default_environment()
 
 GROUP = "@ray"
@@ -48,7 +48,7 @@ SIMULATED = (
 
 @pytest.fixture
 def offline() -> Iterator[bool]:
-    """Run a test without a network, where the machine allows it; test_offline.py reports if not."""
+    """Run a test with only a loopback network, if the machine allows it. Yield whether it does."""
     with loopback_only() as is_offline:
         yield is_offline
 
@@ -61,7 +61,7 @@ def offline_module() -> Iterator[bool]:
 
 
 def _missing(marker: str) -> str | None:
-    """The tool that tests with this marker need and this machine lacks, if any."""
+    """Return the reason to skip tests with this marker, or None if the tool that they need is installed."""
     if marker == "ray" and importlib.util.find_spec("ray") is None:
         return "needs Ray, which is not installed"
     if marker == "browser" and importlib.util.find_spec("playwright") is None:
@@ -82,7 +82,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
         file.writelines(f"{id.removesuffix(GROUP)}\n" for id in passed)
 
 
-@pytest.hookimpl(tryfirst=True)  # pytest-xdist reads the groups in the same hook, in xdist/remote.py
+@pytest.hookimpl(tryfirst=True)  # must add the xdist_group markers before pytest-xdist's hook reads them
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Deselect tests that have passed, and skip those that are not selected or cannot run here."""
     done = set(PASSED.read_text(encoding="utf-8").splitlines()) if PASSED.exists() else set()
@@ -96,7 +96,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         if item.get_closest_marker("unselected") and not selection().has_changed(item.nodeid.split("::")[0]):
             item.add_marker(pytest.mark.skip(reason="not selected for this change; FULL=1 runs it"))
         if item.get_closest_marker("ray"):
-            item.add_marker(pytest.mark.xdist_group(GROUP[1:]))  # one Ray at a time
+            item.add_marker(pytest.mark.xdist_group(GROUP[1:]))  # never run two Ray tests at once
         elif item.nodeid.startswith(SIMULATED) and not item.get_closest_marker("browser"):
             item.add_marker(pytest.mark.background)
 

@@ -1,4 +1,4 @@
-"""A small project without a notebook, for the tests of the authoring commands."""
+"""Lab 92, a small project lab without a notebook, for the tests of the authoring commands."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def directed(program):
 
     scenarios(program, System.of(1, "Counter"), play, runs=4)
 """
-"""A check that reaches its first goal and misses its second."""
+"""The source of a check with two ``reach`` goals: its runs always reach the first, and never the second."""
 
 
 class CounterProject:

@@ -81,7 +81,7 @@ def store_system(fifo=False, writes=8):
 
 
 def faulty_run(seed, program=PROGRAM, *, fifo=False, until_ms=400, writes=8):
-    """A run with every kind of fault."""
+    """Simulate the store under every kind of fault, and return the finished run."""
     link = Link(loss=0.1, duplication=0 if fifo else 0.1, corruption=0.03)
     run = Simulation(program, store_system(fifo, writes), seed=seed, link=link)
     Nemesis(run, list(KINDS), until_ms=until_ms, every_ms=(10, 40), lasting_ms=(10, 60))

@@ -19,7 +19,7 @@ def edn(value):
 
 
 def paired(event):
-    """The value as Jepsen records it: with its key, if it has one."""
+    """Return the event's value as Jepsen records it: [key, value] if the event has a key."""
     return event["value"] if event.get("key") is None else [event["key"], event["value"]]
 
 

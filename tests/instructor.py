@@ -1,4 +1,4 @@
-"""An instructor's class folder for the one-lab test course, with the grader's commands run in it."""
+"""A simulated instructor, who runs the grader's commands on submissions to the one-lab test course."""
 
 from __future__ import annotations
 

@@ -12,7 +12,7 @@ NO_LAB = re.compile(
     r"docs/.*|[^/]+\.md|LICENSE|(labs|datasets)/[^/]+\.md|labs/figures/.*"
     r"|grading/(exams|hub|lms|package|questions|skeleton|teaching)/.*|tests/(benchmarks|bugs)/.*|tests/.*/test_\w+\.py"
 )
-"""Files that no lab's long tests read. A changed test file selects its own tests (tests/conftest.py)."""
+"""Matches files that affect no lab's slow tests. Tests in a changed file run anyway (tests/conftest.py)."""
 LOADS_A_LAB = re.compile(r"""\b(?:earlier_lab|load_lab|open_lab)\(\s*["']?(\d+)""")
 DATASET_READERS = {"region_round_trips": "one_way_ms"}
 """Maps a data set to the kit function that reads it. A lab that calls the function depends on the data."""

@@ -1,4 +1,4 @@
-"""Lab 91, a small project: its course, some programs, and helpers to save them as a student would."""
+"""Test support for lab 91, a small project lab: right and wrong programs, and notebooks that contain them."""
 
 from __future__ import annotations
 

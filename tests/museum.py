@@ -1,4 +1,4 @@
-"""The skeleton lab, as a small course for tests of ``check`` and ``replay``."""
+"""A test course for ``check`` and ``replay``, made from the new-lab template: a museum's visitor counter."""
 
 from __future__ import annotations
 
@@ -45,13 +45,16 @@ def timed_facts(program):
 
 
 def make_lab(root: Path) -> Lab:
-    """Create lab 05 in a new course at `root`, with two extra parts: 5.M model-checks, 5.F checks facts."""
+    """Create lab 05 in a new course at `root`, with two extra groups of checks.
+
+    Both require unique visitor numbers: 5.M by model checking, and 5.F by simulating a crash.
+    """
     list(write_skeleton("05_museum", root))
     lab = open_lab("05", root)
     build(lab)
     with (lab.lab.folder / "checks.py").open("a", encoding="utf-8") as file:
         file.write(f"from labkit import all_orders\nfrom labkit.runs.search import Bounds\n{MODEL_CHECK}")
-    # Add a client that ignores replies, because they may be duplicated.
+    # Add a client that ignores replies, because the model checker may deliver a reply twice.
     with (lab.lab.folder / "given.py").open("a", encoding="utf-8") as file:
         file.write("\n\nclass Once(Door):\n    def on_message(self, source, message):\n        pass\n")
     return lab.lab

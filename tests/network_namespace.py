@@ -1,4 +1,7 @@
-"""Loopback-only network namespaces: for offline tests, and for stock Ray, which queries cloud metadata."""
+"""Network namespaces that have only a loopback interface.
+
+They keep tests offline, including those that start unmodified Ray, which would query cloud metadata servers.
+"""
 
 from __future__ import annotations
 
@@ -33,9 +36,9 @@ def has_namespaces():
 
 
 def isolated(home):
-    """The prefix for a command that has only a loopback interface, and `home` as its home directory.
+    """Return a command prefix that gives the command only a loopback interface, and `home` as its home.
 
-    Ray skips its cloud lookup if the home directory has a cluster configuration, even an empty one.
+    This also writes an empty cluster configuration to `home`, which makes Ray skip its cloud metadata query.
     """
     (home / "ray_bootstrap_config.yaml").write_text("{}\n")
     return [*UNSHARE, sys.executable, "-c", LOOPBACK_UP, "env", f"HOME={home}"]
@@ -45,7 +48,7 @@ def isolated(home):
 def loopback_only():
     """Move this thread, and the processes it starts, to a network that has only a loopback interface.
 
-    Yields whether it did.  That needs root on Linux; elsewhere the block runs on the normal network.
+    Yield whether the move succeeded. It needs root on Linux; otherwise the block runs on the normal network.
     """
     if sys.platform != "linux":
         yield False

@@ -51,7 +51,7 @@ def can_create_hosts() -> bool:
 
 
 class Host:
-    """A set of namespaces.  All of its processes die when it is powered off, or when the tests end."""
+    """A machine emulated with Linux namespaces. Its processes die on ``power_off``, or when pytest exits."""
 
     def __init__(self, name: str, clock_offset_s: int, environment: dict[str, str]) -> None:
         self.name, self._environment = name, environment
@@ -91,10 +91,10 @@ class Host:
 
 
 class RayHosts:
-    """A Ray cluster with one CPU on each of ``ADDRESSES``, and the switch between them."""
+    """A Ray cluster with a one-CPU host at each of ``ADDRESSES``, connected by a virtual switch."""
 
     def __init__(self, home: Path, stack: ExitStack) -> None:
-        (home / "ray_bootstrap_config.yaml").write_text("{}\n")  # makes Ray skip its cloud lookup
+        (home / "ray_bootstrap_config.yaml").write_text("{}\n")  # makes Ray skip its cloud metadata query
         environment = {
             "PATH": os.environ["PATH"],
             "LANG": "C.UTF-8",
@@ -142,7 +142,7 @@ class Kernel:
         self._process, self.printed = process, ""
 
     def __call__(self, cell: str) -> Any:
-        """Run a cell and return the value of its last expression.  RuntimeError if the cell raises."""
+        """Run a cell and return the value of its last expression. Raise RuntimeError if the cell fails."""
         stdin, stdout = self._process.stdin, self._process.stdout
         assert stdin is not None
         assert stdout is not None

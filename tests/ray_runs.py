@@ -1,4 +1,4 @@
-"""Helpers for Ray tests: run a controller in a new process, and inspect Ray's processes."""
+"""Helpers for Ray tests: drive a cluster from a new Python process, and inspect Ray's processes."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def called(pid: int) -> str:
 
 
 def processes() -> list[int]:
-    """Return the pids of this process and its descendants, including Ray's processes and the node hosts."""
+    """Return the pids of this process and its descendants, including Ray's daemons and the nodes."""
     parents = {}
     for entry in Path("/proc").glob("[0-9]*"):
         try:
@@ -36,7 +36,7 @@ def processes() -> list[int]:
 
 
 def watchdog_of(folder: Path | str) -> int:
-    """Return the pid of the watchdog shell that cleans up this session."""
+    """Return the pid of the watchdog process that cleans up the cluster session stored in `folder`."""
     pids = [int(entry.name) for entry in Path("/proc").glob("[0-9]*")]
     (pid,) = (pid for pid in pids if called(pid).endswith(f"\0labkit.cluster.session\0{folder}\0"))
     return pid
@@ -61,7 +61,7 @@ from tests.cluster_programs import Beat
 
 
 def fresh(body: str, *given: str, prefix: Sequence[str] = (), **env: str) -> subprocess.CompletedProcess[str]:
-    """Run `body` as a cluster controller in a new Python process."""
+    """Run the code `body` in a new Python process, after the imports in FRESH. `given` is its argv."""
     text = FRESH.format(root=str(ROOT), body=textwrap.dedent(body))
     env = {k: v for k, v in os.environ.items() if not k.startswith("RAY_")} | env
     return subprocess.run(

@@ -61,6 +61,7 @@ def _closed(relation: Relation) -> Relation:
 
 
 def _counting(history: History) -> list[Operation]:
+    """Return the operations that constrain an order: completed reads, and all writes."""
     return [op for op in history if op.outcome == "ok" or op.f == "write"]
 
 
@@ -107,6 +108,7 @@ def is_pram(history: History) -> bool:
 
 
 def is_converging(history: History) -> bool:
+    """Return whether the history is causally convergent: one causal order of writes explains all reads."""
     operations = _counting(history)
     order = _causal(operations)
     if order is None:
@@ -129,6 +131,8 @@ def _last_known(read: Operation, arbitration: Iterable[Operation], order: Relati
 
 
 def _guaranteed(*names: str) -> Callable[[History], bool]:
+    """Return a brute-force checker for the named session guarantees (Terry et al. 1994)."""
+
     def holds(history: History) -> bool:
         operations = _counting(history)
         reads = [op for op in operations if op.f == "read"]

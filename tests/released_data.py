@@ -9,10 +9,10 @@ RELEASED = Path(__file__).resolve().parent / "data" / "released"
 
 
 def unpack(archive: Path, folder: Path) -> Path:
-    """Write the regular files of a tar archive into `folder`, and return `folder`.
+    """Write the regular files of a tar archive into `folder`, owned by the current user. Return `folder`.
 
-    The files are copied one by one because ``extractall`` has no ``filter`` argument before
-    Python 3.11.4, and warns without one in 3.12 and 3.13. They belong to the current user.
+    This avoids ``extractall``, which has no ``filter`` argument before Python 3.11.4, and warns without one
+    in 3.12 and 3.13.
     """
     with tarfile.open(archive) as members:
         for member in members:

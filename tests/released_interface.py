@@ -55,7 +55,7 @@ def imported_names(paths: Iterable[Path]) -> set[str]:
 
 
 def grader_files(root: Path) -> list[Path]:
-    """The modules of ``grading`` and its subpackages. JupyterHub's configuration file is not a module."""
+    """Return the module files of ``grading`` and its subpackages, without JupyterHub's configuration."""
     packages = [path.parent for path in root.glob("grading/**/__init__.py")]
     return [path for folder in packages for path in folder.glob("*.py") if path.stem != "jupyterhub_config"]
 
@@ -74,7 +74,7 @@ def grader_names(root: Path) -> Iterator[str]:
                 if isinstance(node, ast.Name)
             ]
             for name in [*defined, getattr(statement, "name", "_")]:
-                if not name.startswith("_") and name not in ("F", "T"):  # type variables
+                if not name.startswith("_") and name not in ("F", "T"):  # F and T are type variables
                     yield f"{module} {name}"
 
 
@@ -160,7 +160,7 @@ def commands(root: Path) -> Iterator[str]:
                 flags = [flag for action in top._actions if action.option_strings for flag in _uses(action)]
                 yield from (f"{program} {shlex.join([*flag, name, *calls[0]])}" for flag in flags)
             if name == "lab":
-                yield f"{program} lab FOLDER"  # read without argparse
+                yield f"{program} lab FOLDER"  # `labkit lab` parses this argument without argparse
     plugin = (root / "grading" / "nbval" / "plugin.py").read_text(encoding="utf-8")
     yield from (f"pytest {flag}=small" for flag in re.findall(r'addoption\(\s*"(--[\w-]+)"', plugin))
     yield from make_interface(root)

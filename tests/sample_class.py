@@ -1,6 +1,7 @@
-"""A class of 60 submissions to three real labs, each with a known grade or a known flag.
+"""Synthetic submissions of 20 students to three real labs, with their expected grades and review flags.
 
-To grade all of it with another installation or as another user:
+To test another installation of the grader, or another user account, write the submissions, grade them, and
+compare the grades with the expected ones:
 
     python -m tests.sample_class DIR
     labkit-grader grade DIR --out OUT --budget small
@@ -101,7 +102,7 @@ def checks_edited(notebooks):
     return notebooks
 
 
-# -- the class ----------------------------------------------------------------------------------
+# -- the students and their submissions ---------------------------------------------------------
 
 
 @dataclass(frozen=True)

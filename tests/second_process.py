@@ -1,8 +1,8 @@
 """A determinism test: run a program again in a process with another hash seed, and compare the runs.
 
-This finds what static analysis (``lint``) and repeating a step (``states``) miss: state that depends on a
-set's iteration order or on the ``hash()`` of a string. The program is sent as a bundle, so the processes
-share nothing. On platforms without subprocesses, the test is skipped.
+This detects state that depends on a set's iteration order or on the ``hash()`` of a string, which static
+analysis and repeating a step in one process both miss. The program is sent as source code (a `Bundle`), so
+the processes share nothing.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ def answer() -> None:
 
 
 def _played(program: LocalProgram, system: System, seed: str) -> list[list[Any]]:
-    """Return each handler's event and effects. The effects are sorted, so their order is ignored."""
+    """Simulate the program, and return each handler's triggering event followed by its sorted effects."""
     run = Simulation(program, system, seed=seed)
     swarm(run, UNTIL_MS)
     run.run(UNTIL_MS)

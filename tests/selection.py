@@ -1,4 +1,4 @@
-"""Select the long tests of ``make check-all`` by their inputs; docs/contributing.md has the rules.
+"""Select the slow tests that ``make check-all`` runs, based on the changed files (see docs/contributing.md).
 
 ``python -m tests.selection`` prints each selected lab with the reason. ``make test`` never depends on
 the selection: it applies only to tests that are marked slow.
@@ -21,15 +21,15 @@ from tests.lab_inputs import ROOT, affected_labs, labs_in, notebooks_in, own_lab
 
 NOTEBOOKS = notebooks_in(ROOT)
 ROTATING_LABS = 3
-"""Unaffected labs that run anyway, in case a dependency was missed."""
+"""The number of unaffected labs that are tested anyway, in case a dependency was missed."""
 LIVE_NOTEBOOKS = 6
-"""Notebooks that are run in the browser, with their clusters on Ray."""
+"""The number of notebooks that are run in the browser, with their clusters on Ray."""
 OUTSIDE_THE_ENGINE = ("labkit/cluster/", "labkit/command/", "labkit/figures/", "labkit/notebook/")
 
 
 @dataclass(frozen=True)
 class Selection:
-    """The long tests that one run includes."""
+    """The slow tests that one test run includes."""
 
     changes: Changes
     root: Path = ROOT
@@ -46,7 +46,7 @@ class Selection:
         return dict(sorted((affected | dict.fromkeys(rotating, "in rotation")).items()))
 
     def rotate(self, names: Iterable[str], count: int) -> set[str]:
-        """`count` of the names, which differ from commit to commit; all with FULL=1 or without a commit."""
+        """Return a sample of `count` names, seeded by the commit; all names with FULL=1 or no commit."""
         commit = self.changes.commit
         shuffled = sorted(names, key=lambda name: sha256(f"{commit} {name}".encode()).digest())
         return set(shuffled if self.is_full or not commit else shuffled[:count])
@@ -60,18 +60,18 @@ class Selection:
         )
 
     def has_engine_changed(self) -> bool:
-        """Whether the simulator, the model checker or the bank of planted bugs may behave differently."""
+        """Return whether the simulator, the model checker or the seeded bugs may have changed."""
         return self.has_changed("labkit/", "tests/bugs/", apart_from=OUTSIDE_THE_ENGINE)
 
     def live(self, notebooks: Iterable[str]) -> set[str]:
-        """The notebooks that run in the browser: those of edited labs first, then others in rotation."""
+        """Choose the notebooks to run in the browser: those of edited labs, then a sample of the rest."""
         edited = set(map(own_lab, self.changes.paths or ()))
         notebooks = set(notebooks)
         first = self.rotate((name for name in notebooks if name[:2] in edited), LIVE_NOTEBOOKS)
         return first | self.rotate(notebooks - first, max(0, LIVE_NOTEBOOKS - len(first)))
 
     def report(self) -> Iterator[str]:
-        """What this run includes and why, and what it leaves out."""
+        """Yield lines that list the selected tests with their reasons, and the labs that are skipped."""
         if self.is_full:
             yield "FULL=1: no test is left out."
             return
@@ -95,14 +95,17 @@ def selection() -> Selection:
 
 
 def selected(is_selected: bool, *values: Any, marks: Iterable[pytest.MarkDecorator] = ()) -> Any:
-    """The parameters of a slow test that is skipped unless it is selected or its own file has changed."""
+    """Return a slow ``pytest.param``, which is skipped unless `is_selected` or its test file has changed."""
     return pytest.param(
         *values, marks=[pytest.mark.slow, *marks, *([] if is_selected else [pytest.mark.unselected])]
     )
 
 
 def long(id: str, *more: str, quick: Container[str] = ()) -> Any:
-    """The parameters of a long test of the lab that `id` begins with; `quick` labs are in make test."""
+    """Return a ``pytest.param`` for a test of the lab whose number `id` begins with.
+
+    For a lab in `quick`, the test always runs. Otherwise it is slow, and runs only if the lab is selected.
+    """
     if id[:2] in quick:
         return pytest.param(id, *more)
     return selected(id[:2] in selection().labs, id, *more)

@@ -56,17 +56,17 @@ class Student:
         return [cell["source"] for cell in cells if cell["cell_type"] == "code"]
 
     def run(self, cell: str) -> str:
-        """Run a cell and return what it printed.  AssertionError if it raises."""
+        """Run a cell, assert that it succeeded, and return its printed output."""
         messages: list[Any] = []
         reply = self._kernel.execute_interactive(cell, timeout=TIMEOUT_S, output_hook=messages.append)
         assert reply["content"]["status"] == "ok", reply["content"]
         return "".join(one["content"]["text"] for one in messages if one["msg_type"] == "stream")
 
     def processes(self) -> list[int]:
-        """The server and everything it started, including orphans.
+        """Return the pids of the server and of all processes that it started, including orphans.
 
-        They are recognised by their home folder, or as descendants: Ray's workers overwrite their
-        environment when they change their title.
+        A process matches if its HOME variable is this student's, or if its parent matches. The second rule
+        finds Ray's workers, which overwrite their environment when they change their process title.
         """
         parents, found = {}, []
         for entry in Path("/proc").glob("[0-9]*"):

@@ -29,9 +29,9 @@ def copy_course(folder: Path) -> CourseLab:
 
 
 def hand_in(lab: CourseLab, folder: Path, student: str, *own: str, **written: str) -> Path:
-    """Submit the lab's notebook with the exercise cells in `written` (ex1=..., ex2=...).
+    """Submit the lab's notebook with the exercise cells in `written` (ex1=..., ex2=...). Return its path.
 
-    The `own` cells are inserted before the first exercise.
+    `own` has the sources of extra cells, which are inserted before the first exercise.
     """
     (name,) = lab.notebooks()
     notebook = json.loads(lab.notebooks()[name])

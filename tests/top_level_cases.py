@@ -162,7 +162,7 @@ EXPERIMENTS = {
     "tests of the answer": "assert double(2) == 5\nprint(double(FACTOR))\nraise SystemExit",
     "a file": "with open('results.txt', 'w') as file:\n    file.write(str(FACTOR))",
 }
-"""Scratch cells between ``FACTOR = 2`` and the answer `TIMES`."""
+"""Scratch cells that must not affect the grade when placed between ``FACTOR = 2`` and the answer `TIMES`."""
 
 NAMED = {
     "a loop that simulates": (

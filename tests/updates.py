@@ -40,9 +40,10 @@ def exercise_cells(name, requirement):
 
 
 def build_release(course, cells, *, positional_ids=False):
-    """Build lab 01 in `course` from source cells, on top of its previous build; return the ids.
+    """Build lab 01 in `course` from source cells, on top of its previous build. Return the cell ids.
 
-    With `positional_ids`, build it as commit 622ba01 did, with no cell history.
+    With `positional_ids`, imitate the old release 622ba01: ids depend on the cells' positions, and there is
+    no file that records earlier versions of the cells.
     """
     folder, name = course / LAB, Path(NOTEBOOK).name
     folder.mkdir(parents=True, exist_ok=True)

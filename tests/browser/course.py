@@ -20,10 +20,10 @@ def copy_course(folder: Path) -> Path:
 
 
 def copy_beside(notebook: Path, folder: Path) -> tuple[Path, str]:
-    """Copy the course, and put a notebook into the copy.
+    """Copy the course into `folder`, and put a notebook into the copy.
 
-    Return the folder to serve and the notebook's path in it. A notebook from a lab, or from a folder with a
-    lab's name, goes into that lab. For any other notebook, its whole folder is copied.
+    Return the folder to serve and the notebook's path in it. If the notebook's folder has a lab's name, the
+    notebook goes into that lab. Otherwise it gets a new folder, with the Python files that were next to it.
     """
     labs = copy_course(folder)
     home = labs / notebook.resolve().parent.name

@@ -8,7 +8,7 @@ from playwright.sync_api import Page, TimeoutError
 
 INK = 0.01
 """The minimum fraction of an image that must differ from its background. An axis alone exceeds it."""
-# Returns a message for each output that is displayed wrongly, and marks each output's largest image.
+# Returns a message for each badly rendered output. Marks each figure's largest image with `data-judged`.
 FAULTS = """() => {
   const faults = [];
   const judge = (place, shown, data) => {
@@ -53,7 +53,7 @@ INK_OF = """async url => {
   }
   return 1 - Math.max(...counts.values()) / pixels.length;
 }"""
-# Scrolls to a marked picture, and returns its name and its rectangle once that has stopped moving.
+# Scrolls to a marked image, waits until it stops moving, and returns its cell's label and its bounding box.
 SCROLL_TO = """async number => {
   const picture = document.querySelectorAll('[data-judged]')[number];
   for (let frames = 0; frames < 300; frames++) {
@@ -81,7 +81,7 @@ def set_theme(page: Page, theme: str) -> None:
 
 
 def faults(page: Page, patience_s: float = 30) -> list[str]:
-    """Return the rendering problems of the notebook in this page, after giving it time to render."""
+    """Return the open notebook's rendering problems, waiting up to `patience_s` for it to render."""
     try:
         page.wait_for_function(f"() => ({FAULTS})().length === 0", timeout=patience_s * 1000, polling=100)
     except TimeoutError:
@@ -90,7 +90,10 @@ def faults(page: Page, patience_s: float = 30) -> list[str]:
 
 
 def _ink_of_pictures(page: Page) -> Iterator[tuple[str, float]]:
-    """Capture each marked picture through DevTools. Playwright's screenshots restyle the whole page twice."""
+    """Yield the cell label of each marked image, and the fraction of its pixels that are not background.
+
+    This captures images through DevTools, because Playwright's screenshots restyle the whole page twice.
+    """
     session = page.context.new_cdp_session(page)
     try:
         for number in range(page.evaluate("document.querySelectorAll('[data-judged]').length")):

@@ -1,6 +1,6 @@
 """A small cluster for figure tests: leader election by majority, a log, and clients that append to it.
 
-It has enough of Raft to draw (roles, terms, a commit index), and is not meant to be correct.
+It imitates Raft just enough to give figures roles, terms and a commit index. It is not meant to be correct.
 """
 
 from __future__ import annotations
@@ -48,6 +48,8 @@ class Done:
 
 
 class Elected(Node):
+    """A server that takes part in elections, and sends its whole log to its peers while it leads."""
+
     def on_start(self) -> None:
         self.current_term = self.storage.get("current_term", 0)
         self.log = self.storage.get("log", ())
@@ -112,6 +114,8 @@ class Elected(Node):
 
 
 class Asker(Client):
+    """A client that broadcasts each request up to 12 times, and then gives up."""
+
     def on_start(self) -> None:
         self._operation, self._tries = None, 0
 

@@ -40,18 +40,18 @@ ROOT = Path(__file__).resolve().parents[2]
 Settings = Mapping[str, Mapping[str, str]]
 DARK: Settings = {"apputils-extension/themes": {"theme": "JupyterLab Dark"}}
 WHOLE: Settings = {"notebook-extension/tracker": {"windowingMode": "none"}}
-"""Render all cells at once, instead of when they are scrolled into view."""
+"""JupyterLab settings that render all cells at once, instead of when they are scrolled into view."""
 TOKEN = "labkit-browser-tests"
 READY_S = 60
 START = "import sys; from labkit.command.server import Path, start; start(Path(sys.argv[1]), sys.argv[2:])"
 PAGE_HEIGHT, PAGE_OVERLAP = 1400, 40
-# Pixels from the top of the viewport to the end of the last cell; a huge number until that is rendered.
+# Returns the pixels from the top of `element` to the end of the last cell, or 1e6 until that cell renders.
 LEFT_BELOW = """element => {
   const last = jupyterapp.shell.currentWidget.content.widgets.at(-1).node;
   const top = element.getBoundingClientRect().top;
   return last.isConnected ? Math.max(40, last.getBoundingClientRect().bottom - top + 16) : 1e6;
 }"""
-# Closes the current notebook, waits for its last frames, and returns its kernel's id for OPEN to reuse.
+# Closes the current notebook, lets pending rendering finish, and returns its kernel's id for OPEN to reuse.
 LEAVE = """async () => {
   const old = jupyterapp.shell.currentWidget, {id} = old.context.sessionContext.session.kernel;
   old.dispose();
@@ -62,16 +62,16 @@ OPEN = """async ([path, id]) => {
   await jupyterapp.commands.execute('docmanager:open', {path, kernelPreference: {id}});
 }"""
 CHROMIUM = shutil.which("chromium-headless-shell") or shutil.which("chromium")
-"""The headless shell has the same rendering engine, but does not draw a browser window around the page."""
+"""The browser's path. The headless shell is preferred: it renders alike, without drawing a browser window."""
 CHROMIUM_ARGS = [
     *("--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run"),
     *("--disable-background-networking", "--disable-component-update", "--disable-sync"),
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-    # In pages this short-lived, V8's optimizing compilers and frequent collections cost more than they save.
+    # Disable V8's optimizing compilers and collect garbage less often, which speeds up short-lived pages.
     "--js-flags=--no-turbofan --no-maglev --no-flush-bytecode"
     " --min-semi-space-size=64 --initial-old-space-size=500",
 ]
-# Without a GPU, JupyterLab's loading animations take CPU time from the loading itself.
+# Disables JupyterLab's loading animations, which slow down the page load on a machine without a GPU.
 NO_SPINNERS = ".jp-SpinnerContent, #jupyterlab-splash * { animation: none !important }"
 # Harmless console messages from extensions built against older versions of JupyterLab's packages.
 KNOWN_CONSOLE = ("Unsatisfied version",)
@@ -97,7 +97,7 @@ class Notebook:
     console_errors: list[str] = field(default_factory=list)
 
     def turn_to(self, path: str) -> Notebook:
-        """Open another notebook in this page, for viewing only: it gets no kernel of its own."""
+        """Open another notebook in this page, for viewing only: it reuses the previous notebook's kernel."""
         kernel = self.page.evaluate(LEAVE)
         self.path = path
         self.foreign_requests.clear()
@@ -240,7 +240,7 @@ def _wait_until_ready(lab: Lab, server: subprocess.Popen[bytes], log: Path) -> N
 
 
 def _end(server: subprocess.Popen[bytes]) -> None:
-    """Stop the server and its whole process group."""
+    """Terminate the server. If it has not exited after 20 s, kill its whole process group."""
     server.terminate()
     try:
         server.wait(20)

@@ -18,14 +18,14 @@ PACKAGED = ("labkit", "labs", "datasets", ".ci", "pyproject.toml", "README.md", 
 
 
 def wheel(folder):
-    """Build the wheel in `folder`, and return what to pass to pip."""
+    """Build the wheel in `folder`, and return its path."""
     build = [sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", str(folder)]
     subprocess.run(build, cwd=ROOT, check=True, capture_output=True)
     return str(next(folder.glob("*.whl")))
 
 
 def git_url(folder):
-    """Commit the working tree to a new repository in `folder`, and return what to pass to pip."""
+    """Commit the packaged files to a new repository in `folder`, and return its URL for pip."""
     repository = folder / "repository"
     repository.mkdir()
     for name in PACKAGED:
@@ -37,7 +37,10 @@ def git_url(folder):
 
 
 def install(folder, source=wheel):
-    """Install the package in a new environment, which borrows all dependencies from this one."""
+    """Install the package in a new virtual environment, and return that environment's path.
+
+    `source` is `wheel` or `git_url`. Dependencies are imported from the environment that runs the tests.
+    """
     environment = folder / "venv"
     venv.create(environment, symlinks=True)
     (packages,) = environment.glob("lib/python*/site-packages")

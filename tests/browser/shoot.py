@@ -1,8 +1,7 @@
 """Take screenshots: python -m tests.browser.shoot NOTEBOOK OUTDIR [--run] [--width N] [--dark]
 
 Opens a copy of the notebook, writes one screenshot per page into OUTDIR, and prints the file names. It also
-reports failed cells, requests to other hosts and console errors. The notebook's whole folder is copied, so
-that it can use the files next to it.
+reports failed cells, requests to other hosts and console errors. The notebook runs in a copy of the course.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The catalogue of seeded bugs: each protocol's test systems, invariants, bugs and equivalent mutants."""
+"""The catalogue of seeded bugs: each protocol's test systems, invariants, bugs and equivalent mutants.
+
+`Protocol` in rules.py describes the fields. A `Stage` is an intermediate goal that guides the model checker,
+with the nodes that may act to reach it. `cuts` are crashes in the middle of a handler.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +42,7 @@ FIGURE_8 = (
     Stage(leads("n1", term=3), ("n1", "n3")),
     Stage(lambda views: views["n3"]["log"] == views["n1"]["log"], ("n1", "n3")),
 )
-"""Raft, section 5.4.2: an entry from an older term reaches a majority, but can still be overwritten."""
+"""Stages for Raft's section 5.4.2: an older term's entry reaches a majority, but can still be overwritten."""
 
 
 RAFT = Protocol(
@@ -82,7 +86,7 @@ RAFT_OF_FIVE = Protocol(
         "small": Small(System.of(5, "Raft"), Walk(steps_max=60, duplicates=True), Bounds(states_max=20_000)),
     },
 )
-"""This bug needs five nodes: with three, a candidate's own vote and one more are already a majority."""
+"""Raft on five nodes, for the double-counted vote. With three, one peer's vote completes a majority."""
 
 ONE_BEHIND = (
     Stage(leads("n1", term=1), ("n1", "n2")),
@@ -90,7 +94,7 @@ ONE_BEHIND = (
     Stage(leads("n2", term=2), ("n1", "n2")),
     Stage(length("n2", 2), ("n2", "c1")),
 )
-"""Raft, section 5.3: a new leader has an extra entry, and n3 also lacks the preceding one."""
+"""Stages for Raft's section 5.3: a new leader has two entries, and the follower n3 has neither."""
 
 RAFT_WITH_ONE_BEHIND = Protocol(
     raft,
@@ -101,7 +105,10 @@ RAFT_WITH_ONE_BEHIND = Protocol(
         "small": replace(RAFT.more["small"], stages=ONE_BEHIND, staged=Bounds(within=within(term=3, log=2))),
     },
 )
-"""Timed runs alone miss this bug on some base seeds: only 1 in 70 runs with leader faults finds it."""
+"""Raft with a guided search for `counts_failed_appends`.
+
+Random simulation alone sometimes misses this bug: only 1 in 70 runs with leader faults finds it.
+"""
 
 # -- Paxos ------------------------------------------------------------------------------------
 

@@ -102,7 +102,7 @@ class Proposer(Client):
     def on_message(self, source, message):
         match message:
             case _ if self.operation is None:
-                pass  # it already knows the chosen value
+                pass  # a late reply: this proposer has already learned the chosen value
             case Promise():
                 self.on_promise(source, message)
             case Accepted():

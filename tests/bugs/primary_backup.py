@@ -177,7 +177,7 @@ class Server(Node):
 
 
 class Appender(Client):
-    """Retries with both servers until one responds. Only a primary responds."""
+    """A client that sends each request to both servers, and retries until the primary responds."""
 
     def on_start(self):
         self.operation = None

@@ -185,7 +185,8 @@ class Raft(Node):
         if self.role != "leader":
             return
         self.asked[command] = client
-        if Entry(self.term, command) not in self.log[-8:]:  # an older term's entry may never commit alone
+        # Append a retried command again in a new term: older entries commit only with a current one.
+        if Entry(self.term, command) not in self.log[-8:]:
             self.log = (*self.log, Entry(self.term, command))
             if self.BUG == "answers_before_replicating":
                 self.send(client, Done(command, len(self.log)))
@@ -267,7 +268,7 @@ class Raft(Node):
 
 
 class Appender(Client):
-    """Retries with all nodes until one responds. Only a leader responds."""
+    """A client that broadcasts each command, and retries until a leader responds."""
 
     RETRY_MS = 120
 

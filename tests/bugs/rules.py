@@ -1,4 +1,8 @@
-"""Safety and liveness properties of the seeded-bug protocols, based on node facts and client responses."""
+"""Safety and liveness properties of the seeded-bug protocols.
+
+An invariant here maps a trace event to *facts*: (key, value) pairs. It is violated if one key ever gets two
+different values. Nodes can also report facts themselves, from their ``facts`` method.
+"""
 
 from __future__ import annotations
 
@@ -18,8 +22,8 @@ from labkit.nodes.system import System
 class Protocol:
     """A protocol, its named bugs, and the settings for checking it.
 
-    ``equivalent`` lists mutants that violate nothing, each with the reason. ``beyond`` lists real bugs that
-    the public budget does not find on every seed.
+    ``equivalent`` maps mutants that violate nothing to the reason. ``beyond`` does the same for mutants that
+    a search with the budget of a student's check can miss. ``more`` has keyword arguments for ``portfolio``.
     """
 
     module: ModuleType
@@ -34,7 +38,11 @@ class Protocol:
         return self.module.__name__.rpartition(".")[2]
 
     def program(self, bug: str = "", *, facts: str = "own") -> LocalProgram:
-        """Return the program with `bug`, if any. Nodes report their "own" facts, "none" or "false"."""
+        """Return the protocol's program with `bug` enabled, or the correct program for "".
+
+        `facts` selects the facts that nodes report: their real ones ("own"), "none", or made-up ones that
+        never conflict ("false").
+        """
         named = dict(vars(self.module))
         for name, cls in vars(self.module).items():
             if isinstance(cls, type) and hasattr(cls, "BUG"):
@@ -42,7 +50,10 @@ class Protocol:
         return LocalProgram(named)
 
     def check(self, bug: str = "", *, facts: str = "own", **changes) -> Callable[..., None]:
-        """Return a check that runs the default portfolio on the protocol."""
+        """Return a check that looks for violations by simulation, random walks and model checking.
+
+        `changes` overrides the arguments in ``self.more``.
+        """
 
         def judge(_):
             portfolio(self.program(bug, facts=facts), self.system, **{**self.more, **changes})
@@ -63,7 +74,10 @@ CLAIMS = {"own": {}, "none": {"facts": _nothing}, "false": {"facts": _reassuring
 
 
 def within(**limits):
-    """Bound the observed state, as in ``within(term=2)``. For a tuple, the limit applies to its length."""
+    """Return a predicate that bounds the node states to explore: ``within(term=2)`` requires term <= 2.
+
+    If an attribute is a tuple, the limit applies to its length.
+    """
 
     def judge(_, view):
         sizes = ((view.get(name), most) for name, most in limits.items())
@@ -113,6 +127,7 @@ def chosen(event):
 
 
 def voters_know(run):
+    """Return whether every participant that voted has learned the decision."""
     return all(
         run.observe(id).get("outcome") is not None
         for id in run.system.node_ids
@@ -130,6 +145,7 @@ def linearizable(run):
 
 
 def converged(run):
+    """Return whether all operations have ended, all replicas agree, and no acknowledged add is missing."""
     views = [run.observe(id) for id in run.system.node_ids]
     acked = sum(op.value for op in run.history if op.f == "add" and op.outcome == "ok")
     ended = all(op.returned_us is not None for op in run.history)
@@ -138,6 +154,7 @@ def converged(run):
 
 
 def one_call_an_answer(event):
+    """Invariant: no two calls return the same counter value."""
     if event.kind == "ok":
         yield ("call answered with", event.data), (event.node, event.id)
 
@@ -146,6 +163,7 @@ chosen.kinds = one_call_an_answer.kinds = ("ok",)
 
 
 def not_more_than_called(run):
+    """Return a violation if the counter shows more executions than there were calls."""
     for op in run.history:
         if op.outcome == "ok" and op.result > len(run.history):
             what = f"{op.result} executions for {len(run.history)} calls"

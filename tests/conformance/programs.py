@@ -33,7 +33,7 @@ class Ring(Node):
 
     def begin(self) -> None:
         if self.id == "n1":
-            self.set_timer("begin", 20)  # all nodes have started by then
+            self.set_timer("begin", 20)  # the delay gives all nodes time to start
 
     def on_timer(self, name: Any) -> None:
         self.send("n2", Put(1))
@@ -158,7 +158,7 @@ class Halfway(Ring):
         self.seen = ()
         self.kept = self.storage.get("kept", 0)
         if self.id == "n1" and not self.kept:
-            self.set_timer("begin", 500)  # leaves time to schedule the crash
+            self.set_timer("begin", 500)  # the delay gives the test time to schedule the crash
 
     def on_timer(self, name: Any) -> None:
         self.storage.save(kept=1)
@@ -239,7 +239,7 @@ class Claiming(Ring):
 
 
 class Dicing(Ring):
-    """Its random numbers depend only on the seed, the node id and the incarnation."""
+    """Draws random numbers, which must depend only on the seed, the node id and the incarnation."""
 
     def begin(self) -> None:
         self.seen = (
@@ -250,7 +250,7 @@ class Dicing(Ring):
 
 
 class Shy(Ring):
-    """Overrides ``observe`` to report something other than its attributes. Observing must not affect it."""
+    """Overrides ``observe`` to report values other than its attributes."""
 
     def begin(self) -> None:
         self._looked = []

@@ -1,4 +1,4 @@
-"""Small systems as source text. Each tests a feature that must behave the same on every host."""
+"""Small programs as source text, which must behave the same in the grader's process and in a separate one."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ HEAD = "from given import *\nfrom labkit.message import message\nfrom enum impor
 
 @dataclass(frozen=True, slots=True)
 class Small:
-    """One system: the learner's source text, its nodes and clients, and the faults to inject."""
+    """A test case: the student's source text, its nodes and clients, and the nodes to crash."""
 
     name: str
     text: str

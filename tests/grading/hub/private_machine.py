@@ -1,11 +1,11 @@
 """A disposable machine for the hub tests: Linux namespaces with their own accounts, processes and network.
 
-It has a copy of /etc, and empty /srv, /var/log and /var/mail, so the tests do not modify the host. Home
-directories are in /srv/home, because the repository may be in /home. Its init process blocks on a pipe, so
-the whole machine also shuts down if pytest is killed.
+The machine has a copy of /etc, and empty /srv, /var/log and /var/mail, so the tests do not modify the host.
+Home directories are in /srv/home, because the repository may be in /home. The machine's init process blocks
+on a pipe from pytest, so the machine shuts down even if pytest is killed.
 
-It sees the host's cgroups only if a test asks for them. Its commands then run in a new cgroup below the
-test's own, which also caps their memory. That needs cgroup v1: v2 would require moving other processes.
+The host's cgroups are hidden unless a test passes `with_cgroups`. Commands then run in a new child of the
+test's cgroup, with a memory limit. That needs cgroup v1: v2 would require moving other processes.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ class Machine:
     init: int
     """The pid of the machine's init process on the host."""
     cgroups: dict[str, Path]
-    """The cgroup in which its commands run, for each controller; empty if it has none."""
+    """Maps each cgroup controller to the cgroup of the machine's commands; empty if cgroups are hidden."""
 
     def hide_cgroups(self) -> None:
         self.run("sh", "-c", "[ ! -d /sys/fs/cgroup ] || mount -t tmpfs tmpfs /sys/fs/cgroup")
@@ -108,7 +108,7 @@ class Machine:
     def processes(self, uid: int | None = None) -> list[Process]:
         found = []
         for entry in self.path("/proc").glob("[0-9]*"):
-            with suppress(OSError):  # it has just exited
+            with suppress(OSError):  # the process may have exited since the listing
                 owner = int((entry / "status").read_text().split("\nUid:")[1].split()[0])
                 command = (entry / "cmdline").read_text(errors="replace").replace("\0", " ")
                 found.append(Process(int(entry.name), owner, command))
@@ -135,7 +135,10 @@ def environment() -> dict[str, str]:
 
 @contextmanager
 def own_cgroup(wanted: bool) -> Iterator[dict[str, Path]]:
-    """Create a temporary v1 cgroup below this process's own. Yield {} if the host does not allow it."""
+    """Create a temporary child of this process's v1 cgroup, and yield its folder for each controller.
+
+    Yield {} if `wanted` is false or the host does not allow it.
+    """
     group, name = {}, f"labkit-test-{uuid.uuid4().hex}"
     with suppress(cgroups.CgroupError, OSError):
         own = cgroups.current()

@@ -41,7 +41,7 @@ def check_runaway(machine, student, folder):
     assert (NOTICE in output, "-9" in output) == (True, True), output
 
     student.start_cell(RUNAWAY)
-    title = student.page.locator(".jp-Dialog-header:not(:empty)")  # rendered later than its dialog
+    title = student.page.locator(".jp-Dialog-header:not(:empty)")  # the dialog's title is empty at first
     outcome = title.or_(student.page.get_by_text("It survived")).first.inner_text()
     assert "Kernel Restarting" in outcome, outcome
     student.page.locator(".jp-Dialog .jp-mod-accept").click()
@@ -55,7 +55,10 @@ def check_runaway(machine, student, folder):
 
 
 def _long_lived(machine, student):
-    """The server, its kernels and Ray's daemons. Ray's workers come and go, and change their names."""
+    """Return the student's server, kernel and Ray daemon processes.
+
+    Ray's workers are excluded, because they start, exit and change their names during normal operation.
+    """
     words = ("/labkit-singleuser ", "-m ipykernel_launcher ", "/raylet/raylet ", "/gcs_server ")
     processes = machine.processes(machine.uid(student.name))
     return {one for one in processes if any(word in one.command for word in words)}

@@ -1,4 +1,4 @@
-"""A simulated student who uses the hub of a private machine through Chromium (Playwright)."""
+"""A simulated student who uses the test JupyterHub (see private_machine.py) through Chromium."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ NO_AUTOSAVE = """async () => {
   const id = 'docmanager:toggle-autosave';
   if (jupyterapp.commands.isToggled(id)) await jupyterapp.commands.execute(id);
 }"""
-"""Disables autosave. If it overlapped an explicit save, JupyterLab would ask before overwriting the file."""
+"""Disables autosave: if an autosave overlaps an explicit save, JupyterLab asks before overwriting."""
 FETCH = """async ([method, path]) => {
   const xsrf = document.cookie.match(/_xsrf=([^;]+)/)[1];
   return (await fetch(path, {method, headers: {'X-XSRFToken': xsrf}})).status;
@@ -78,7 +78,10 @@ def chromium_on(machine: Machine, folder: Path) -> Iterator[object]:
 
 
 class Student:
-    """One student's browser session. Slow steps are split into start and finish, so students can overlap."""
+    """One student's browser session.
+
+    Slow steps have separate start and finish methods, so that several students can run them concurrently.
+    """
 
     def __init__(self, browser, name: str, password: str, url: str = URL) -> None:
         self.name, self.password, self.url = name, password, url
@@ -104,7 +107,7 @@ class Student:
         return viewer.inner_text()
 
     def _call(self, function: str, argument: object = None):
-        """Like ``page.evaluate``, but with a timeout: an unexpected dialog would block it forever."""
+        """Call a JavaScript function in the page, with a timeout in case an unexpected dialog blocks it."""
         late = f"new Promise((_, fail) => setTimeout(() => fail(Error('timed out')), {TIMEOUT_MS}))"
         return self.page.evaluate(f"value => Promise.race([({function})(value), {late}])", argument)
 

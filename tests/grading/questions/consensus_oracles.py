@@ -13,7 +13,7 @@ from tests.grading.questions.replication_oracles import closure
 
 
 def drawn_history(drawing):
-    """The operations as (start, end, client, verb, register, value), in order of their start."""
+    """Read a figure's operations as (start, end, client, verb, register, value), sorted by start time."""
     history = []
     for left, right, y in drawing.boxes():
         start, end = (drawing.label_near((x, 0), r"\d+") for x in (left, right))
@@ -28,7 +28,10 @@ def drawn_history(drawing):
 
 
 def has_legal_order(history, required, order=()):
-    """Whether some order that extends `order` and keeps the required pairs makes every read correct."""
+    """Return whether the prefix `order` extends to a total order in which reads return the latest write.
+
+    For each pair (a, b) in `required`, a must come before b.
+    """
     remaining = [op for op in history if op not in order]
     state = {op[4]: op[5] for op in order if op[3] == "write"}
     return not remaining or any(
@@ -190,7 +193,7 @@ def client_sessions(page):
 
 @cache
 def byzantine_sizes(n):
-    """The largest f with a quorum size that is both safe and available, and the smallest such size."""
+    """Return the most Byzantine faults that n replicas tolerate, and the smallest safe quorum for them."""
 
     def overlap(size):
         return len(set(range(size)) & set(range(n - size, n)))
@@ -217,7 +220,7 @@ def pbft_quorums(page):
         )
 
     def vouched_for(last):
-        """Test that a correct replica has sent the result, whichever f replicas are faulty."""
+        """Return whether the replies up to row `last` prove that a correct replica sent some result."""
         sent = {(by, result) for row, by, result in replies if row <= last}
         liars = {a for (a, _), (b, _) in combinations(sent, 2) if a == b}
         suspects = [set(s) for s in combinations((f"n{i + 1}" for i in range(n)), f) if liars <= set(s)]

@@ -20,7 +20,7 @@ def find(pattern, text):
 
 
 def only(values):
-    """The single distinct value. Several would mean that the question has several defensible answers."""
+    """Assert that all values are equal, and return that value. Otherwise the question is ambiguous."""
     distinct = set(values)
     assert len(distinct) == 1, f"expected one possible answer, found {distinct}"
     return distinct.pop()

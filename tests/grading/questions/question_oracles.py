@@ -1,15 +1,15 @@
-"""Independent solvers for every kind of question.
+"""Test oracles: an independent solver for every kind of generated exam question.
 
-Each takes a `Page` and returns the answers of its parts, with a set for "choose all that apply". They work
-from the definitions, by enumeration where there is something to enumerate, and share no code with the
-generators. Their assertions reject an instance that is impossible or has two reasonable readings.
+A solver takes a `printed_page.Page` and returns one answer per subquestion, with a set for "choose all that
+apply". Solvers work from the definitions, by brute force where possible, and share no code with the question
+generators. Their assertions reject a question that is impossible or ambiguous.
 """
 
 from tests.grading.questions import consensus_oracles, data_oracles, replication_oracles, storage_oracles
 
 
 def oracle_for(kind):
-    """The solver of a kind, which is the function of the same name."""
+    """Return the solver for this kind of question: the function whose name is `kind`."""
     modules = (replication_oracles, consensus_oracles, data_oracles, storage_oracles)
     (solve,) = (getattr(module, kind) for module in modules if hasattr(module, kind))
     return solve

@@ -198,7 +198,7 @@ def or_set_merge(page):
     initial = re.findall(r"(\w+) \(tag \d+\)", page.text)
 
     def elements(updates):
-        """Add wins: an element is present if one of its adds happened before none of its removes."""
+        """Return the OR-set's elements: those that have an add which no remove has observed."""
         adds = [(0, name) for name in initial] + [(u[0], u[3]) for u in updates if u[2] == "adds"]
         removes = [(name, past | {0}) for _, _, verb, name, past in updates if verb == "removes"]
         return {name for step, name in adds if not any(name == n and step in past for n, past in removes)}
