@@ -76,8 +76,8 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
     if hasattr(config, "workerinput"):
         return  # a pytest-xdist worker, which reports to the main process
     stats = terminalreporter.stats
-    odd = {report.nodeid for kind in ("failed", "error") for report in stats.get(kind, ())}
-    passed = [report.nodeid for report in stats.get("passed", ()) if report.nodeid not in odd]
+    failed = {report.nodeid for kind in ("failed", "error") for report in stats.get(kind, ())}
+    passed = [report.nodeid for report in stats.get("passed", ()) if report.nodeid not in failed]
     with PASSED.open("a", encoding="utf-8") as file:
         file.writelines(f"{id.removesuffix(GROUP)}\n" for id in passed)
 

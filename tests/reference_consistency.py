@@ -51,7 +51,7 @@ def _client(op: Operation) -> Any:
     return op.process
 
 
-def _closed(relation: Relation) -> Relation:
+def _transitive_closure(relation: Relation) -> Relation:
     closed = set(relation)
     while True:
         new = {(a, d) for a, b in closed for c, d in closed if b == c} - closed
@@ -60,7 +60,7 @@ def _closed(relation: Relation) -> Relation:
         closed |= new
 
 
-def _counting(history: History) -> list[Operation]:
+def _relevant_operations(history: History) -> list[Operation]:
     """Return the operations that constrain an order: completed reads, and all writes."""
     return [op for op in history if op.outcome == "ok" or op.f == "write"]
 
@@ -77,12 +77,12 @@ def _causal(operations: Sequence[Operation]) -> Relation | None:
         write = _writer(op, operations) if op.f == "read" and op.result is not None else None
         if write is not None:
             edges.add((write.id, op.id))
-    closed = _closed(edges)
+    closed = _transitive_closure(edges)
     return None if any(a == b for a, b in closed) else closed
 
 
 def is_sequential(history: History) -> bool:
-    operations = _counting(history)
+    operations = _relevant_operations(history)
     order = _session_order(operations)
     return exists_order(operations, Register(), lambda a, b: (a.id, b.id) in order)
 
@@ -97,19 +97,19 @@ def _views(operations: Sequence[Operation], order: Relation) -> bool:
 
 
 def is_causal(history: History) -> bool:
-    operations = _counting(history)
+    operations = _relevant_operations(history)
     order = _causal(operations)
     return order is not None and _views(operations, order)
 
 
 def is_pram(history: History) -> bool:
-    operations = _counting(history)
+    operations = _relevant_operations(history)
     return _views(operations, _session_order(operations))
 
 
 def is_converging(history: History) -> bool:
     """Return whether the history is causally convergent: one causal order of writes explains all reads."""
-    operations = _counting(history)
+    operations = _relevant_operations(history)
     order = _causal(operations)
     if order is None:
         return False
@@ -134,16 +134,16 @@ def _guaranteed(*names: str) -> Callable[[History], bool]:
     """Return a brute-force checker for the named session guarantees (Terry et al. 1994)."""
 
     def holds(history: History) -> bool:
-        operations = _counting(history)
+        operations = _relevant_operations(history)
         reads = [op for op in operations if op.f == "read"]
         seen = {_writer(r, operations).id for r in reads if r.result is not None}
         writes = [w for w in operations if w.f == "write" and (w.outcome == "ok" or w.id in seen)]
-        return any(_keeps(order, operations, names) for order in permutations(writes))
+        return any(_satisfies(order, operations, names) for order in permutations(writes))
 
     return holds
 
 
-def _keeps(order: Sequence[Operation], operations: Sequence[Operation], names: Sequence[str]) -> bool:
+def _satisfies(order: Sequence[Operation], operations: Sequence[Operation], names: Sequence[str]) -> bool:
     rank = {w.id: i for i, w in enumerate(order)}
     for a in operations:
         for b in operations:

@@ -22,7 +22,7 @@ from labkit.runs.nemesis import swarm
 from labkit.runs.simulation import Simulation
 
 UNTIL_MS = 800
-PATIENCE_S = 60
+TIMEOUT_S = 60
 
 
 def differs_in_another_process(bundle: Bundle, system: System, *, seed: object = 0) -> str | None:
@@ -33,29 +33,29 @@ def differs_in_another_process(bundle: Bundle, system: System, *, seed: object =
     import subprocess  # imported late, because some platforms have no subprocesses
 
     other = "1" if os.environ.get("PYTHONHASHSEED", "random") != "1" else "2"
-    asked = json.dumps([bundle.encoded(), system.encoded(), str(seed)])
+    request = json.dumps([bundle.encoded(), system.encoded(), str(seed)])
     root = str(Path(__file__).resolve().parent.parent)
     path = os.pathsep.join([root, *filter(None, [os.environ.get("PYTHONPATH")])])
     done = subprocess.run(
         [sys.executable, "-c", "from tests.second_process import answer; answer()"],
-        input=asked, text=True, capture_output=True, timeout=PATIENCE_S,
+        input=request, text=True, capture_output=True, timeout=TIMEOUT_S,
         env={**os.environ, "PYTHONHASHSEED": other, "PYTHONPATH": path}, check=False,
     )  # fmt: skip
     if done.returncode:
         return f"the program does not run in another process: {done.stderr.strip().splitlines()[-1]}"
-    here = _played(LocalProgram(bundle.load().namespace), system, str(seed))
+    here = _simulated_steps(LocalProgram(bundle.load().namespace), system, str(seed))
     there = json.loads(done.stdout)
-    return None if here == there else _parting(here, there)
+    return None if here == there else _describe_divergence(here, there)
 
 
 def answer() -> None:
     """Run the second process: read a program and a system from stdin, and write the run to stdout."""
     bundle, system, seed = json.loads(sys.stdin.read())
     program = LocalProgram(Bundle.from_encoded(bundle).load().namespace)
-    print(json.dumps(_played(program, System.from_encoded(system, program.classes), seed)))
+    print(json.dumps(_simulated_steps(program, System.from_encoded(system, program.classes), seed)))
 
 
-def _played(program: LocalProgram, system: System, seed: str) -> list[list[Any]]:
+def _simulated_steps(program: LocalProgram, system: System, seed: str) -> list[list[Any]]:
     """Simulate the program, and return each handler's triggering event followed by its sorted effects."""
     run = Simulation(program, system, seed=seed)
     swarm(run, UNTIL_MS)
@@ -70,7 +70,7 @@ def _played(program: LocalProgram, system: System, seed: str) -> list[list[Any]]
     return [[step[0], *sorted(step[1:], key=canonical)] for step in steps]
 
 
-def _parting(here: list[Any], there: list[Any]) -> str:
+def _describe_divergence(here: list[Any], there: list[Any]) -> str:
     nothing: list[Any] = [[0, "nothing", ""]]
     pairs = zip_longest(here, there, fillvalue=nothing)
     one, two = next((a, b) for a, b in pairs if a != b)

@@ -21,34 +21,34 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("notebook", type=Path)
     parser.add_argument("outdir", type=Path)
     parser.add_argument("--run", action="store_true", help="run all cells first")
-    parser.add_argument("--width", type=int, default=1280, help="of the window, in pixels")
+    parser.add_argument("--width", type=int, default=1280, help="the window width in pixels")
     parser.add_argument("--dark", action="store_true", help="JupyterLab's dark theme")
-    parser.add_argument("--timeout-s", type=float, default=300, help="for running all cells")
-    asked = parser.parse_args()
-    if not asked.notebook.is_file():
-        parser.error(f"there is no notebook {asked.notebook}")
-    return asked
+    parser.add_argument("--timeout-s", type=float, default=300, help="the time limit for running all cells")
+    options = parser.parse_args()
+    if not options.notebook.is_file():
+        parser.error(f"there is no notebook {options.notebook}")
+    return options
 
 
 def complaints(notebook: Notebook) -> list[str]:
     """Return all problems that occurred in the page."""
     return [
         *notebook.errors(),
-        *(f"asked another host: {url}" for url in notebook.foreign_requests),
+        *(f"request to another host: {url}" for url in notebook.foreign_requests),
         *(f"console: {text}" for text in notebook.console_errors),
     ]
 
 
 def main() -> int:
     """Take the screenshots and print a report. Return 1 if there were problems."""
-    asked = arguments()
+    options = arguments()
     with TemporaryDirectory(prefix="course-") as folder:
-        root, path = copy_beside(asked.notebook, Path(folder))
-        with jupyterlab(root, DARK if asked.dark else {}) as lab, chromium() as browser:
-            notebook = open_notebook(browser, lab, path, asked.width)
-            if asked.run:
-                notebook.run_all(asked.timeout_s)
-            for picture in notebook.screenshots(asked.outdir, asked.notebook.stem):
+        root, path = copy_beside(options.notebook, Path(folder))
+        with jupyterlab(root, DARK if options.dark else {}) as lab, chromium() as browser:
+            notebook = open_notebook(browser, lab, path, options.width)
+            if options.run:
+                notebook.run_all(options.timeout_s)
+            for picture in notebook.screenshots(options.outdir, options.notebook.stem):
                 print(picture)
             found = complaints(notebook)
             notebook.close()
