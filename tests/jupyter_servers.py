@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from labkit.notebook.saving import VIEW
+from tests.direct_http import fetch
 
 TOKEN = "labkit-tests"
 READY_S = 120
@@ -66,9 +67,7 @@ class Server:
         data, method = (None, "GET") if body is None else (json.dumps(body).encode(), "PUT")
         request = urllib.request.Request(self.url + path, data, {"Authorization": f"token {TOKEN}"})
         request.method = method
-        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(request, timeout=READY_S) as response:
-            return str(response.read().decode())
+        return fetch(request, READY_S).decode()
 
     def save(self, name: str, cell_id: str) -> tuple[bool, bool]:
         """Save a notebook.  Return whether its widget is still there, and whether OWN_HOOK ran."""

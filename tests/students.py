@@ -16,6 +16,7 @@ from typing import Any
 from jupyter_client.blocking import BlockingKernelClient
 
 from labkit.cluster.host.machine import started, strike
+from tests.direct_http import fetch
 from tests.ray_runs import ROOT, eventually
 
 TIMEOUT_S = 600
@@ -97,5 +98,4 @@ class Student:
     def _request(self, path: str, body: object = None) -> bytes:
         data = None if body is None else json.dumps(body).encode()
         request = urllib.request.Request(self._url + path, data, {"Authorization": f"token {self._token}"})
-        with urllib.request.urlopen(request, timeout=TIMEOUT_S) as response:
-            return bytes(response.read())
+        return fetch(request, TIMEOUT_S)

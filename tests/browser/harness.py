@@ -36,6 +36,8 @@ from urllib.parse import quote, urlsplit
 
 from playwright.sync_api import Browser, ConsoleMessage, Page, Request, sync_playwright
 
+from tests.direct_http import fetch
+
 ROOT = Path(__file__).resolve().parents[2]
 Settings = Mapping[str, Mapping[str, str]]
 DARK: Settings = {"apputils-extension/themes": {"theme": "JupyterLab Dark"}}
@@ -186,8 +188,7 @@ def _call(lab: Lab, method: str, path: str) -> Any:
     """Send a request to the server's REST API. Return the JSON response, or None if it is empty."""
     request = urllib.request.Request(lab.base + path, method=method)
     request.add_header("Authorization", f"token {TOKEN}")
-    with urllib.request.urlopen(request, timeout=30) as answer:
-        body = answer.read()
+    body = fetch(request, timeout_s=30)
     return json.loads(body) if body else None
 
 
