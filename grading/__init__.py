@@ -13,7 +13,7 @@ released_paths.install()
 
 
 def command() -> int:
-    """The ``labkit-grader`` script. Unlike ``python -m``, it never imports from the current folder."""
+    """Run the ``labkit-grader`` script. Unlike ``python -m``, it never imports from the current folder."""
     if find_spec("labkit") is None:
         sys.exit("The grader needs the labkit package. Install it from the same URL; see docs/grading.md.")
     from grading.__main__ import main

@@ -75,7 +75,7 @@ def _build(given: argparse.Namespace) -> int:
 
 
 def _declared(given: argparse.Namespace) -> dict[str, Change]:
-    """The author's classification of the edited exercises."""
+    """Return the kind of edit declared for each exercise with --reworded, --relaxed or --changed."""
     stated = [(id, Change(kind)) for kind in (REWORDED, RELAXED) for id in getattr(given, kind, ())]
     stated += [(id, Change(CHANGED, (note,))) for id, note in getattr(given, CHANGED, ())]
     if stated and given.check:

@@ -1,7 +1,7 @@
-"""Find the answers in a submitted notebook's cells, and repair common accidents.
+"""Find the answers in a submitted notebook's cells, and repair common editing mistakes.
 
-Answers are recognised by their ``@exercise`` decorator, not by the cell that they are in. Each
-repair, and each change to a check cell, is reported in a flag.
+Answers are recognised by their ``@exercise`` decorator, not by the cell that they are in. A restored cell
+type or decorator is reported in a flag: a message that asks the instructor to review the grade.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class Repaired:
     cells: tuple[Cell, ...]
     flags: tuple[str, ...]
     program: tuple[tuple[str, str], ...] = ()
-    """For a project that has been started: each milestone, with the text of the program."""
+    """A (milestone id, program source) pair per milestone. Empty unless this is a project with a program."""
 
     @property
     def written(self) -> dict[tuple[str, str], str]:
@@ -126,9 +126,10 @@ def _restore_decorators(lab: CourseLab, cells: list[Cell]) -> Iterator[str]:
 
 
 def _exercise_with(lab: CourseLab, function: Definition, cell: Cell) -> str:
-    """Return the exercise that an undecorated function answers, or "" if that is unclear.
+    """Return the id of the exercise that an undecorated function answers, or "" if that is unclear.
 
-    This is its cell's exercise, or else the only exercise with the same function name and parameters.
+    Prefer the exercise that the cell belongs to, if it has a function of this name. Otherwise, exactly one
+    exercise must have a function of this name, and the parameters must match.
     """
     candidates = lab.exercises_by_function.get(function.name, [])
     if (own := exercise_of(cell.id)) in candidates:
@@ -159,7 +160,8 @@ def _repeated_answers(cells: Sequence[Cell]) -> Iterator[str]:
     versions: dict[tuple[str, str], set[str]] = {}
     for use in (use for cell in cells if cell.cell_type == "code" for use in parsed(cell.source).every):
         found = {(marked_exercise(one), one.name): one for one in answers_within(use) if not is_stub(one)}
-        for key, function in found.items():  # the branches of one ``if`` are one answer
+        # Definitions in different branches of one ``if`` statement count as a single answer.
+        for key, function in found.items():
             versions.setdefault(key, set()).add(ast.dump(function))
     for (exercise, _), texts in versions.items():
         if len(texts) > 1:

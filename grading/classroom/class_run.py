@@ -1,4 +1,8 @@
-"""Incremental grading of a class: grade the changed submissions, then rebuild the tables from all records."""
+"""Incremental grading of a class: grade the changed submissions, then rebuild the tables from all records.
+
+A record is one student's result for one lab. The policy (due dates, extensions and manual points) is
+reapplied to every record on each run, without rerunning the checks.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +45,7 @@ class Outcome:
     rows: int = 0
     flagged: int = 0
     rescored: int = 0
-    """Submissions that were not regraded, but whose score changed with the policy."""
+    """The number of submissions whose score changed because of the policy, without a regrade."""
     reports: list[str] = field(default_factory=list)
     """A summary line for each submission whose score or flags changed when the policy was reapplied."""
 
@@ -88,7 +92,7 @@ class ClassRun:
             print(f"{error}\nStopped after {done} of {len(pending)}. Run the same command to resume.".strip())
 
     def require_secret(self) -> None:
-        """Raise CourseError if the class was graded with a secret that is now missing."""
+        """Raise CourseError if earlier grades used a secret for their random seeds, and it is now missing."""
         graded = (self.store.read(key) for key in self._locations if key in self.store.history)
         if not self._worker.grading.settings.is_secret and any(record.get("secret") for record in graded):
             raise CourseError(
@@ -127,7 +131,7 @@ class ClassRun:
                     self._locations.setdefault((student, name), missing_submission(folder, name, lab))
 
     def _identity(self, student: str) -> dict[str, Any]:
-        """Return the student's identifiers, from the first of their records that has an origin."""
+        """Return the student's identifiers, from their first record that has submission metadata."""
         origins = (self.store.read(key).get("origin", {}) for key in self.store.history if key[0] == student)
         return {key: value for key, value in next(filter(None, origins), {}).items() if key in PERSONAL}
 
@@ -186,18 +190,25 @@ class ClassRun:
             if record != stored:
                 self.store.add(record)
                 self._report_change(key, stored, record)
-            record.pop("graded_at", None)  # so that the same submissions give the same tables
+            # Omit the grading time, so that the same submissions always produce identical output files.
+            record.pop("graded_at", None)
             yield record
 
     def _report_change(self, key: Key, old: Record, new: Record) -> None:
-        """Report a changed score or new flags. Scores are compared only if `old` has the policy's fields."""
+        """Add a summary line to the outcome if the score changed or there are new flags.
+
+        Scores are not compared if `old` is from an earlier release, which did not store the policy's effects.
+        """
         is_rescored = "policy_flags" in old and final_score(old) != final_score(new)
         if is_rescored or set(new["flags"]) - set(old["flags"]):
             self.outcome.reports.append(summary(new) + f"   (was {final_score(old):g})" * is_rescored)
         self.outcome.rescored += is_rescored and key not in self._regraded
 
     def _counted(self, records: Iterable[Record], models: dict[str, Record]) -> Iterator[Record]:
-        """Yield the records while counting them, and save one per lab in `models` as a template."""
+        """Yield the records, and count them in ``self.outcome``.
+
+        Also save one record per lab in `models`, as a template for students who have no submission.
+        """
         for record in records:
             if record["max_score"]:
                 models[lab_of(record)] = record
@@ -211,5 +222,6 @@ class ClassRun:
 
 def _progress(total: int) -> tqdm:
     """Return a progress bar with the time remaining. It is shown only if stderr is a terminal."""
-    tqdm.monitor_interval = 0  # its thread would make forking unsafe
+    # Disable tqdm's monitor thread, because forking a multithreaded process is unsafe.
+    tqdm.monitor_interval = 0
     return tqdm(total=total, bar_format=BAR, smoothing=0, leave=False, disable=None if total else True)

@@ -1,4 +1,4 @@
-"""The ``grade`` and ``diff`` commands."""
+"""Command-line handling for ``grade``, which grades a class, and ``diff``, which shows changed grades."""
 
 from __future__ import annotations
 
@@ -74,7 +74,8 @@ def _grade(given: argparse.Namespace) -> int:
     found = locate(given.submissions, labs, labs[0].id if given.lab else "")
     locations = [one for one in found if given.submissions.resolve() / one.student != given.out.resolve()]
     if given.host == "sandbox" and not given.ray:
-        sandbox.require()  # checked last, so that configuration errors are reported on any machine
+        # Check the sandbox after the settings, so that their errors also show on a machine without one.
+        sandbox.require()
     private = [given.submissions, given.out, given.root / "grading", given.root / ".labkit"]
     grading = Grading(settings, given.out, given.host, given.budget, given.nbval)
     with exclusive_run(given.out):

@@ -11,7 +11,7 @@ from labkit.nodes.plain import counted
 
 
 def differences(store: Store, lab: str = "") -> Iterator[str]:
-    """Compare the last two records of each submission."""
+    """Yield the lines of a report that compares the last two gradings of each submission."""
     regraded = changed = 0
     for key, entries in sorted(store.history.items()):
         if lab and key[1][:2] != lab.zfill(2):
@@ -23,7 +23,8 @@ def differences(store: Store, lab: str = "") -> Iterator[str]:
         if old is None or new is None:
             continue
         regraded += 1
-        has_policy = "policy_flags" in old and "policy_flags" in new  # earlier releases did not store it
+        # Records from earlier releases lack the late-policy and manual-point fields needed for a comparison.
+        has_policy = "policy_flags" in old and "policy_flags" in new
         by_checks, by_policy = list(_changed_checks(old, new)), list(_changed_policy(old, new)) * has_policy
         if by_checks or by_policy:
             changed += 1

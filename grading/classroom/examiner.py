@@ -1,7 +1,8 @@
-"""Run one question's checks on a student's work.
+"""Run the checks of one question (a graded exercise or notebook part) on a student's code.
 
-Failed checks are retried with the cells below the check cell in effect, and then without the student's
-scratch code, in case the notebook's layout rather than the answer caused the failure.
+A failure may come from the notebook's layout rather than from the answer, so it gets up to two retries. The
+first also loads the cells below the check cell. The second removes scratch code: top-level experiments that
+modify variables used by the answers.
 """
 
 from __future__ import annotations
@@ -60,9 +61,10 @@ class Examiner:
         checks: Sequence[Check],
         program: Callable[[Collection[str]], Bundle],
     ) -> list[Verdict]:
-        """Run the checks on ``program(ids)``, which adds the reference solutions of the exercises `ids`.
+        """Run the checks, and return their verdicts.
 
-        If a check stops at an unwritten later exercise, it is rerun with the reference solutions it needs.
+        ``program(ids)`` builds the student's program plus the reference solutions of the exercises `ids`. If
+        a check needs a later exercise that the program lacks, it is rerun with that reference solution.
         """
         verdicts = judge.verdicts(program(()), {check.name for check in checks}, self.seed, self.budget)
         for place, (check, verdict) in enumerate(zip(checks, verdicts, strict=True)):
@@ -79,7 +81,8 @@ class Examiner:
         passed = [check for check in lab.checks if check.name in names]
         if len(passed) in (0, len(verdicts)) or False in map(self._passes_when_empty.get, passed):
             return False
-        with judging(lab, self.host) as judge:  # use fresh processes, because the result is cached
+        # The result is cached for all students, so compute it in processes that have run no student code.
+        with judging(lab, self.host) as judge:
             for check in passed:
                 if check not in self._passes_when_empty:
                     self._passes_when_empty[check] = self.verdicts(judge, do_nothing(lab), [check])[0].passed

@@ -22,13 +22,17 @@ GRADER_FAILED = "The grader could not finish this submission. Your instructor wi
 def for_student(record: Record) -> Record:
     """Return a copy without grader errors, instructor-only flags or the directory part of local paths."""
     flags = [GRADER_FAILED] if record.get("failed") else without_policy(record)["flags"]
-    if doubts := "; ".join(Origin(**record.get("origin", {})).doubts):  # they may name other students
+    # Remove the warnings from ``collect``, because they may name other students.
+    if doubts := "; ".join(Origin(**record.get("origin", {})).doubts):
         flags = [rest for flag in flags if (rest := flag.removeprefix(doubts).removeprefix("; "))]
     return record | {"flags": _without_paths(flags), "questions": _without_paths(record["questions"])}
 
 
 def counterexample_of(check: CheckResult) -> Counterexample | None:
-    """Decode a check's counterexample, if possible. Placeholder classes avoid running student code."""
+    """Decode a check's counterexample. Return None if it is missing or invalid.
+
+    Its messages and enums are decoded into placeholder classes, so that no student code has to run.
+    """
     if "counterexample" not in check:
         return None
     shapes: dict[str, Any] = {}
@@ -64,7 +68,11 @@ def _without_paths(value: Any) -> Any:
 
 @cache
 def _local_folders() -> re.Pattern[str]:
-    """Return a regex for the directory of a local path or any Python file, but not a key like "/a/b"."""
+    """Return a regex that matches the directory part of file paths in a message.
+
+    It matches paths of Python files, and paths below known folders such as the home directory. Other strings
+    with slashes, such as the key "/a/b" of a key-value store, do not match.
+    """
     places = (Path(labkit.__file__).parents[1], sys.prefix, sys.base_prefix, Path.home(), Path.cwd())
     known = sorted({str(place) for place in (*places, tempfile.gettempdir())} - {"/"}, key=len, reverse=True)
     folders = r"(?:[^\s/'\"]+/)*"

@@ -36,7 +36,7 @@ def digest(parts: Iterable[str | bytes]) -> str:
 
 
 def of_checks(lab: CourseLab) -> str:
-    """Return a digest of the lab's checks, given code and reference solutions, and of the grader's code."""
+    """Return a digest of the lab's checks, provided code and reference solutions, and of the grader."""
     paths = [*lab.lab.files("given"), *lab.lab.files("checks"), *lab.files("hidden")]
     earlier = [of_checks(open_lab(id, lab.lab.root)) for id in earlier_labs(lab.lab.given_source)]
     cells = (cell for part in lab.parts for cell in part.cells if cell.kind in ("setup", "given", "exercise"))
@@ -44,13 +44,13 @@ def of_checks(lab: CourseLab) -> str:
 
 
 def of_files(folder: Path) -> str:
-    """Return a digest of the submitted files that the grader reads, and of the names of ``unread_files``."""
+    """Return a digest of a submission: the files that the grader reads, and the names of those it skips."""
     parts = [part for path in submitted_files(folder) for part in (path.name, content_of(path))]
     return digest([*parts, *(path.name for path in unread_files(folder))])
 
 
 def submitted_files(folder: Path) -> Iterator[Path]:
-    """Yield the paths of a submission's notebooks, archives and programs, its timestamp and its origin."""
+    """Yield the paths of a submission's notebooks, archives, programs, timestamp and metadata file."""
     try:
         yield from gradable_files(folder)[: NOTEBOOKS_MAX + 1] if not folder.is_symlink() else ()
         yield from () if folder.is_symlink() or WITHOUT_PROJECTS.match(folder.name) else python_files(folder)

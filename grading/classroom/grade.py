@@ -1,6 +1,7 @@
-"""Grade one submission, independently of all others, and produce its record.
+"""Grade one submission, independently of all others, and produce its grade record.
 
-A record is plain JSON. The ``report`` module derives the output tables from the records.
+A record is plain JSON. The ``report`` module derives the output tables from the records. Points are awarded
+per question: either an exercise (1.2) or a part (1.A), which tests all the answers of a notebook together.
 """
 
 from __future__ import annotations
@@ -39,7 +40,11 @@ __all__ = ["REVIEW", "Grading", "Record", "answers_digest", "save_counterexample
 
 @dataclass(frozen=True)
 class Grading:
-    """Grades submissions with the given settings, host type and check budget, and writes files to `out`."""
+    """Grades submissions, and writes their counterexample files below `out`.
+
+    `host` says where student code runs: "sandbox", "process" or "local". `budget` selects how many runs each
+    check makes.
+    """
 
     settings: Settings
     out: Path
@@ -50,7 +55,8 @@ class Grading:
     def grade(self, submission: Submission) -> Record:
         """Grade one submission. A grader error is reported in the record instead of being raised.
 
-        The penalty is provisional: ``Policy.apply`` replaces it with the one for this student.
+        The late penalty is provisional: ``Policy.apply`` recomputes it with the student's extensions and slip
+        days (penalty-free late days).
         """
         record = self._empty(submission)
         if submission.lab is None or submission.problem:
@@ -94,7 +100,8 @@ class Grading:
         verdicts = self._verdicts(lab, work)
         questions: dict[str, QuestionResult] = {}
         credited: set[str] = set()
-        for question in sorted(verdicts, key=lambda id: id not in lab.exercises):  # parts depend on exercises
+        # Score the exercises first, because a part earns points only if one of its exercises does.
+        for question in sorted(verdicts, key=lambda id: id not in lab.exercises):
             earns = self._earns_points(lab, question, verdicts[question], credited)
             questions[question] = self._question(lab, verdicts[question], earns)
             if earns and any(verdict.passed for verdict in verdicts[question]):
@@ -128,7 +135,8 @@ class Grading:
                     continue
                 verdicts = self._examiner.verdicts(judge, work, checks)
                 if not all(verdict.passed for verdict in verdicts):
-                    program = work.program(question, whole=True)  # includes all code that may have run
+                    # The leak filter must see all code that may have run, including cells below the check.
+                    program = work.program(question, whole=True)
                     verdicts = [leaks.filtered(verdict, program) for verdict in verdicts]
                 found[question] = verdicts
         return found
@@ -143,7 +151,7 @@ class Grading:
         """Return True if the question's passed checks should earn their points.
 
         They earn nothing if some checks failed and an empty answer passes the others too. A part also earns
-        nothing unless one of its exercises is in `credited`.
+        nothing unless one of its exercises is in `credited`, the set of questions that have earned points.
         """
         if question not in lab.exercises and credited.isdisjoint(lab.exercises_of(question)):
             return False
@@ -199,7 +207,8 @@ def _own_code(submission: Submission, lab: CourseLab) -> Iterator[CodeCell]:
         yield {"exercises": [], "source": text, "title": lab.project.file}
     released = {source.strip() for source in lab.released.values()}
     for cell in submission.cells:
-        if cell_digest(cell.source) in lab.ids_by_digest:  # unedited, but possibly from an earlier release
+        # Skip unedited cells, including those from earlier releases of the notebook.
+        if cell_digest(cell.source) in lab.ids_by_digest:
             continue
         if cell.cell_type == "code" and cell.source.strip() and cell.source.strip() not in released:
             own = [str(exercise_of(cell.id))] if kind_of(cell.id) == "ex" else []

@@ -1,4 +1,4 @@
-"""Which hints a handout withholds: the setting ``withhold_hints`` of ``course.toml``."""
+"""The ``withhold_hints`` setting of ``course.toml``, which removes hints from the students' course copy."""
 
 from __future__ import annotations
 
@@ -37,8 +37,8 @@ class HintPolicy:
         return {"none": [], "last": numbers[-1:], "all": numbers}[self.level(lab)]
 
     def over(self, earlier: HintPolicy) -> HintPolicy:
-        """Return this policy, with the levels of `earlier` for the labs that it does not cover.
+        """Merge two policies: use this one where it sets a level, and `earlier` for all other labs.
 
-        A command that runs without the instructor's ``course.toml`` therefore keeps hints withheld.
+        This keeps hints withheld when a handout is updated without the instructor's ``course.toml``.
         """
         return self if self.course else HintPolicy(earlier.course, {**earlier.labs, **self.labs})

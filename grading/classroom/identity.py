@@ -1,4 +1,4 @@
-"""Student identity: a submission's origin, and lookup of students by name, email address or ID."""
+"""Student identity: the metadata of a submission, and lookup of students by name, email address or ID."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ __all__ = ["Directory", "Origin", "identifiers", "keys", "origin_path", "read_or
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """A submission's provenance: the metadata that ``collect`` found in the download."""
+    """A submission's metadata, which ``collect`` reads from a learning management system (LMS) download."""
 
     name: str = ""
     email: str = ""
@@ -52,7 +52,10 @@ class Origin:
 
 
 def origin_path(folder: Path) -> Path:
-    """Return the origin file's path. It is outside `folder`, whose contents the student controls."""
+    """Return the path of a submission's metadata file.
+
+    The file is next to `folder` rather than inside it, because the student controls the folder's contents.
+    """
     return folder.with_name(f".{folder.name}.json")
 
 
@@ -90,7 +93,7 @@ class Directory:
         return self._best(text)[0] == Strength.NAME
 
     def is_guess(self, text: str) -> bool:
-        """Return True if the best match has the same words in another order, so may be someone else."""
+        """Return True if the best match is uncertain, because its words are in a different order."""
         return self._best(text)[0] == Strength.GUESS
 
     def _best(self, text: str) -> tuple[Strength, list[str]]:

@@ -1,4 +1,4 @@
-"""Late submission policy: days late, slip days and penalties."""
+"""Late submission policy: days late, penalties and slip days (penalty-free late days)."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class LatePolicy:
     def assess(
         self, due: datetime | None, submitted: datetime | None, score: float, slip_days: int = 0
     ) -> Lateness:
-        """Assess a submission that may use up to `slip_days`. All late penalties are computed here.
+        """Compute a submission's lateness and penalty, using at most `slip_days` slip days.
 
         A submission that would lose no points uses no slip days.
 

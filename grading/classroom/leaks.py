@@ -1,8 +1,9 @@
 """Keep reference solutions out of the feedback that a student gets back.
 
-A node's process holds the compiled reference solutions of earlier exercises, but not their source.
-Code could still inspect them, or read them from disk without a sandbox. A failure's details are therefore
-withheld if the submission uses introspection, or if they contain a line of a reference solution.
+The process that runs student code also holds the compiled reference solutions of earlier exercises, though
+not their source. Student code could inspect them, or read them from disk if there is no sandbox, and put them
+in an error message. A failure's details are therefore withheld if the submission uses introspection, or if
+the details contain a line of a reference solution.
 """
 
 from __future__ import annotations
@@ -23,7 +24,10 @@ from labkit.nodes.statements import parsed
 MODULES = frozenset({"ctypes", "dis", "gc", "inspect", "linecache", "marshal"})
 ATTRIBUTES = frozenset({"__code__", "__globals__", "__closure__", "_getframe", "f_back", "tb_frame"})
 BY_NAME = r"(\w+\.)*(__import__|import_module|modules)\b"
-"""Matches dynamic imports. Only there is a string such as "gc" suspicious; elsewhere it may name a timer."""
+"""Matches a dynamic import, such as ``__import__("gc")``.
+
+A string counts as a module name only inside such an import. Elsewhere, "gc" could just be a timer's name.
+"""
 LINE_CHARS_MIN = 20
 """The minimum length of a line that counts as a leak. Short ones, like ``return None``, occur in any code."""
 WITHHELD = "details withheld: "

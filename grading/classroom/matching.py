@@ -19,9 +19,10 @@ KINDS = {
     "login": "login",
     "github": "GitHub user name",
 }
-"""Unique identifier kinds and their labels. "id" is from a generic ID column, whose issuer is unknown.
+"""The kinds of identifier that are unique to one person, each with its label for messages.
 
-Two more kinds are not unique: "name" (any string that refers to a student) and "alias".
+"id" is a value from a column that is just called ID, so the system that issued it is unknown. A Person can
+also have identifiers of the kinds "name" and "alias", which need not be unique.
 """
 SERVICE_KINDS = ("canvas", "moodle", "brightspace")
 KIND_OF_SERVICE = {"gradescope": "student", "blackboard": "login"}
@@ -98,7 +99,8 @@ def compare(one: Person, other: Person) -> Evidence:
     difference = differing and f"has another {KINDS[differing]} ({other.texts(differing)[0]})"
     if shared and differing not in SERVICE_KINDS:
         if shared[-1] in (*SERVICE_KINDS, "student", "id") and _names_differ(one, other):
-            # Moodle's numbers are not unique: groups and other assignments use the same range.
+            # The IDs match but the names differ. Reject the match if it rests only on a Moodle participant
+            # number, because Moodle reuses those numbers for groups and for other assignments.
             strength = Strength.NONE if shared == ["moodle"] else Strength.ID
             return Evidence(strength, f"the same {KINDS[shared[0]]} belongs to {name}")
         is_contradicted = differing == "student" and shared[0] not in SERVICE_KINDS
@@ -137,6 +139,7 @@ def _decide(
     claims: dict[int, list[tuple[Strength, Person]]],
     rows: Sequence[Person],
 ) -> Match:
+    """Choose a person's row. `claims` maps each row index to the people for whom it is a best match."""
     best = _best(evidence)
     if not best:
         return Match(doubt=next((one.doubt for one in evidence.values() if one.doubt), ""))
@@ -161,7 +164,10 @@ def _best(evidence: dict[int, Evidence]) -> list[int]:
 
 
 def _with_known_ids(people: Sequence[Person], rows: Sequence[Person], near: list[list[int]]) -> list[Person]:
-    """Infer the kind of identifier in a generic ID column from the matching rows, and relabel the column."""
+    """Infer which kind of identifier a generic ID column holds, and return the rows with that kind set.
+
+    ``near[i]`` lists the indexes of the candidate rows for ``people[i]``.
+    """
     pairs = [(one, rows[at]) for one, ats in zip(people, near, strict=True) for at in ats]
     for kind in ("id", "student", *SERVICE_KINDS, "login"):
         known = [(one, row) for one, row in pairs if one.values(kind) and row.values("id")]

@@ -15,13 +15,13 @@ class Strength(IntEnum):
     GUESS = 1
     """The same words in another order, as in Li Wei and Wei Li."""
     UNORDERED = 2
-    """One side does not show which part is the family name, as in ``okaforada`` and Ada Okafor."""
+    """The words match, but one name does not mark the family name, as in ``okaforada`` and Ada Okafor."""
     SPELLING = 3
     """Only accents, punctuation or the form "Family, Given" differ."""
     NAME = 4
     """The names are identical, apart from case and spacing."""
     ALIAS = 5
-    """An alias, or an ID whose kind is not stated."""
+    """An exact match on an alias from the roster, or on an ID of unknown kind."""
     ID = 6
 
 
@@ -63,7 +63,8 @@ def compare_names(one: str, other: str) -> Strength:
     if keys([one]).isdisjoint(keys([other])):
         return Strength.NONE
     is_same_order = "".join(words(one)) == "".join(words(other))
-    if 1 in (len(words(one)), len(words(other))):  # Canvas joins the words, family name first
+    # A single word may come from a Canvas file name, which concatenates the family name and the given name.
+    if 1 in (len(words(one)), len(words(other))):
         if "," in one + other:
             return Strength.SPELLING if is_same_order else Strength.GUESS
         return Strength.SPELLING if len(words(one)) == len(words(other)) else Strength.UNORDERED

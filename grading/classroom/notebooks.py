@@ -1,4 +1,8 @@
-"""Identify submitted notebooks by their content, regardless of their file names."""
+"""Identify submitted notebooks by their content, regardless of their file names.
+
+A hand-in archive is the zip file of notebooks that a student creates with ``hand_in()``. A flag is a message
+that asks the instructor to review a grade.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +29,7 @@ NOTEBOOKS_MAX = 50
 
 @dataclass(frozen=True, slots=True)
 class Notebook:
-    """A submitted file, recognised as the lab's notebook with this `number`, counted from 0."""
+    """A submitted notebook. `number` is its zero-based index among the lab's notebooks."""
 
     path: Path
     number: int
@@ -65,9 +69,10 @@ def read(lab: CourseLab, path: Path) -> Notebook:
 
 
 def choose(lab: CourseLab, folder: Path) -> tuple[list[Notebook], list[str]]:
-    """Select one submitted file per lab notebook, and return them with flags. Raises ValueError if none.
+    """Select one submitted file for each of the lab's notebooks, and return (notebooks, flags).
 
-    Of several copies, the one with the most answers is graded.
+    If there are several copies of a notebook, the one with the most answers is graded. Raises ValueError if
+    the folder has no usable notebook.
     """
     paths = gradable_files(folder)
     flags = [f"only the first {NOTEBOOKS_MAX} of {len(paths)} notebooks were read"] * (
@@ -151,10 +156,10 @@ def _number(lab: CourseLab, content: Repaired) -> int | None:
 
 
 def _changed_checks(lab: CourseLab, path: Path, number: int, cells: Sequence[Cell]) -> list[str]:
-    """Return the questions whose check cell was edited or deleted.
+    """Return the ids of the questions whose check cell was edited or deleted.
 
-    A missing cell counts as deleted only if the notebook's first release had it, because the student's copy
-    may predate the others.
+    A missing cell counts as deleted only if it was in the notebook's first release. A cell that was added
+    later may never have been in the student's copy.
     """
     history = lab.history.get(list(lab.cells_by_notebook)[number])
     intact = {

@@ -1,4 +1,8 @@
-"""Apply the course policy (due dates, extensions, slip days and manual points) without rerunning checks."""
+"""Apply the course policy (due dates, extensions, slip days and manual points) without rerunning checks.
+
+Slip days are a student's allowance of penalty-free late days. An adjustment is an entry in ``course.toml``
+with which the instructor changes a student's points manually.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +29,7 @@ __all__ = ["PER_STUDENT", "Policy"]
 
 
 class Policy:
-    """The settings, with each extension and adjustment resolved to one of the `students`.
+    """Applies the settings to grade records, matching each extension and adjustment to one of `students`.
 
     Raises CourseError if an entry could mean several students, or two entries mean the same one.
     """
@@ -47,7 +51,7 @@ class Policy:
         return [*self._entries.warnings, *self._incomplete_settings()]
 
     def register(self, record: Record) -> None:
-        """Count a submission toward its student's slip days. `apply` does this too."""
+        """Store a submission's time and score, from which slip days are computed. `apply` also does this."""
         self._adjusted(record)
 
     def apply(self, record: Record, previous: Record | None = None) -> Record:

@@ -1,4 +1,7 @@
-"""Resolve the names in the extensions and adjustments of ``course.toml`` to students."""
+"""Resolve the names in the extensions and adjustments of ``course.toml`` to students.
+
+An extension gives one student a later due date. An adjustment changes one student's points manually.
+"""
 
 from __future__ import annotations
 
@@ -47,11 +50,12 @@ class Entries:
         """A note for each entry whose name matched a student only approximately."""
         for lab, about in settings.labs:
             for kind in PER_STUDENT:
-                for text in sorted(about.get(kind, {}), key=students.is_guess):  # guesses come last
+                # Resolve uncertain name matches last, so that they cannot displace a certain match.
+                for text in sorted(about.get(kind, {}), key=students.is_guess):
                     self._add(Entry(lab, kind, text, about[kind][text]), settings.due(lab))
 
     def extension(self, lab: str, student: str) -> datetime | None:
-        """The date of a student's extension."""
+        """Return the student's extended due date for a lab, or None."""
         entry = self._resolved.get((lab, EXTENSIONS, student))
         return entry.value if entry else None
 
@@ -68,13 +72,13 @@ class Entries:
                 yield student, entry.value
 
     def unused(self, lab: str, graded: Collection[str]) -> Iterator[str]:
-        """A warning for each adjustment of a known student who is not among those `graded` in this lab."""
+        """Yield a warning for each adjustment whose student is known, but is not in `graded` for this lab."""
         for (id, kind, student), entry in self._resolved.items():
             if (id, kind) == (lab, ADJUSTMENTS) and student not in graded:
                 yield f"Warning: {entry} is for {student}, who has no record of this lab.{ROSTER_ONLY}"
 
     def flags(self, record: Record) -> Iterator[str]:
-        """Yield flags for entries that matched this record only by a guess, or may be meant for it."""
+        """Yield warnings about entries that were applied on an uncertain match, or may misspell this name."""
         lab, origin = lab_of(record), record.get("origin", {})
         for kind in PER_STUDENT:
             entry = self._resolved.get((lab, kind, record["student"]))
@@ -109,7 +113,7 @@ class Entries:
 
 
 def _resembles(text: str, names: list[str]) -> bool:
-    """Whether `text` could be a misspelling of one of these names, or an address derived from it."""
+    """Return True if `text` closely resembles one of the names. Email domains are ignored."""
     known = sorted(keys(name.partition("@")[0] for name in names))
     spellings = sorted(keys([text.partition("@")[0]]))
     return any(difflib.get_close_matches(spelling, known, 1, SIMILARITY_MIN) for spelling in spellings)

@@ -9,7 +9,7 @@ from grading.classroom.record import Record, earned_score, final_score, has_grad
 from grading.classroom.settings import ASSUMED_UTC, Settings
 
 PLAUSIBLE = timedelta(days=180)
-"""A time this far from the due date suggests a wrong year in one of them."""
+"""A submission further than this from its due date is flagged, because one date may have the wrong year."""
 UTC_OFFSETS = (timedelta(hours=-12), timedelta(hours=14))
 
 

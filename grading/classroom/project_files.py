@@ -1,7 +1,8 @@
-"""Choose the program of a submitted project: its cells, its embedded file, or a file beside the notebook.
+"""Choose which program to grade for a project, a lab in which the student writes one whole program.
 
-The notebook's own content takes precedence, because that is what ``hand_in()`` checked. Every choice
-between different programs is flagged.
+The program may be in the notebook's cells, in a file that ``hand_in()`` embedded in the notebook, or in a
+file next to the notebook. The first two take precedence, because ``hand_in()`` checked them. If the
+candidates differ, the grade is flagged for the instructor to review.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ from labkit.notebook.project_file import (
 
 
 def with_project_file(project: Project, content: Repaired, folder: Path) -> Repaired:
-    """Select the project program to grade, and return the notebook's content with it and any new flags.
+    """Select the program to grade, and return `content` updated with that program and any new flags.
 
     A program in the cells takes precedence, then the copy that ``hand_in()`` embedded in the notebook, then a
     file in `folder`. A selected file replaces any embedded copies.
@@ -73,14 +74,15 @@ def copy_python_files(folder: Path, target: Path) -> None:
     """Copy a submission's Python files next to a notebook that was unpacked from its hand-in archive."""
     for path in python_files(folder):
         if path.is_symlink() or not path.is_file() or not os.access(path, os.R_OK):
-            (target / path.name).mkdir()  # a placeholder, later flagged as not a regular file
+            # Create a folder in place of an unusable file, so that grading reports it as not a regular file.
+            (target / path.name).mkdir()
         else:
             with path.open("rb") as file:
                 (target / path.name).write_bytes(file.read(FILE_BYTES_MAX + 1))
 
 
 def _files(project: Project, folder: Path, flags: list[str]) -> Iterator[tuple[Path, str]]:
-    """Yield the programs in a folder with their texts, beginning with the one that has the right name."""
+    """Yield (path, source) for each program in a folder, starting with the file named ``project.file``."""
     named = folder / project.file
     for path in dict.fromkeys([*[named] * os.path.lexists(named), *programs_in(project, folder)]):
         try:

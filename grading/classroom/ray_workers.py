@@ -41,20 +41,24 @@ def on_ray(
     address: str,
     say: Callable[[str], None],
 ) -> Generator[Record, None, None]:
-    """Grade on Ray, and yield the records in completion order. Ray retries the tasks of a lost host.
+    """Grade on Ray, and yield the records in completion order. Ray retries the tasks of a failed machine.
 
-    `checks` has the fingerprint of each lab, which every host's installation must match.
+    `checks` maps each lab to a digest of its checks. A machine whose installation has a different digest
+    refuses to grade.
     """
     try:
-        launcher_for("ray", address)  # never LABKIT_RAY_ADDRESS, which students may share
+        # Pass the address explicitly: the default, LABKIT_RAY_ADDRESS, may be a cluster that students use.
+        launcher_for("ray", address)
     except ClusterError as error:
         raise CourseError(f"{error.problem} To grade on this machine, use --jobs.") from None
     import ray
 
-    if address:  # a Ray instance that labkit starts always requires a token
+    # Only an external cluster needs this check. When labkit starts Ray, it always enables authentication.
+    if address:
         require_token(_authentication_modes())
     task, ahead, hosts = ray.remote(num_cpus=1)(_grade), iter(locations), Counter[str]()
-    root = None if worker.root == ROOT else worker.root.resolve()  # each host has its own installation
+    # None tells each machine to use its own installation of the course, whose path may differ from ours.
+    root = None if worker.root == ROOT else worker.root.resolve()
     job = Job(root, worker.grading, tuple(path.resolve() for path in worker.private), dict(checks))
     running: list[Any] = []
     try:
@@ -105,7 +109,7 @@ def _authentication_mode() -> tuple[str, str]:
 def _files(location: Location) -> dict[str, bytes]:
     """Return the contents of a submission's files by relative path, to send to a Ray task.
 
-    ``unread_files`` get placeholder contents, because the task only reports their names.
+    Files that the grader skips get placeholder contents, because the task only reports their names.
     """
     if location.problem:
         return {}

@@ -1,6 +1,11 @@
 """The grade record: one student's result for one lab, as stored in ``grades.jsonl`` and ``grades.json``.
 
 A key is optional if it does not apply to every record, or if an earlier release did not write it.
+
+A question is an exercise, or a part, which tests all the answers of a notebook together. A flag is a message
+that asks the instructor to review the record. The policy is the set of due dates, extensions and manual
+points in ``course.toml``. Manual points either replace a question's points (an override) or are added to the
+total (an adjustment).
 """
 
 from typing import Any, NotRequired, TypedDict
@@ -56,7 +61,7 @@ class AdjustmentBasis(TypedDict):
     """The automatic score and the lab's maximum at the time when manual points were first applied.
 
     The record is flagged if either changes later. `entry` is a digest of the student's entry in
-    ``course.toml``; editing that entry resets the basis.
+    ``course.toml``. When the instructor edits that entry, both values are recorded again.
     """
 
     entry: str
@@ -120,7 +125,7 @@ def checks_of(record: Record) -> list[tuple[str, CheckResult]]:
 
 
 def question_points(record: Record) -> dict[str, float]:
-    """The points of each question, including those that the instructor set."""
+    """Return the points of each question, with the instructor's overrides applied."""
     points = {id: question["points"] for id, question in record["questions"].items()}
     return points | {id: one["points"] for id, one in record.get("overrides", {}).items() if "points" in one}
 

@@ -51,7 +51,8 @@ def append(record: Record, out: Path) -> int:
     """Append one record to ``grades.jsonl``, and return its offset in the file."""
     out.mkdir(parents=True, exist_ok=True)
     with (out / STORE).open("a+b") as file:
-        if file.tell() and os.pread(file.fileno(), 1, file.tell() - 1) != b"\n":  # torn write by a killed run
+        # If a killed run left an incomplete last line, terminate it before appending.
+        if file.tell() and os.pread(file.fileno(), 1, file.tell() - 1) != b"\n":
             file.write(b"\n")
         offset = file.tell()
         file.write(json.dumps(record, sort_keys=True).encode() + b"\n")
@@ -86,7 +87,7 @@ def _write_csv(path: Path, columns: list[str], rows: Iterable[dict[str, Any]]) -
 
 
 def question_order(id: str) -> tuple[str, bool, str]:
-    """A sort key: by lab, and a lab's exercises before its parts.
+    """Return a key that sorts question ids by lab, with numbered exercises before lettered notebook parts.
 
     >>> sorted(["1.A", "10.1", "1.10", "2.1", "1.2"], key=question_order)
     ['1.2', '1.10', '1.A', '2.1', '10.1']

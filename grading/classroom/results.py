@@ -1,4 +1,4 @@
-"""Load the final grades for the commands that follow ``grade``, and reject them if they are stale."""
+"""Load the final grades for ``export``, ``feedback`` and ``overview``, and reject them if they are stale."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ class RunDetails:
     """Information from the last ``grade`` run that is not stored in the records."""
 
     folders: dict[str, str] = field(default_factory=dict)
-    """The source folder of each record, keyed by the record's label."""
+    """The folder of each graded submission, keyed by "student/assignment"."""
     warnings: list[str] = field(default_factory=list)
     without_submission: list[Record] = field(default_factory=list)
-    """Records for students with an adjustment but no submission, who may still be listed in a gradebook."""
+    """Records of students who have manual points but no submission. They can still be exported."""
 
     @classmethod
     def read(cls, out: Path) -> RunDetails:
@@ -85,9 +85,9 @@ def read_results(out: Path, lab: str = "") -> list[Record]:
 
 
 def differing(records: Sequence[Record], describe: Callable[[Record], str]) -> Iterator[tuple[str, str]]:
-    """Yield (lab, message) for each lab in which `describe` does not give the same text for all records.
+    """Find labs whose records disagree on some property, and yield (lab, message) for each.
 
-    The message lists each text with the students that it applies to.
+    `describe` returns a record's property as a string. The message lists each value with its students.
     """
     labs: dict[str, dict[str, list[str]]] = {}
     for record in records:
@@ -98,7 +98,7 @@ def differing(records: Sequence[Record], describe: Callable[[Record], str]) -> I
 
 
 def students_of(records: list[Record]) -> Directory:
-    """The students who have one of these records."""
+    """Return a searchable directory of the students in these records."""
     return Directory(
         (r["student"], identifiers(r["student"], Origin(**r.get("origin", {})))) for r in records
     )
@@ -115,7 +115,10 @@ def one_student(students: Directory, text: str) -> str:
 
 
 def _require_current(out: Path) -> Path | None:
-    """Return the last run's input folder. Raises CourseError if it is unfinished or its settings changed."""
+    """Return the submissions folder of the last ``grade`` run, or None if it is unknown.
+
+    Raises CourseError if that run did not finish, or if the settings have changed since.
+    """
     try:
         run = json.loads((out / LAST_RUN).read_bytes())
         settings, submissions = (_moved(run[key], run.get("out"), out) for key in ("settings", "submissions"))
@@ -147,7 +150,7 @@ def _outdated(records: Sequence[Record]) -> Iterator[str]:
 
 
 def _ungraded(submissions: Path, details: RunDetails, records: Sequence[Record]) -> Iterator[str]:
-    """The submissions that are new, or whose files differ from those that were graded."""
+    """Yield a message for each submission that is new or has changed since it was graded."""
     graded = {label(record): record.get("files_digest") for record in records}
     folders = {Path(folder): name for name, folder in details.folders.items() if name in graded}
     for assignment in sorted({record["assignment"] for record in records}):

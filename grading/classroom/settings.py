@@ -28,11 +28,11 @@ NO_SECRET = b"this course has no secret"
 LATE = ("none", "zero")
 TOML_ADVICE = "Each [table] and each key may appear only once, and texts need quotes."
 ASSUMED_UTC = timezone(timedelta(0), "UTC")
-"""The default time zone of due dates if the course sets none. Compare with ``is`` to tell it from UTC."""
+"""The time zone of due dates if none is set. ``zone is ASSUMED_UTC`` is False for an explicit UTC."""
 
 
 class Adjustment(TypedDict, total=False):
-    """One student's entry in a lab's adjustments. `points` is added to the score after the penalty."""
+    """A manual change to one student's grade. `points` is added to the score after the late penalty."""
 
     points: float
     comment: str
@@ -75,7 +75,7 @@ class Settings:
         return due
 
     def max_slip_days(self, lab: str) -> int:
-        """How many slip days a student may use for one lab."""
+        """Return how many slip days (penalty-free late days) a student may use for one lab."""
         return int(dict(self.labs).get(lab, {}).get("max_slip_days", self.late_policy.slip_days))
 
     def penalty(self, lab: str, handed_in: datetime | None, score: float) -> float:
@@ -84,7 +84,7 @@ class Settings:
 
 
 def read_settings(root: Path, seed_file: Path | None = None, file: Path | None = None) -> Settings:
-    """Read the course's settings, or those in `file`. `seed_file` overrides the secret that they name.
+    """Read the settings from `file` or the default ``course.toml``. `seed_file` overrides the secret file.
 
     Raises CourseError for anything invalid, including a key that is not known.
     """
@@ -134,7 +134,8 @@ def read_hint_policy(root: Path, file: Path | None = None) -> HintPolicy:
 
 def _may_have_hint_policy(path: Path) -> bool:
     try:
-        content = path.read_bytes().replace(b"\0", b"")  # UTF-16 has a zero byte beside each letter
+        # Drop zero bytes, so that the search below also works on a file saved as UTF-16.
+        content = path.read_bytes().replace(b"\0", b"")
     except OSError:
         return True
     lines = (line for line in content.splitlines() if not line.lstrip().startswith(b"#"))
@@ -142,7 +143,7 @@ def _may_have_hint_policy(path: Path) -> bool:
 
 
 def settings_file(root: Path) -> Path:
-    """Return the path of ``course.toml``: in the current folder, or else, in a Git clone, in ``grading/``."""
+    """Return the path of ``course.toml`` in the current folder. A Git clone falls back to ``grading/``."""
     here, own = Path("course.toml"), sources_of(root) / "course.toml"
     return here if root == PACKED or (here.is_file() and here.resolve() != own.resolve()) else own
 

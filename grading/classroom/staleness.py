@@ -20,13 +20,17 @@ CAUSES = {
 
 
 def settings_digest(settings: Settings) -> str:
-    """Return a digest of the settings, other than a lab's scale, that take effect only after a regrade."""
+    """Return a digest of the course-wide settings whose change requires a regrade."""
     return fingerprints.digest([settings.secret, str(settings.timezone), repr(settings.limits)])
 
 
 @dataclass
 class Staleness:
-    """Compares records with the current settings, and with the `checks` digests of this run's labs."""
+    """Compares grade records with the current settings and checks.
+
+    `checks` maps each lab in this run to a digest of its checks. A lab's scale is the factor by which its
+    points are multiplied.
+    """
 
     settings: Settings
     root: Path
@@ -41,9 +45,10 @@ class Staleness:
         return record | {"max_score": maximum, "scale": self.settings.scale(lab)}
 
     def mark(self, record: Record, previous: Record, *, is_present: bool) -> None:
-        """Flag a stale record, and mark it as outdated so that it cannot be exported or sent to students.
+        """If the record is stale, add a warning and set its "outdated" field, which blocks its export.
 
-        A record from an earlier release, or one whose files are gone, is marked only if its scale differs.
+        A record from an earlier release, or one whose submission is gone (`is_present` is False), gets only
+        the warning, unless its scale has changed. `previous` is the last stored version of the record.
         """
         lab = lab_of(record)
         causes = [SCALE] if self._has_other_scale(record) else []

@@ -42,12 +42,13 @@ class Store:
             with self._path.open("rb") as file:
                 offset = 0
                 for line in file:
-                    with suppress(ValueError, KeyError, TypeError):  # a killed run leaves half a line
+                    # Skip invalid lines, such as the incomplete one that a killed run may leave.
+                    with suppress(ValueError, KeyError, TypeError):
                         self._index(json.loads(line), offset)
                     offset += len(line)
 
     def add(self, record: Record) -> None:
-        """Append a record, with the time at which it was graded unless it has one."""
+        """Append a record. Its "graded_at" field defaults to the current time."""
         stamped = record.copy()
         stamped.setdefault("graded_at", datetime.now(UTC).isoformat(timespec="microseconds"))
         offset = append(stamped, self._out)
@@ -58,14 +59,14 @@ class Store:
         return key in self.history and self.history[key][-1].inputs == inputs
 
     def read(self, key: Key, version: int = -1) -> Record:
-        """A submission's last record, or an earlier one."""
+        """Read a submission's record. `version` is an index into its history, and defaults to the latest."""
         with self._path.open("rb") as file:
             file.seek(self.history[key][version].offset)
             record: Record = json.loads(file.readline())
         return record
 
     def identifiers(self) -> Iterator[tuple[str, list[str]]]:
-        """Each student who has a record, with their name, email address and ID."""
+        """Yield (student, identifiers) from the latest record of each submission."""
         last = ((student, entries[-1]) for (student, _), entries in self.history.items())
         return ((student, entry.identifiers) for student, entry in last)
 

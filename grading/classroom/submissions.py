@@ -1,6 +1,7 @@
 """Find and read submissions in nbgrader's layout: ``submitted/<student>/<lab>/<notebook>.ipynb``.
 
-Every entry becomes a submission. One that cannot be graded carries the reason in ``problem``.
+Stray files and unknown folders are also returned as submissions, so that they get reported. Their ``problem``
+field says why they cannot be graded.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ __all__ = ["SUMMER_HOURS", "Location", "Submission", "find_submissions", "locate
 class Submission:
     """One student's work on one lab.
 
-    ``problem`` is the reason why it cannot be graded, if any. ``doubt`` holds warnings that become a flag.
+    ``problem`` is the reason why it cannot be graded, if any. ``doubt`` holds warnings for the instructor.
     """
 
     student: str

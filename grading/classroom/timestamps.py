@@ -21,7 +21,8 @@ def submission_time(folder: Path, zone: tzinfo | None = None) -> tuple[datetime 
     """Return the time in a folder's ``timestamp.txt``, and a warning if it is unreadable or uncertain."""
     path = folder / "timestamp.txt"
     try:
-        if not stat.S_ISREG(path.lstat().st_mode):  # a link could expose the instructor's files; a FIFO hangs
+        # Read only a regular file: a symlink could expose the instructor's files, and a FIFO would block.
+        if not stat.S_ISREG(path.lstat().st_mode):
             raise OSError("not a regular file")
         with path.open(encoding="utf-8-sig") as file:
             return parse_time(file.read(1000).strip()[:100], zone)
@@ -34,8 +35,8 @@ def submission_time(folder: Path, zone: tzinfo | None = None) -> tuple[datetime 
 def parse_time(text: str, zone: tzinfo | None = None) -> tuple[datetime | None, str]:
     """Return the time in UTC, and a warning if it is invalid or uncertain. `zone` is the default time zone.
 
-    nbgrader writes "%Y-%m-%d %H:%M:%S.%f %Z" in the zone that its exchange is set to
-    (nbgrader/exchange/abc/exchange.py), so the last word may be UTC, CEST or America/New_York.
+    nbgrader writes "%Y-%m-%d %H:%M:%S.%f %Z" in a configurable time zone (nbgrader/exchange/abc/exchange.py),
+    so the last word may be UTC, CEST or America/New_York.
     """
     moment, _, name = text.rpartition(" ")
     if not name[:1].isalpha() or name.upper() in ("AM", "PM"):

@@ -9,11 +9,11 @@ from pathlib import Path
 SUSPECT = re.compile(r"(?i).*\.(?:ipynb\.\w+|tar|tgz|gz|bz2|xz|rar|7z)")
 ENTRIES_MAX = 1000
 PLACEHOLDER = b'{"cells": []}'
-"""Minimal notebook content, sent to Ray tasks in place of an unread file so that they still flag it."""
+"""A minimal notebook, sent to Ray workers in place of a skipped file so that they still report its name."""
 
 
 def unread_files(folder: Path) -> list[Path]:
-    """The archives, renamed notebooks and subfolders with notebooks in a folder."""
+    """Return the entries that may hold ungraded work: non-zip archives, renamed notebooks and subfolders."""
     try:
         paths = [] if folder.is_symlink() else sorted(islice(folder.glob("[!.]*"), ENTRIES_MAX))
         return [path for path in paths if path.suffix.lower() not in (".ipynb", ".zip") and _holds_work(path)]
@@ -22,7 +22,7 @@ def unread_files(folder: Path) -> list[Path]:
 
 
 def unread_flag(folder: Path) -> str:
-    """Return a flag that lists the unread files, or "" if there are none."""
+    """Return a warning that lists the skipped files, or "" if there are none."""
     names = ", ".join(path.name for path in unread_files(folder)[:10])
     return f"{names} was not read; run labkit-grader collect on the submissions first" * bool(names)
 

@@ -1,5 +1,8 @@
 """Assemble the program that one question is graded on.
 
+A question is an exercise (1.2) or a part (1.A), which tests all the answers of a notebook together. A program
+is a sequence of sections, each holding the source of one cell.
+
 An exercise runs with the reference solutions of earlier exercises, so one mistake costs points only once. A
 part runs with the student's own answers to its whole notebook.
 
@@ -47,7 +50,7 @@ class Work:
         milestones = lab.project.milestones if lab.project else ()
         self._orders = {n: RunOrder(cells, vars(lab.given), milestones) for n, cells in notebooks.items()}
         self.flags: list[str] = []
-        """Flags about cell order and scratch code, added by the ``Examiner``."""
+        """Warnings from the ``Examiner``, such as that an answer depends on the order in which cells ran."""
         self.sections = [section for sections in self._own.values() for section in sections]
         self._written = {
             (one.exercise, one.function.name)
@@ -63,7 +66,7 @@ class Work:
         return not _attempted(self.sections) & self.lab.exercises_of(question)
 
     def order(self, question: str) -> RunOrder:
-        """Return the ``RunOrder`` of the question's notebook, which is empty if it was not submitted."""
+        """Return the cell-order analysis of the question's notebook. A missing notebook counts as empty."""
         return self._orders.get(self.lab.parts.index(self.lab.part_of(question))) or RunOrder((), ())
 
     def program(self, question: str, also_solved: Collection[str] = (), *, whole: bool = False) -> Bundle:
@@ -76,7 +79,8 @@ class Work:
         wanted = set() if lab.are_classes(mine) else {*_solved_for(lab, question), *also_solved} - mine
         solved = [id for id in lab.exercises if id in wanted]
         setup = [Section("setup", c.released) for part in lab.parts for c in _setup(part.cells)]
-        setup = [] if self.code and self.code.file_text else setup  # a file has its own imports
+        # A project that was submitted as a file has its own imports, so it needs no setup cells.
+        setup = [] if self.code and self.code.file_text else setup
         notebooks = dict(self._own)
         for n, checked in () if whole else self._changed_after_check(question):
             notebooks[n] = self._sections(n, self._orders[n].as_checked(checked))
@@ -89,9 +93,9 @@ class Work:
         return Bundle(lab.lab.given_source, tuple(one for one in sections if one.source), lab.bases)
 
     def relies_on_later_change(self, question: str) -> str:
-        """Return a flag saying that the answer relies on a cell below its check, or "" if none affects it.
+        """Return a warning if a cell below the question's check changes a definition it uses, or else "".
 
-        The caller reports the flag only if the program built with ``whole=True`` scores higher.
+        The caller reports the warning only if the program built with ``whole=True`` scores higher.
         """
         changed = self._changed_after_check(question)
         return next((self._orders[n].relies_on_later_change(checked) for n, checked in changed), "")
@@ -127,11 +131,12 @@ class Work:
         return self.sections if (_attempted(self.sections) & mine) - _attempted(sections) else sections
 
     def _called(self, sections: Sequence[Section], mine: set[str], later: Collection[str]) -> set[str]:
-        """Return the `later` exercises whose student answers this code calls, directly or indirectly."""
+        """Return the exercises in `later` whose answers the graded code calls, directly or indirectly."""
         answers = [one for section in sections for one in answers_in(section.source)]
         others = {one.function for one in answers if one.exercise not in mine}
         code = [use.statement for one in sections for use in uses(one.source) if use.statement not in others]
-        code += [one.function for one in answers if one.exercise in mine]  # they may be nested
+        # Add the graded answers explicitly, because they may be nested in another statement.
+        code += [one.function for one in answers if one.exercise in mine]
         names = _used_while_loading(sections).union(*map(_names, code))
         called: set[str] = set()
         waiting = set(later) - mine
@@ -142,7 +147,9 @@ class Work:
 
     def _only(self, section: Section, exercises: set[str]) -> Section:
         """Remove answers to other exercises from a section, and stubs of answers written elsewhere."""
-        if not parsed(section.source).every:  # keep a broken cell where its error explains a failure
+        # Keep a cell that does not parse, so that its syntax error is reported, unless it belongs only to
+        # other exercises.
+        if not parsed(section.source).every:
             named = _named(section)
             return section if named & exercises or not named else Section(section.name, "")
         dropped = [
@@ -155,7 +162,7 @@ class Work:
 
 
 def do_nothing(lab: CourseLab) -> Work:
-    """The work of a student who answers every exercise with ``return None``."""
+    """Return a baseline submission in which every function and node handler does nothing."""
     notebooks: dict[int, list[Cell]] = {}
     for number, part in enumerate(lab.parts):
         for cell in part.of_kind("exercise").values():
@@ -169,7 +176,7 @@ def do_nothing(lab: CourseLab) -> Work:
 
 
 def reference_work(lab: CourseLab) -> Work:
-    """The work of a student who hands in the reference solutions."""
+    """Return a submission that consists of the reference solutions."""
     exercises = (part.of_kind("exercise").values() for part in lab.parts)
     return Work(lab, {n: [Cell(lab.ids[c], c.solved) for c in cells] for n, cells in enumerate(exercises)})
 
@@ -191,7 +198,7 @@ def _solved_for(lab: CourseLab, question: str) -> list[str]:
 
 
 def _methods(lab: CourseLab, exercise: str) -> Iterator[tuple[type | None, str]]:
-    """The class and name of each function of an exercise. A plain function has no class."""
+    """Yield (class, name) for each function of an exercise. The class is None unless it is a method."""
     for name, function in exercise_functions(lab.exercises[exercise]).items():
         into = re.search(r"into=(\w+)", ast.unparse(function.decorator_list[0]))
         yield getattr(lab.given, into[1], None) if into else None, name
@@ -202,7 +209,7 @@ def _setup(cells: Iterable[SourceCell]) -> Iterator[SourceCell]:
 
 
 def _attempted(sections: Iterable[Section]) -> set[str]:
-    """The exercises that have an answer, or a cell that is not valid Python."""
+    """Return the exercises that the student attempted, including those whose cell has a syntax error."""
     found = set()
     for section in sections:
         answers = answers_in(section.source)

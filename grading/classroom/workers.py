@@ -34,7 +34,7 @@ class Worker:
     _labs: dict[str, CourseLab] = field(default_factory=dict)
 
     def lab(self, id: str) -> CourseLab:
-        """A lab, loaded once for all of its submissions."""
+        """Return the lab with this id, loading it on first use."""
         if id not in self._labs:
             self._labs[id] = open_lab(id, self.root)
         return self._labs[id]
@@ -76,7 +76,8 @@ _worker: Worker
 def _start(worker: Worker, scratch: str) -> None:
     global _worker
     _worker, tempfile.tempdir = worker, scratch
-    signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C reaches the parent too, which stops the workers
+    # Ignore Ctrl-C in the workers. The parent process also receives it, and stops them.
+    signal.signal(signal.SIGINT, lambda *_: None)
     threading.Thread(target=_exit_with_parent, daemon=True).start()
 
 

@@ -1,5 +1,5 @@
 """Install and run a JupyterHub for one class on one Linux machine (docs/hub.md).
 
-The files that ``install.COPIED`` names, and ``oom_notice.py``, are copied into the installation and run
-there, in an environment without the rest of the grader.
+``oom_notice.py`` and the files listed in ``install.COPIED`` are copied into the hub's installation. The rest
+of the grader is not installed there, so they must not import it.
 """

@@ -13,14 +13,17 @@ from labkit.notebook.lab import CourseError
 GROUP = "labkit-students"
 """Only members of this Unix group can log in."""
 NAME = re.compile(r"[a-z_][a-z0-9_.-]{0,31}")
-"""Lower case only, because JupyterHub converts the name on its login form to lower case."""
+"""Matches a valid user name. It must be lowercase, because JupyterHub lowercases names at login."""
 FIRST_UID, NOBODY = 1000, 65534
 """Accounts with a lower uid than FIRST_UID belong to the system."""
 LETTERS = "abcdefghijkmnpqrstuvwxyz23456789"
 
 
 def add_users(names: Sequence[str]) -> Iterator[tuple[str, str]]:
-    """Add these users to the group. Yield each name with its new password, or "" if the account existed."""
+    """Add users to GROUP, creating any missing accounts, and yield (name, new password) for each.
+
+    The password is "" for an account that already existed.
+    """
     uids = {name: _uid(name) for name in _valid(names)}
     for name, uid in uids.items():
         if uid is not None and (uid < FIRST_UID or uid == NOBODY):
@@ -47,7 +50,7 @@ def create_group() -> None:
 
 
 def students_can(test: str, path: Path) -> bool:
-    """Whether ``test -r`` or ``test -x`` succeeds on `path` for an account that is only in the group."""
+    """Return True if students can access `path`. `test` is "-r" (read) or "-x" (execute or enter)."""
     done = subprocess.run(
         ["/bin/sh", "-c", 'test "$0" "$1"', test, path], user=NOBODY, group=GROUP, extra_groups=[]
     )

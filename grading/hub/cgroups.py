@@ -20,7 +20,7 @@ from pathlib import Path
 
 CONTROLLERS = ("memory", "cpu", "pids")
 UNIFIED = ""
-"""The key of the v2 hierarchy, which /proc/self/cgroup lists without a controller."""
+"""The dictionary key for the cgroup v2 hierarchy, whose controller field in /proc/self/cgroup is empty."""
 CPU_PERIOD_US = 100_000
 CPU_QUOTA_MIN_US = 1000
 DELEGATION_MARKS = ("trusted.delegate", "user.delegate")
@@ -105,7 +105,7 @@ def join(group: Cgroups) -> None:
 
 
 def oom_counter(folder: Path) -> Path:
-    """The file with the line ``oom_kill N``: how many of this cgroup's processes Linux has killed."""
+    """Return the path of the file whose ``oom_kill N`` line counts the cgroup's out-of-memory kills."""
     return folder / ("memory.events" if _is_v2(folder) else "memory.oom_control")
 
 
@@ -165,7 +165,7 @@ def _is_v2(folder: Path) -> bool:
 
 
 def _is_delegated(folder: Path) -> bool:
-    """Whether systemd has marked the cgroup as that of a unit with ``Delegate=yes``."""
+    """Return True if systemd has delegated this cgroup, as it does for a unit with ``Delegate=yes``."""
     for mark in DELEGATION_MARKS:
         with suppress(OSError):
             return os.getxattr(folder, mark) == b"1"

@@ -25,7 +25,7 @@ from labkit.notebook.lab import CourseError
 
 PREFIX = Path("/srv/labkit")
 INTERNAL_PORTS = (8001, 8081)
-"""JupyterHub's defaults for the proxy's API and its own, both on loopback."""
+"""The default ports of the proxy's API and of JupyterHub's API. Both listen on loopback."""
 MEMORY_DEFAULT, MEMORY_MIN, MEMORY_MAX = "3G", 512 * 2**20, 1024 * 2**30
 
 
@@ -78,7 +78,7 @@ def add_to(commands: Any) -> None:
 
 
 def listening_options(given: argparse.Namespace) -> dict[str, str]:
-    """The URL and TLS files for JupyterHub. Raises CourseError if passwords would travel unencrypted."""
+    """Return JupyterHub's URL and TLS files. Raises CourseError if passwords would travel unencrypted."""
     try:
         address = ipaddress.ip_address(given.ip)
     except ValueError:
@@ -127,7 +127,8 @@ def memory_limit(size: str) -> int:
 
 def set_up_cgroups(prefix: Path, root: Path = Path("/")) -> dict[str, str]:
     """Create the parent of the students' cgroups. Warn if the memory or CPU controller is unavailable."""
-    name = f"labkit-{hashlib.sha256(os.fsencode(prefix)).hexdigest()[:8]}"  # a machine may have two hubs
+    # Derive the cgroup's name from the installation path, so that two hubs on one machine do not collide.
+    name = f"labkit-{hashlib.sha256(os.fsencode(prefix)).hexdigest()[:8]}"
     try:
         parent, reason = cgroups.create_parent(name, root), "a cgroup controller is missing"
     except cgroups.CgroupError as error:
@@ -158,7 +159,8 @@ def _start(given: argparse.Namespace) -> int:
         raise CourseError("--idle-minutes must be at least 1.")
     hints = read_hint_policy(ROOT, given.settings)
     _require_root()
-    from grading.hub import accounts, install  # they import modules that Windows lacks
+    # Import these late, because they need modules that Windows lacks and the other commands must work there.
+    from grading.hub import accounts, install
 
     _require_namespaces()
     os.umask(0o022)

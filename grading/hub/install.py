@@ -22,9 +22,9 @@ HERE = Path(__file__).parent
 PACKAGES = ("jupyterhub", "jupyterhub-idle-culler")
 PROXY, PROXY_VERSION, NODE_MIN = "configurable-http-proxy", "5.3.0", 20
 COPIED = ("jupyterhub_config.py", "namespaces.py", "limits.py", "cgroups.py")
-"""The configuration, and the modules that it needs. They keep their package name, ``grading.hub``."""
+"""The files copied into the installation: JupyterHub's configuration, then its ``grading.hub`` modules."""
 EXTRAS = "[databases]"
-"""Students cannot install packages in the shared environment, so it includes lab 22b's client libraries."""
+"""The labkit extras to install. Lab 22b needs database clients, and students cannot install packages."""
 
 
 @dataclass(frozen=True)
@@ -40,12 +40,12 @@ class Layout:
 
     @property
     def python(self) -> Path:
-        """That environment's interpreter."""
+        """The Python interpreter of the shared environment."""
         return self.environment / "bin" / "python"
 
     @property
     def course(self) -> Path:
-        """The handout: the released labs."""
+        """The folder with the labs that have been released to students."""
         return self.prefix / "course"
 
     @property
@@ -64,7 +64,8 @@ def require_private_grader() -> None:
 def check_private_course(hints: HintPolicy) -> None:
     """Raise CourseError if students could read withheld hints in the grader's own copy of the labs.
 
-    If none are withheld yet, only warn: ``handout`` can withhold them while the hub runs.
+    If that copy is readable but no hints are withheld, only print a warning. The instructor may still
+    withhold hints later, by running ``handout`` while the hub is up.
     """
     if students_can("-x", ROOT):
         problem = f"Students could read every lab and hint in {ROOT}. Run: chmod 700 {ROOT}"
@@ -119,12 +120,13 @@ def install_packages(layout: Layout, python: str | None) -> None:
             "--disable-pip-version-check",
         ]
         advice = "Fix the cause that pip reports above, then run this command again."
-        # An edited clone has new files under the same version, which pip would otherwise skip.
+        # Force the reinstall: edits in a Git clone do not change the version, so pip would skip the wheel.
         _run([*pip, "--no-deps", "--force-reinstall", wheel], advice)
         _run([*pip, "--constraint", constraints, f"{wheel}{EXTRAS}", *PACKAGES], advice)
     (package,) = layout.environment.glob("lib/python*/site-packages/labkit")
     (package / PACKED.name).unlink(missing_ok=True)
-    (package / PACKED.name).symlink_to(layout.course)  # so labkit lab delivers only the released labs
+    # Point labkit's bundled course at the released labs, so that ``labkit lab`` copies only those.
+    (package / PACKED.name).symlink_to(layout.course)
     shutil.copyfile(HERE / "oom_notice.py", package.parent / "labkit_oom_notice.py")
     stamp.write_text(digest)
 
@@ -136,11 +138,12 @@ def copy_configuration(state: Path) -> None:
     (state / "grading" / "hub").mkdir(parents=True, exist_ok=True)
     for name in modules:
         shutil.copyfile(HERE / name, state / "grading" / "hub" / name)
-        (state / name).unlink(missing_ok=True)  # where earlier releases put it
+        # Remove the copy that earlier releases installed directly in `state`.
+        (state / name).unlink(missing_ok=True)
 
 
 def install_proxy(layout: Layout) -> str:
-    """The path of JupyterHub's proxy: the system's, or one that npm installs below the prefix."""
+    """Return the path of JupyterHub's HTTP proxy. If the system has none, install it with npm first."""
     if found := shutil.which(PROXY):
         return found
     folder = layout.state / f"proxy-{PROXY_VERSION}"

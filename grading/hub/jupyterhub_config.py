@@ -32,7 +32,7 @@ class NamespaceSpawner(LocalProcessSpawner):
 
     async def start(self) -> Any:
         await self.require_access()
-        # Labs may have been released under a strict umask.
+        # Make the labs readable by students, in case the instructor released them under a strict umask.
         subprocess.run(["chmod", "-R", "a+rX,go-w", *HERE.parent.glob("course/[!.]*")], check=False)
         server = self.cmd
         self.cmd: list[str] = [
@@ -52,7 +52,10 @@ class NamespaceSpawner(LocalProcessSpawner):
             self.cmd = server
 
     async def require_access(self) -> None:
-        """Check access again: JupyterHub checks the group only at login, and a token outlives membership."""
+        """Raise HTTP 403 if the user is no longer allowed to use the hub.
+
+        JupyterHub checks group membership only at login, and a token stays valid after the user is removed.
+        """
         accounts = self.authenticator
         if isinstance(accounts, LocalAuthenticator) and not await maybe_future(
             accounts.check_allowed(self.user.name)
@@ -67,7 +70,10 @@ class NamespaceSpawner(LocalProcessSpawner):
         """Return None: namespaces.py switches to the user after it has created the namespaces."""
 
     def get_state(self) -> dict[str, Any]:
-        """Omit the pid. Servers exit with the hub, so after a restart it would refer to another process."""
+        """Return the state to persist, without the server's pid.
+
+        Servers exit with the hub, so after a restart a saved pid could refer to an unrelated process.
+        """
         return {key: value for key, value in super().get_state().items() if key != "pid"}
 
 
@@ -88,28 +94,35 @@ idle_s = OPTIONS["idle_minutes"] * 60
 activity_s = min(300, idle_s // 6)
 c.JupyterHub.spawner_class = NamespaceSpawner
 c.Spawner.cmd = [str(BIN / "labkit-singleuser")]
-# Over TCP, any local user could subscribe to a kernel's IOPub port and read its code and outputs.
+# Use Unix sockets. Over TCP, any local user could subscribe to a kernel's IOPub port and read its code and
+# outputs.
 c.Spawner.args = ["--KernelManager.transport=ipc"]
 c.Spawner.args += [
     "--ServerApp.kernel_websocket_connection_class=labkit_oom_notice.Connection",
-    # An open browser tab keeps the server active, so the server itself shuts down idle kernels.
+    # The server shuts down idle kernels itself, because an open browser tab stops the hub from culling it.
     f"--MappingKernelManager.cull_idle_timeout={idle_s}",
     f"--MappingKernelManager.cull_interval={activity_s}",
     "--MappingKernelManager.cull_connected=True",
 ]
 c.Spawner.mem_limit = OPTIONS["memory_limit"] or None
-if os.getpid() == OPTIONS["pid"]:  # other commands, such as jupyterhub token, read this file too
+# Remove the cgroups only when the hub itself exits. Commands such as ``jupyterhub token`` also load this
+# file.
+if os.getpid() == OPTIONS["pid"]:
     atexit.register(cgroups.remove, {name: Path(folder) for name, folder in OPTIONS["cgroups"].items()})
-c.Spawner.disable_user_config = True  # or a student could serve any page from the hub's origin
+# Ignore per-user server configuration, with which a student could serve arbitrary pages from the hub's
+# origin.
+c.Spawner.disable_user_config = True
 c.Spawner.env_keep = []
 c.Spawner.environment = {
     "PATH": "/usr/local/bin:/usr/bin:/bin",
     "LANG": "C.UTF-8",
     "LABKIT_CLUSTER": OPTIONS["launcher"],
-    "JUPYTER_RUNTIME_DIR": "/tmp/jupyter",  # private, and short enough for the kernels' sockets
+    # Each student has a private /tmp, and this path is short enough for the kernels' Unix sockets.
+    "JUPYTER_RUNTIME_DIR": "/tmp/jupyter",
     "JUPYTERHUB_ACTIVITY_INTERVAL": str(activity_s),
 }
-c.Spawner.start_timeout = c.Spawner.http_timeout = 300  # a whole class logs in at once
+# Use long timeouts, because servers start slowly when a whole class logs in at once.
+c.Spawner.start_timeout = c.Spawner.http_timeout = 300
 c.Spawner.poll_interval = 5
 
 c.JupyterHub.last_activity_interval = activity_s
@@ -119,7 +132,8 @@ c.JupyterHub.services = [
         "command": [
             *(*WITH_THE_HUB, sys.executable, "-I", "-m", "jupyterhub_idle_culler"),
             *(f"--timeout={idle_s}", f"--cull-every={activity_s}"),
-            f"--max-age={max(idle_s, 24 * 3600)}",  # a cluster that was left running can count as activity
+            # Also limit a server's age, because a cluster that was left running can keep it from going idle.
+            f"--max-age={max(idle_s, 24 * 3600)}",
         ],
     }
 ]
@@ -131,5 +145,6 @@ c.JupyterHub.load_roles = [
     }
 ]
 
-if (local := HERE / "local_config.py").exists():  # with the same `c`, so that it can extend these values
+# Run the administrator's settings with the same `c`, so that they can extend or override the values above.
+if (local := HERE / "local_config.py").exists():
     exec(compile(local.read_bytes(), local, "exec"), {"c": c, "__file__": str(local)})

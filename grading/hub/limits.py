@@ -1,4 +1,4 @@
-"""Enforce one server's memory and CPU limits: with a cgroup if there is one, and otherwise by polling.
+"""Enforce the memory and CPU limits of a student's Jupyter server, with a cgroup or else by polling.
 
 namespaces.py calls these methods as root. This file imports only the standard library and cgroups.py.
 """
@@ -81,7 +81,8 @@ class Limits:
             raise RuntimeError("Limits.poll must run in the student's PID namespace")
         children = {int(name) for name in os.listdir("/proc") if name.isdigit()} - {1, server}
         for pid in sorted(children - self._children):
-            with suppress(OSError):  # it has just exited
+            # The process may have exited since /proc was listed.
+            with suppress(OSError):
                 Path(f"/proc/{pid}/oom_score_adj").write_text(str(CHILD_OOM_SCORE))
         self._children = children
         if self._polls_memory:
@@ -98,7 +99,8 @@ class Limits:
         }
         if sum(sizes.values()) <= self.memory:
             return
-        # Forked processes share pages. The proportional set size counts them once, but is slow to read.
+        # RSS counts pages shared by forked processes repeatedly. Confirm the excess with the proportional set
+        # size (PSS), which counts them once but is slower to read.
         total = sum(
             min(size, _size(pid, "smaps_rollup", b"Pss", b"SwapPss") or size) for pid, size in sizes.items()
         )
@@ -108,7 +110,8 @@ class Limits:
             return
         self._victim = victim
         self._kills += 1
-        with suppress(OSError):  # count the kill first, so that the server can explain the kernel's death
+        # Update the counter before the kill, so that the server can tell the student why their kernel died.
+        with suppress(OSError):
             self._write_counter()
         with suppress(ProcessLookupError):
             os.kill(victim, signal.SIGKILL)
@@ -117,7 +120,8 @@ class Limits:
         )
 
     def _write_counter(self) -> None:
-        with OOM_COUNTER.open("r+") as counter:  # in place, which works even if /dev/shm is full
+        # Overwrite the file in place, which works even if /dev/shm is full.
+        with OOM_COUNTER.open("r+") as counter:
             counter.write(f"oom_kill {self._kills}\n")
 
 

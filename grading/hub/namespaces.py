@@ -73,7 +73,8 @@ def _become(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> 
     os.setgid(user.pw_gid)
     os.setuid(user.pw_uid)
     os.umask(0o077)
-    with suppress(OSError):  # the server explains a missing home directory to the student
+    # Start even if the home directory is missing, so that the server can report that to the student.
+    with suppress(OSError):
         os.chdir(user.pw_dir)
     os.execv(command[0], list(command))
 

@@ -23,7 +23,10 @@ Look for a loop or a data structure that grows without bound.
 Free memory with Kernel > Shut Down All Kernels, then run the notebook again from the top."""
 
 _reported: dict[str, int] = {}
-"""Maps a kernel id to the kill count at its last notice or first connection. It survives a page reload."""
+"""For each kernel id, the number of out-of-memory kills that were already reported or predate its first use.
+
+This is module state because reloading the page creates a new Connection.
+"""
 
 
 def count_kills() -> int:
@@ -36,7 +39,10 @@ def count_kills() -> int:
 
 
 class Connection(ZMQChannelsWebsocketConnection):
-    """Report a kill in the cell that was running when its kernel died, or else in the next cell to finish."""
+    """A kernel WebSocket connection that adds the out-of-memory notice to a cell's output.
+
+    The notice goes to the cell that was running when its kernel died, or else to the next cell to finish.
+    """
 
     def __init__(self, **options: Any) -> None:
         super().__init__(**options)
@@ -56,7 +62,7 @@ class Connection(ZMQChannelsWebsocketConnection):
             header, metadata = message["header"], message.get("metadata", {})
         else:  # a widget's message with buffers
             return
-        # Requests from extensions have no cell, so nobody would see their output.
+        # Track only requests from cells. A notice sent in reply to an extension's request would be invisible.
         if header["msg_type"] == "execute_request" and "cellId" in metadata:
             self._running[header["msg_id"]] = header
 

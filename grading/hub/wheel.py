@@ -1,7 +1,7 @@
 """Pack the grader's own copy of labkit as a wheel for the students' environment.
 
-Students then have exactly the release that grades them, and no URL or build tool is needed. The labs
-are left out, because students get only the released ones.
+Students then use the same labkit version as the grader, and no download or build tool is needed. The wheel
+omits the labs, because the instructor releases those separately.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ WHEEL = b"Wheel-Version: 1.0\nGenerator: labkit-grader\nRoot-Is-Purelib: true\nT
 
 
 def write_wheel(folder: Path) -> Path:
-    """Write the wheel in `folder`. The same files always give the same bytes."""
+    """Write the wheel in `folder`, and return its path. The build is reproducible, byte for byte."""
     try:
         kit = metadata.distribution("labkit")
     except metadata.PackageNotFoundError as error:

@@ -1,4 +1,7 @@
-"""Identify the authors in a download: match them to roster rows, expand groups and assign folders."""
+"""Identify the authors in a download: match them to roster rows, expand groups and assign folders.
+
+A download is a class's submissions, as exported from a learning management system such as Canvas.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ class Author:
     origin: Origin
     assignment: str
     group: Author | None = None
-    """For a group member, the author that represents the group's submission."""
+    """If this author is a member of a group, the Author under whose name the group submitted."""
     row: int | None = None
     folder: str = ""
     problem: str = ""
@@ -100,7 +103,10 @@ class ClassList:
         return "" if is_expected else f"this student is not in {name}"
 
     def _separate(self, authors: Sequence[Author]) -> None:
-        """Unmatch authors who share a row but have conflicting identifiers, unless the row lists both."""
+        """Undo the match of two authors who matched the same roster row but have conflicting identifiers.
+
+        The match stays if the row lists the identifiers of both, such as a student's two email addresses.
+        """
         by_row: dict[int, list[Author]] = {}
         for author in authors:
             if author.row is not None:
@@ -114,6 +120,10 @@ class ClassList:
                         author.doubts.append(f"{rival.student} has the same row in {self._roster.table.name}")
 
     def _adopt(self, author: Author, at: int, earlier: Sequence[tuple[str, Origin]]) -> None:
+        """Copy the identifiers of roster row `at` to the author, and choose the author's folder name.
+
+        `earlier` lists the existing student folders that match this row. One of them is reused if possible.
+        """
         row, person, origin = self._roster.rows[at], self._roster.people[at].without("moodle"), author.origin
         own = [] if author.group else [("name", author.student), ("name", origin.name)]
         known_as = [f"{kind}:{text}" for kind, text in Person.of([*person.identifiers, *own]).identifiers]
@@ -169,6 +179,9 @@ def _plain_names(student: str, origin: Origin) -> Iterator[str]:
 
 
 def _group_key(name: str) -> str:
-    """Normalize a group name. Canvas and GitHub alter its spaces, and a roster may give only a number."""
+    """Normalize a group name, so that "Group 3", "group-3" and "3" are equal.
+
+    Canvas and GitHub change the spaces in group names, and a roster may give only the group's number.
+    """
     key = "".join(words(name))
     return f"group{key}" if key.isdecimal() or len(key) == 1 else key

@@ -1,4 +1,4 @@
-"""A Gradescope autograder for one lab: write its folder, and run it in Gradescope's container."""
+"""Build a Gradescope autograder for one lab, and run it in Gradescope's container."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ STUDENT = "submission"
 
 
 def write_autograder(lab: CourseLab, settings: Settings, file: Path, folder: Path, budget: str) -> Path:
-    """Write the autograder to a new folder, and return a zip archive of it that is next to the folder."""
+    """Write the autograder to a new folder, zip it as ``FOLDER.zip``, and return the archive's path."""
     archive = folder.resolve().with_name(f"{folder.resolve().name}.zip")
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
         raise CourseError(f"{folder} already exists. Delete it, or name a new folder.")
@@ -65,7 +65,8 @@ def write_autograder(lab: CourseLab, settings: Settings, file: Path, folder: Pat
     unwanted = shutil.ignore_patterns("__pycache__", "course", "course.toml", "[0-9][0-9]_*", ".*")
     shutil.copytree(Path(labkit.__file__).parent, folder / "labkit", ignore=unwanted)
     shutil.copytree(GRADING, folder / "grading", ignore=unwanted)
-    for id in all_labs(lab.lab.root):  # all of them, because the settings may name any lab
+    # Copy every lab, because validating course.toml needs each lab that the file mentions.
+    for id in all_labs(lab.lab.root):
         own = open_lab(id, lab.lab.root).own
         shutil.copytree(own, folder / "grading" / own.name, ignore=shutil.ignore_patterns("__pycache__"))
     for name, path in learners_files(lab.lab.root).items():
@@ -89,7 +90,7 @@ def run(id: str, budget: str, base: Path) -> int:
         labs = dict(settings.labs)
         labs[id] = labs.get(id, {}) | {"due": datetime.fromisoformat(due)}
         settings = replace(settings, labs=tuple(labs.items()))
-    # Disable slip days: they are counted across labs, and the autograder sees only one.
+    # Disable slip days (penalty-free late days): they are shared across labs, and this run sees only one lab.
     settings = replace(settings, late_policy=replace(settings.late_policy, slip_days=0))
     host = "process" if sandbox.lacking() else "sandbox"
     print(f"Not sandboxed: {sandbox.lacking()}" if sandbox.lacking() else "Sandboxed.")

@@ -1,4 +1,9 @@
-"""Copy the notebooks of a download to ``STUDENT/LAB/``, the layout that ``grade`` reads."""
+"""Copy the notebooks of a download to ``STUDENT/LAB/``, the layout that ``grade`` reads.
+
+A download is a class's submissions, usually exported from a learning management system (LMS). An upload is
+one file in it, and an ``Origin`` holds a submission's metadata. The optional times file (``--times``) lists
+each student's submission time.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +58,7 @@ class Collection:
         self._unused_times: list[str] | None = None
 
     def add(self, uploads: Sequence[Upload], *more: Sequence[Upload]) -> None:
-        """Collect downloads, in order. A problem with one file affects no other."""
+        """Collect one or more downloads, in order. An unusable file is reported and skipped."""
         with TemporaryDirectory() as scratch:
             downloads = [_examined(download, Examiner(Path(scratch))) for download in (uploads, *more)]
             labs = [self.only or _only_lab(download, self.labs) for download in downloads]
@@ -102,7 +107,7 @@ class Collection:
         return found
 
     def _owned(self, download: Sequence[Upload]) -> list[Upload]:
-        """Report the files that have no student, and return the others."""
+        """Return the uploads whose student is known, and report the others as not collected."""
         self.ledger.enter((one for one in download if one.is_metadata), Fate.IGNORED)
         download = [one for one in download if not one.is_metadata]
         if self.student:
@@ -123,11 +128,13 @@ class Collection:
     def _author(self, upload: Upload, lab: str | None) -> Author:
         student, origin = _identity(upload)
         if self.times and origin.service == "moodle" and self.times.has_namesakes(student):
-            student = f"{student}_{origin.id}"  # the worksheet also lists namesakes who did not submit
+            # Moodle's worksheet lists several students with this name. Append the participant number to keep
+            # their folders distinct, even if only one of them has submitted so far.
+            student = f"{student}_{origin.id}"
         return Author(student, origin, self.labs[lab].name if lab and lab in self.labs else "")
 
     def _find_named(self, authors: Sequence[Author], folders: StudentFolders) -> None:
-        """Use the student given by ``--student``, but warn about an unknown name, which may be a typo."""
+        """Assign authors to the folder of ``--student``. Warn if that name is new, since it may be a typo."""
         for author in (one for one in authors if one.row is None):
             author.folder = folders.named(self.student)
             if folders.is_known(self.student):
@@ -161,11 +168,13 @@ class Collection:
             one.origin.group: found[one.student] for one in uploads if found.get(one.student, Listed()).time
         }
         for upload in (one for one in uploads if one.origin.group and one.origin.group in timed):
-            if not found.get(upload.student, Listed()).time:  # one member has submitted for the group
+            # A group member without a listed time gets the time of the member who submitted.
+            if not found.get(upload.student, Listed()).time:
                 found[upload.student] = replace(timed[upload.origin.group], email="")
         return found
 
     def _deliver(self, choice: Choice, listing: Listed) -> None:
+        """Assemble a submission in a temporary folder, then move it into the student's folder."""
         folder = self.target / choice.latest.student / choice.lab.name
         with TemporaryDirectory(prefix=".collecting-", dir=self.target) as stage:
             staged = Path(stage, choice.lab.name)
@@ -188,7 +197,7 @@ class Collection:
             self.ledger.say(f"{folder.parent.name} will be flagged: {doubt}")
 
     def _describe(self, folder: Path, choice: Choice, listing: Listed) -> None:
-        """Write the submission's time and origin."""
+        """Write the timestamp and metadata files of the submission in `folder`."""
         latest, uploads = choice.latest, [*choice.used, *choice.programs] or [choice.latest]
         changes = [one.file.changed for one in uploads if one.file.changed]
         time = listing.time or (max(changes).isoformat() if changes else latest.time)
@@ -238,7 +247,12 @@ def _by_student(uploads: Sequence[Upload]) -> dict[str, list[Upload]]:
 
 
 def _note_repeats(choices: Sequence[Choice], listings: Mapping[str, Listed]) -> None:
-    """Flag students who appear in several downloads, or whose one listed time covers several labs."""
+    """Add a warning to each submission whose version or time is ambiguous.
+
+    The version is ambiguous if several downloads contain the submission and nothing shows which is newest.
+    The time is ambiguous if the student submitted several labs, because the times file has one time per
+    student.
+    """
     copies = Counter((one.latest.student, one.lab.id) for one in choices if one.used)
     labs = Counter(student for student, _ in copies)
     for choice in choices:
@@ -252,9 +266,10 @@ def _note_repeats(choices: Sequence[Choice], listings: Mapping[str, Listed]) -> 
 
 
 def _only_lab(uploads: Sequence[Upload], labs: Mapping[str, CourseLab]) -> str:
-    """Infer the one lab of an LMS download. Raises CourseError if it has notebooks of several labs.
+    """Return the lab that an LMS download is for, or "" if it cannot be inferred.
 
-    Otherwise, a stray notebook of an earlier lab could replace the student's submission for that lab.
+    Raises CourseError if the download has notebooks of several labs. Collecting all of them would let a
+    notebook that was uploaded by mistake replace the student's real submission for an earlier lab.
     """
     submitted = {id(one.file): one for one in uploads if one.origin.service and content(one).lab in labs}
     chosen = [one for one in submitted.values() if not is_in_course_copy(one)] or submitted.values()

@@ -1,4 +1,4 @@
-"""The ``collect`` command."""
+"""Command-line handling for ``collect``, which sorts downloaded submissions by student and lab."""
 
 from __future__ import annotations
 
@@ -95,13 +95,17 @@ def _collect(given: argparse.Namespace) -> int:
 def _opened(
     sources: Sequence[Path], target: Path, stack: ExitStack
 ) -> Iterator[tuple[Path | None, Download]]:
-    """Yield (path, download) per source. Individual files come first, as one download with path None."""
+    """Open the sources, and yield (path, download) for each folder or class archive.
+
+    Sources that are individual files are combined into one download, which comes first and has the path None.
+    """
     for source in sources:
         if source.resolve() == target.resolve():
             raise CourseError(f"{source} is also the folder to collect into. Name another one with --to.")
     sources = list({source.resolve(): source for source in sources}.values())
     loose = {path: notebook_file(path) for path in sources if is_one_students(path)}
-    if max(Counter(path.name for path in loose).values(), default=0) > 1:  # as in ada/x.ipynb ben/x.ipynb
+    # If file names collide, as in ada/x.ipynb and ben/x.ipynb, include each file's parent folder in its path.
+    if max(Counter(path.name for path in loose).values(), default=0) > 1:
         loose = {p: replace(file, parts=(p.absolute().parent.name, *file.parts)) for p, file in loose.items()}
     if loose:
         yield None, Download(list(loose.values()))

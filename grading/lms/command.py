@@ -1,4 +1,4 @@
-"""The ``collect`` and ``export`` commands."""
+"""Command-line handling for ``export``, which writes grades for other systems. Also registers ``collect``."""
 
 from __future__ import annotations
 

@@ -42,7 +42,7 @@ DAMAGE = (zipfile.BadZipFile, tarfile.TarError, zlib.error, lzma.LZMAError, EOFE
 
 
 class _OverLimit(Exception):
-    """Rejects a whole archive, whereas a ValueError rejects only one member."""
+    """An archive exceeds a limit, so all of it is rejected. A ValueError rejects only one member."""
 
 
 class Examiner:
@@ -55,7 +55,7 @@ class Examiner:
     def examine(self, files: Iterable[File]) -> list[File]:
         """Return the files with ``content`` set. An archive that has a notebook is replaced by its members.
 
-        Raises CourseError if the download's notebooks exceed its limit.
+        Raises CourseError if the notebooks' total size exceeds ``download.TOTAL_BYTES_MAX``.
         """
         found, self._total = [], 0
         for file in files:
@@ -86,7 +86,10 @@ class Examiner:
         return [replace(file, content=content)]
 
     def _program(self, file: File, depth: int) -> Content:
-        """Copy a Python file. An oversized one is cut just past the limit, so the grader still reports it."""
+        """Copy a Python file to the scratch folder.
+
+        An oversized file is truncated to one byte over the limit, so that grading still reports its size.
+        """
         data = file.read(FILE_BYTES_MAX + 1, True)
         if _is_json(data):  # a notebook that was saved under the wrong name
             return self._notebook(file, False, depth)
@@ -200,5 +203,5 @@ def _is_tar(start: bytes) -> bool:
 
 
 def _is_json(start: bytes) -> bool:
-    """Whether it starts like a JSON object, in UTF-8 or UTF-16."""
+    """Return True if the bytes look like the start of a JSON object, in UTF-8 or UTF-16."""
     return start.lstrip(b"\xef\xbb\xbf\xff\xfe\0 \t\r\n").startswith(b"{")

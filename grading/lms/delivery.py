@@ -1,4 +1,7 @@
-"""Move a staged submission into the student's folder, backing up any older submission that it replaces."""
+"""Move a staged submission into the student's folder, backing up any older submission that it replaces.
+
+A staged submission has been assembled in a temporary folder. Its ``Origin`` holds its metadata and warnings.
+"""
 
 from __future__ import annotations
 
@@ -33,9 +36,9 @@ class Delivery:
     Its time is then that of the last save. If no answer has changed, the previous submission time is kept.
     """
     is_correction: bool = False
-    """True with ``--student``: the submission replaces the existing one, and by default keeps its time."""
+    """True for ``collect --student``, which always replaces the submission but by default keeps its time."""
     has_times: bool = False
-    """True if a times file was given, so earlier warnings about a missing time no longer apply."""
+    """True for ``collect --times``. Earlier warnings about a missing submission time then no longer apply."""
 
     def run(self) -> str:
         """Move the submission into place, and return "new", "unchanged" or "replaced".
@@ -65,7 +68,7 @@ class Delivery:
         return outcome
 
     def note_unreadable(self) -> None:
-        """Flag the existing submission, because a newer one that has no usable notebook has arrived."""
+        """Add a warning to the existing submission that a newer upload had no usable notebook."""
         old, new = self._read(self.folder), self._read(self.staged)
         backups = (self.folder.parent / PREVIOUS).glob(f"{self.lab.name}-*")
         was_replaced = not new.origin.upload_number and not all(map(notebook_files, backups))
@@ -91,7 +94,11 @@ class Delivery:
             write_origin(self.staged, replace(origin, notes="; ".join(filter(None, [origin.notes, note]))))
 
     def _inherit(self, old: Submission, is_same: bool) -> None:
-        """Carry over the student's identifiers, and the old time for unchanged answers or a correction."""
+        """Copy the student's identifiers from the `old` submission to the staged one.
+
+        If the staged submission has no reliable time, also copy the old time, provided that the answers are
+        unchanged (`is_same`) or that this is an instructor's correction.
+        """
         new, before = self._read(self.staged), old.origin
         history = "" if self.is_correction else before.history_notes if is_same else self._compared(old, new)
         known = new.origin if new.origin.known_as else before
@@ -124,6 +131,7 @@ class Delivery:
         return joined(notes)
 
     def _is_outdated(self, old: Submission, is_same: bool) -> bool:
+        """Return True if the staged submission is older than `old`, the one already collected."""
         new = self._read(self.staged)
         if new.origin.upload_number != old.origin.upload_number and new.origin.upload_number:
             return new.origin.upload_number < old.origin.upload_number

@@ -1,4 +1,7 @@
-"""List the files of a download (a zip archive or a folder). Archive paths are never used for extraction."""
+"""List the files in a download of submissions, which is a zip archive or a folder.
+
+Archive members are read into memory and never extracted to their stored paths, which prevents path traversal.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,10 @@ LOGIN_FILES = (".bashrc", ".bash_profile", ".profile", ".zshrc")
 
 @contextmanager
 def open_download(source: Path, *, without: Path | None = None) -> Iterator[Download]:
-    """List a source, except for the folder `without`. Raises CourseError if it exceeds a limit."""
+    """Open a folder or zip archive and list its files, skipping the subfolder `without`.
+
+    Raises CourseError if the source is unreadable or has too many files.
+    """
     download = Download()
     if source.is_dir():
         listing = _Listing(download, without.resolve() if without else None)
@@ -66,7 +72,7 @@ def notebook_file(path: Path) -> File:
 
 
 def in_archive(archive: zipfile.ZipFile, download: Download) -> Iterator[File]:
-    """The members of a zip archive. Those that are ignored are counted in `download`."""
+    """Yield the files of a zip archive. Hidden and tool-generated ones only add to ``download.ignored``."""
     for entry in archive.infolist():
         if not entry.filename.endswith(("/", "\\")):
             file = member(_entry_name(entry), partial(_read_entry, archive, entry))
@@ -89,7 +95,8 @@ def _empty(name: str) -> str:
 
 def _entry_name(entry: zipfile.ZipInfo) -> str:
     if not entry.flag_bits & UTF8_NAMES:
-        with suppress(UnicodeError):  # many tools write UTF-8 without saying so
+        # Many tools write UTF-8 names without setting the flag, and zipfile then decodes them as CP437.
+        with suppress(UnicodeError):
             return entry.filename.encode("cp437").decode()
     return entry.filename
 
@@ -99,7 +106,7 @@ def _read_entry(
 ) -> bytes:
     if stat.S_ISLNK(entry.external_attr >> 16):
         raise ValueError("it is a link")
-    # zipfile bounds the size of each decompressed read only for these two methods.
+    # Guard against zip bombs: zipfile limits the output of each read only for these two compression methods.
     if entry.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
         raise ValueError(
             "it uses an unsupported compression method; unpack the archive and collect the folder"
@@ -114,7 +121,7 @@ def _read_entry(
 
 @dataclass
 class _Listing:
-    """Lists a folder. Each folder in it is read as a home directory or as a plain folder."""
+    """Lists a folder recursively. In subfolders that look like home directories, it lists only lab files."""
 
     download: Download
     skipped: Path | None
@@ -162,7 +169,7 @@ class _Listing:
 
 
 def _courses(folder: Path, depth: int = COURSE_DEPTH_MAX) -> list[Path]:
-    """The copies of the course below a folder."""
+    """Return the copies of the course that are at most `depth` levels below `folder`."""
     if os.path.exists(folder / ".labkit") and _is_folder(folder / "labs") and depth < COURSE_DEPTH_MAX:
         return [folder]
     return [course for inner in _subfolders(folder) for course in _courses(inner, depth - 1)] if depth else []
@@ -192,7 +199,7 @@ def _in_home(home: Path, courses: Iterable[Path]) -> Iterator[File]:
 
 
 def _as_if_in_home(file: File, source: Path) -> File:
-    """Date a file by its ctime, as in a home directory, but warn that it may be an unpacked upload."""
+    """Use the file's ctime as its submission time, with a warning that it is wrong for a copied file."""
     doubt = "its time is when the file was last written here, which is wrong for a copy; pass --times"
     try:
         return replace(file, changed=_changed(source.joinpath(*file.parts)), doubt=doubt)

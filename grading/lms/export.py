@@ -30,7 +30,7 @@ class Export:
     keep_existing: bool = False
 
     def usable(self, records: Iterable[Record]) -> list[Record]:
-        """Leave out the records where the grader itself failed: their 0 is not a grade."""
+        """Return the records that can be exported, and report those where the grader itself failed."""
         records = list(records)
         failed = (record for record in records if record.get("failed"))
         self.problems += [f"{label(record)}: the grader failed; run grade again" for record in failed]
@@ -42,7 +42,10 @@ class Export:
         return usable
 
     def without_roster(self, records: Sequence[Record]) -> list[Record]:
-        """Return the usable records for a format with no roster; report adjustments with no submission."""
+        """Return the records to export in a format that has no roster.
+
+        Manual points for a student with no submission cannot be exported this way, and become a problem.
+        """
         for record in self._manual(records):
             self.problems.append(
                 f"the adjustment of {label(record)}: there is no submission; "
@@ -56,7 +59,8 @@ class Export:
         matches = match_class(records, roster)
         for record in self.usable(records):
             if not has_grade(record) and not any(comments(record)):
-                continue  # no notebook was graded, so the decision is the instructor's
+                # No notebook was graded. Leave the row unchanged, so that the instructor decides on a grade.
+                continue
             match = matches[label(record)]
             if match.row is not None:
                 candidates.setdefault(match.row, []).append(record)
@@ -79,7 +83,7 @@ class Export:
         return matched | self._match_manual(list(self._manual(records)), matches.values(), roster)
 
     def new_grade(self, record: Record, name: str, existing: str, maximum: float | None) -> float | None:
-        """The grade to write, or None to leave the `existing` one. Each change of a grade is reported."""
+        """Return the grade to write, or None to keep the `existing` one. Add a note if the two differ."""
         if not has_grade(record):
             return None
         points, old = self.score(record, maximum), number(existing)
@@ -93,7 +97,7 @@ class Export:
         return points
 
     def score(self, record: Record, maximum: float | None) -> float:
-        """The final score, scaled to the maximum that the service has for the assignment."""
+        """Return the final score, scaled to `maximum`, the assignment's maximum points in the LMS."""
         if not maximum or maximum == record["max_score"]:
             return final_score(record)
         note = f"Lab {lab_of(record)} was scaled from {record['max_score']:g} to {maximum:g} points."
@@ -113,7 +117,10 @@ class Export:
     def _match_manual(
         self, manual: Sequence[Record], others: Iterable[Match], roster: Roster
     ) -> dict[int, Record]:
-        """Match adjustments without a submission to rows that no other record could belong to."""
+        """Map roster row indexes to the records of students who have manual points but no submission.
+
+        A row is used only if no other record could belong to it.
+        """
         matches, matched = match_class(manual, roster), {}
         claims = Counter(at for match in (*others, *matches.values()) for at in match.rows)
         for record in manual:
@@ -134,7 +141,7 @@ class Export:
 
 
 def match_class(records: Sequence[Record], roster: Roster) -> dict[str, Match]:
-    """Map each record's label to its roster match. Each lab's records are matched together."""
+    """Return each record's roster match, keyed by "student/assignment". Labs are matched separately."""
     matches: dict[str, Match] = {}
     for lab in sorted(set(map(lab_of, records))):
         own = [record for record in records if lab_of(record) == lab]
@@ -153,7 +160,10 @@ def _mismatch(match: Match, roster: Roster) -> str:
 
 
 def _is_test_student(record: Record, roster: Roster) -> bool:
-    """Detect Canvas's Test Student by roster row or by file name, because a gradebook may omit the row."""
+    """Return True if the record belongs to Test Student, the dummy account of Canvas's Student View.
+
+    The submission's name is checked as well as the roster, because a gradebook may omit that account.
+    """
     origin = _origin(record)
     is_named_so = origin.service == "canvas" and heading_key(origin.name) in CANVAS_TEST_STUDENT
     return is_named_so or roster.is_test_student(record["student"], origin)

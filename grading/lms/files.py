@@ -1,4 +1,4 @@
-"""A common model for the files of a download, whether they are in a folder or in an archive."""
+"""A common model for downloaded submission files, whether they are in a folder or in an archive."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ IGNORED = ("__MACOSX", "__pycache__", "site-packages", "node_modules", "Thumbs.d
 
 @dataclass(frozen=True, slots=True)
 class Content:
-    """The result of examining a file."""
+    """The result of examining a file, which may be a notebook, a Python program or neither."""
 
     notebook: Path | None = None
     """The path of a temporary copy, if the file is a readable notebook."""
@@ -29,9 +29,10 @@ class Content:
 
 @dataclass(frozen=True, slots=True)
 class File:
-    """One file of a download. If the file is unusable, `read` raises ValueError with the reason.
+    """One downloaded file. `parts` holds the components of its path.
 
-    ``read(limit)`` refuses a larger file, and ``read(limit, True)`` returns its first bytes instead.
+    ``read(limit)`` returns its bytes, or raises ValueError if it is unusable or larger than `limit`.
+    ``read(limit, True)`` truncates a larger file instead.
     """
 
     parts: tuple[str, ...]
@@ -42,7 +43,7 @@ class File:
     """A warning, set if `changed` may be the time of a copy rather than of the student's last save."""
     content: Content | None = None
     outer: File | None = None
-    """Set after examination: the top-level file in the download, which is this one or its archive."""
+    """The top-level archive that contains this file, or else the file itself. Set together with `content`."""
 
     @property
     def path(self) -> str:
@@ -51,7 +52,10 @@ class File:
 
     @property
     def is_notebook(self) -> bool:
-        """True for a notebook or an unreadable file that may be one. Until examined, uses the suffix."""
+        """True for a notebook, or for an unreadable file that may be one.
+
+        If `content` is not set yet, only the file's suffix is checked.
+        """
         if self.content:
             return bool(self.content.notebook or self.content.problem)
         return self.parts[-1].lower().endswith(".ipynb")
@@ -59,7 +63,7 @@ class File:
 
 @dataclass
 class Download:
-    """The files of one source, and what was left out of them."""
+    """The files in one folder or archive of submissions, with a summary of the skipped entries."""
 
     files: list[File] = field(default_factory=list)
     ignored: int = 0
@@ -69,7 +73,10 @@ class Download:
 
 
 def member(name: str, read: Callable[..., bytes]) -> File | None:
-    """Return the File for an archive member, or None if it is ignored. Unsafe paths cannot be read."""
+    """Return the File for an archive member, or None if it is ignored.
+
+    If the member's path is absolute or contains "..", the File's `read` raises ValueError.
+    """
     parts = split(name)
     if ".." in parts or name.startswith(("/", "\\")):
         return File(parts or ("_",), partial(refuse, "its path leads outside the archive"))
@@ -77,7 +84,7 @@ def member(name: str, read: Callable[..., bytes]) -> File | None:
 
 
 def split(name: str) -> tuple[str, ...]:
-    """The parts of a path in an archive."""
+    """Split an archive member's path into components, accepting both slashes and backslashes."""
     return tuple(part for part in normal(name).replace("\\", "/").split("/") if part not in ("", "."))
 
 

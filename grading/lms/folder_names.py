@@ -11,7 +11,7 @@ SECTION = re.compile(
     r"|(?:(?:mon|tues|wednes|thurs|fri)day|morning|afternoon|evening)"
     r"(?:[\W\d_]|[ap]m|morning|afternoon|evening|section|tutorial|group|lab)*[a-z]?\d*"
 )
-"""Matches a section's name. A weekday before other words is excluded: it may be a name (Monday Okafor)."""
+"""Matches the name of a class section, such as "Tutorial 3" or "Monday 2pm", but not "Monday Okafor"."""
 WRAPPER = re.compile(
     r"(?i)(?:submitted|submissions|students|downloads?|export|homes?|late|on.?time|week|labs?|assignment)[\W\d_]*"
 )

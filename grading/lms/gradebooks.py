@@ -14,7 +14,7 @@ from grading.lms.tables import Table, Verbatim, heading_key, number, points_text
 from labkit.notebook.lab import CourseError
 
 SPLIT_NAME = ("LastName", "FirstName")
-"""Canvas exports these instead of Student if the gradebook splits names (lib/gradebook_importer.rb)."""
+"""The headings that replace "Student" if Canvas exports names in two columns (lib/gradebook_importer.rb)."""
 CANVAS_COLUMNS = ("Student", "ID", "SIS User ID", "SIS Login ID", "Integration ID", "Root Account", "Section")
 EXCUSED = "EX"
 MOODLE_COMMENT = re.compile(r"feedback|comment|kommentar|comentari", re.IGNORECASE)
@@ -113,7 +113,7 @@ def _merged_comment(export: Export, name: str, existing: str, comment: str) -> s
 
 
 def _as_html(text: str) -> str:
-    """Escape a comment as HTML for Moodle. Characters that could start a formula become entities."""
+    """Escape a comment as HTML for Moodle, including characters that could start a spreadsheet formula."""
     escaped = html.escape(text, quote=False)
     return FORMULA_START.sub(lambda found: "".join(f"&#{ord(c)};" for c in found[0]), escaped)
 
@@ -139,7 +139,10 @@ def _by_lab(records: Sequence[Record], *, only_one: bool) -> dict[str, list[Reco
 
 
 def _canvas_column(table: Table, lab: str, heading: str) -> int | None:
-    """Find the assignment's column. Canvas appends "(id)" to its heading; computed columns have none."""
+    """Return the index of the lab's column, or None.
+
+    Only headings that end in an assignment id, as in "Lab 01 (77)", are considered. This excludes totals.
+    """
     titles = {
         at: found[1]
         for at, text in enumerate(table.header)

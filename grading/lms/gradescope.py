@@ -1,4 +1,7 @@
-"""Gradescope's ``results.json`` (gradescope-autograders.readthedocs.io, "Autograder Specifications")."""
+"""Write grades in Gradescope's ``results.json`` format.
+
+Source: "Autograder Specifications" at gradescope-autograders.readthedocs.io.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from grading.classroom.report import comments, policy_notes, replacing
 
 
 def results(record: Record) -> dict[str, Any]:
-    """Convert a record, with one test per check. Students see the hidden checks after the due date."""
+    """Convert a grade record to Gradescope's format. Hidden checks become visible after the due date."""
     record = for_student(record)
     tests = [
         {

@@ -1,4 +1,8 @@
-"""Attribute each file of a download to a student, based on its path. One download may mix several layouts."""
+"""Attribute each downloaded file to a student, based on its path.
+
+A layout is a naming scheme, such as Canvas's file names or one folder per student. A download may mix
+several.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +35,7 @@ def attribute(
     pattern: Pattern | None = None,
     is_on_roster: Callable[[str], bool] = lambda _: False,
 ) -> tuple[str, list[Upload]]:
-    """Return the names of the detected layouts, and at least one upload for every file.
+    """Return the names of the detected layouts, and an ``Upload`` for each file and each of its authors.
 
     `course_names` are the names of the labs and notebooks. `source` is the name of the download itself.
     """
@@ -57,7 +61,10 @@ def attribute(
 
 
 def _without_shared_ids(uploads: Sequence[Upload]) -> list[Upload]:
-    """Discard user IDs that occur with several names, as in ``ada_1_2027_a`` and ``ben_1_2027_a``."""
+    """Discard a parsed user ID if it occurs with several names, since it cannot be a real ID.
+
+    For example, ``ada_1_2027_a`` and ``ben_1_2027_a`` both look like Canvas file names with the user ID 1.
+    """
     names: dict[tuple[str, str], set[str]] = {}
     for origin in (upload.origin for upload in uploads):
         if origin.id and origin.service in ("canvas", "brightspace"):

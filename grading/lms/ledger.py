@@ -12,9 +12,9 @@ from labkit.nodes.plain import counted
 
 
 class Fate(IntEnum):
-    """The outcome for a file. An archive takes the highest value of its members.
+    """The outcome of collecting a file. An archive's outcome is the highest value among its members.
 
-    NAMED means that the file was rejected, and is named in a message.
+    NAMED means that the file was rejected, and that a message to the instructor names it.
     """
 
     IGNORED = 1
@@ -31,10 +31,10 @@ class Ledger:
         self._messages = messages
         self._fates: dict[int, tuple[File, Fate]] = {}
         self.hidden = 0
-        """How many files were ignored without being listed."""
+        """The number of hidden or tool-generated files, which are counted but not tracked individually."""
 
     def enter(self, uploads: Iterable[Upload], fate: Fate) -> None:
-        """Record an outcome for these files, unless a higher one is already recorded."""
+        """Record an outcome for these files, unless a higher ``Fate`` value is already recorded."""
         for file in (upload.file.outer or upload.file for upload in uploads):
             self._fates[id(file)] = file, max(fate, self._fates.get(id(file), (file, fate))[1])
 
@@ -48,7 +48,7 @@ class Ledger:
         self.say(f"{listed(paths, most)} {'were' if paths[1:] else 'was'} not collected: {reason}")
 
     def say(self, message: str) -> None:
-        """Add a message, once."""
+        """Add a message for the instructor, unless it is a duplicate."""
         self._messages += [message] * (message not in self._messages)
 
     def totals(self) -> str:

@@ -1,4 +1,4 @@
-"""Attribute files and folders that are named after students, possibly inside folders for sections."""
+"""Infer each file's student from file and folder names. Students may be grouped in class section folders."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ Parts = tuple[str, ...]
 class NamedFolders:
     """Attributes files to students by file and folder names.
 
-    `course_names` are the names of the labs and notebooks. `containers` are folders known to hold a class.
+    `course_names` are the names of the labs and notebooks. `containers` are the paths of folders that are
+    known to hold many students' submissions.
     """
 
     course_names: Collection[str]
@@ -32,7 +33,7 @@ class NamedFolders:
     is_on_roster: Callable[[str], bool]
 
     def uploads(self, files: Sequence[File], depth: int = 0, section: str = "") -> Iterator[Upload]:
-        """Attribute files whose first `depth` path components are the same."""
+        """Yield an ``Upload`` for each file. All files must share their first `depth` path components."""
         folders, loose = _by_part(files, depth, are_folders=True), _by_part(files, depth, are_folders=False)
         candidates = {file.parts[depth] for file in files if file.is_notebook}
         students = {self.name_in(name) for name in candidates}
@@ -64,7 +65,11 @@ class NamedFolders:
         return re.sub(r"(?i)[ _-]+(?:lab[ _-]?\d\d?[a-g]?|\d\d[a-g])$", "", stem).strip(" _-")
 
     def _kind(self, files: Sequence[File], depth: int, is_alone: bool) -> str:
-        """Classify a folder as "student", "section", "wrapper" (it encloses the class) or "unclear"."""
+        """Classify the folder that holds `files` as "student", "section", "wrapper" or "unclear".
+
+        A wrapper, such as ``submissions/``, only adds a level above the students or sections. `is_alone`
+        means that no sibling of the folder holds a student's notebook.
+        """
         name = ARCHIVE_SUFFIX.sub("", files[0].parts[depth])
         if files[0].parts[: depth + 1] in self.containers or name in self.course_names:
             return "wrapper"
@@ -113,7 +118,8 @@ class NamedFolders:
     ) -> Iterator[Upload]:
         name, children = files[0].parts[depth], self._named_children(files, depth)
         student = self.name_in(name) if ARCHIVE_SUFFIX.search(name) else name
-        if self.is_on_roster(student):  # a group may have the name of a section
+        # Trust the roster first: a group that submits together may have a name that looks like a section's.
+        if self.is_on_roster(student):
             is_shared = has_copies(own for child, own in children.items() if self.is_on_roster(child))
         else:
             is_shared = has_copies(children.values()) or bool(has_sections and children)
@@ -139,10 +145,10 @@ class NamedFolders:
 
 
 def _is_around_one_folder(files: Sequence[File], depth: int, children: Iterable[list[File]]) -> bool:
-    """Whether all notebooks are in one named subfolder, as in a section of one student.
+    """Return True if all notebooks are in one subfolder that could be named after a person.
 
-    A copy of the course, an archive or a folder inside an archive does not count as such a subfolder, because
-    students name those freely.
+    The outer folder may then be a section with a single student. A copy of the course, an archive or a folder
+    inside an archive does not count as such a subfolder, because students name those freely.
     """
     count = sum(file.is_notebook for file in files)
     paths = [file.parts[depth:] for own in children if len(own) == count for file in own]

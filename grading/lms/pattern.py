@@ -1,4 +1,4 @@
-"""``collect --pattern``: the instructor's description of a layout, such as ``{section}/{name}_{id}``."""
+"""``collect --pattern``: identify students by matching paths to a template like ``{section}/{name}_{id}``."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Pattern:
         self._regex = _compiled(tokens)
 
     def uploads(self, files: Sequence[File]) -> list[Upload]:
-        """Attribute every file. One that does not match has no student."""
+        """Return an ``Upload`` for each file. Its student is empty if the path does not match the pattern."""
         return list(map(self._upload, files))
 
     def _upload(self, file: File) -> Upload:

@@ -30,12 +30,12 @@ ID_COLUMNS = {
     "github": ("GitHub username", "GitHub"),
     "alias": ("Identifier", "Roster identifier"),
 }
-"""The headings of each kind of identifier."""
+"""The accepted column headings for each kind of identifier."""
 IDS = tuple(heading for headings in ID_COLUMNS.values() for heading in headings)
 ALIASES = ("Aliases", "Alias")
 GROUPS = ("Group", "Group name", "Team")
 NOT_STUDENTS = ("pointspossible", "studenttest", "teststudent")
-"""Rows that Canvas adds to its gradebook."""
+"""The normalized names of the rows in a Canvas gradebook that are not real students."""
 PARTICIPANT = re.compile(r"[^\d@]+?(\d+)")
 """Moodle's identifier: "Participant 657742", in the language of the site."""
 
@@ -67,7 +67,7 @@ class Roster:
         self._names = Directory((str(at), [self.name(row)]) for at, row in enumerate(self.rows))
 
     def person(self, row: Sequence[str]) -> Person:
-        """The identifiers in a row."""
+        """Return a Person with all the identifiers in a row."""
         return Person.of(self._identifiers(row))
 
     def name(self, row: Sequence[str]) -> str:
@@ -93,7 +93,7 @@ class Roster:
         return match([Person.submitting(student, origin) for student, origin in students], rows)
 
     def find(self, student: str, origin: Origin) -> list[list[str]]:
-        """The rows that could be this student's, without regard to the rest of the class."""
+        """Return the candidate rows for one student. Unlike `match`, this ignores competing students."""
         (found,) = self.match([(student, origin)])
         return [self.rows[at] for at in found.rows]
 
@@ -122,7 +122,8 @@ class Roster:
         words = {re.sub(r"\d+$", "", row[0]).casefold() for row in self.table.rows}
         is_numbered = len(words) == 1 and all(PARTICIPANT.fullmatch(row[0]) for row in self.table.rows)
         is_labelled = heading_key(self.table.header[0]) == "identifier" or self._name[:1] != [0]
-        is_word = all(len(word) > 4 for word in words)  # S001 is a student ID
+        # Require a long prefix such as "Participant", so that student IDs such as S001 do not qualify.
+        is_word = all(len(word) > 4 for word in words)
         return is_numbered and is_labelled and is_word and len(self.table.header) > 5
 
     def _full_name(self, row: Sequence[str]) -> str:

@@ -1,4 +1,7 @@
-"""Parse the file names from Canvas, Moodle, Gradescope, Blackboard, Brightspace and GitHub Classroom."""
+"""Parse the file names from Canvas, Moodle, Gradescope, Blackboard, Brightspace and GitHub Classroom.
+
+These systems are called services here. Each encodes the student's identity in the paths of its downloads.
+"""
 
 from __future__ import annotations
 
@@ -46,12 +49,12 @@ BRIGHTSPACE = re.compile(
 )
 """Matches a Brightspace folder name or file name prefix: user id, assignment id, name and time.
 
-folder_feedback.py in UINDY-INSTRUCTORS/brightspace-utils builds such names from the class list's user ids.
+Source: folder_feedback.py in UINDY-INSTRUCTORS/brightspace-utils, which builds such names from user ids.
 """
 GRADESCOPE = re.compile(r"submission_\d+")
 GRADESCOPE_METADATA = "submission_metadata.yml"
 GITHUB_SUFFIX = "-submissions"
-"""``gh classroom clone student-repos`` writes ASSIGNMENT-submissions/ASSIGNMENT-USER/."""
+"""GitHub Classroom's ``gh classroom clone student-repos`` creates ASSIGNMENT-submissions/ASSIGNMENT-USER/."""
 
 Parts = tuple[str, ...]
 
@@ -77,9 +80,10 @@ class Services:
         self._canvas_folders = {path for path, names in self._canvas_names.items() if _is_class(path, names)}
 
     def read(self, file: File) -> tuple[int, list[Upload]]:
-        """Return the path depth of the file's service-generated name, and one upload per author (if any).
+        """Find the path component that a service generated, and return (its index, one upload per author).
 
-        The outermost such name is used, because the student controls the names inside it.
+        The outermost such component is used, because the student controls the names below it. Return (0, [])
+        if there is none.
         """
         for depth, part in enumerate(file.parts):
             folder = file.parts[:depth]
@@ -99,7 +103,7 @@ class Services:
         return 0, []
 
     def _is_canvas(self, file: File, depth: int) -> bool:
-        """Return True if this path component can be a Canvas name. Canvas names files, never folders."""
+        """Return True if Canvas could have generated this path component. It generates only file names."""
         is_file = depth + 1 >= len((file.outer or file).parts)
         return is_file and file.parts[:depth] in self._canvas_folders
 
@@ -157,7 +161,10 @@ class Services:
 
 
 def _is_class(folder: Parts, names: Sequence[re.Match[str]]) -> bool:
-    """Return True if a folder's names come from Canvas, unlike a student's ``lab_1_20270201_a.ipynb``."""
+    """Return True if the Canvas-style file names in this folder really come from Canvas.
+
+    A name that a student chose, such as ``lab_1_20270201_a.ipynb``, can match the same pattern by accident.
+    """
     if not folder or is_class_folder(ARCHIVE_SUFFIX.sub("", folder[-1])):
         return True
     people = [one for one in names if one["anonymous"] or may_identify(one["name"].casefold())]

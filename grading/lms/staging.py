@@ -1,4 +1,7 @@
-"""Choose which of one student's notebooks make up their submission for each lab."""
+"""Choose which of one student's notebooks make up their submission for each lab.
+
+An upload is one submitted file. An attempt is the set of files that the student submitted at the same time.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,10 @@ from labkit.notebook.project_file import read_file
 
 @dataclass
 class Choice:
-    """One student's submission for a lab. `latest` supplies its time and origin."""
+    """The files selected as one student's submission for a lab.
+
+    `used` lists the notebooks to grade. `latest` is the upload that sets the submission's time and metadata.
+    """
 
     lab: CourseLab
     latest: Upload
@@ -51,7 +57,7 @@ class Choice:
 
 @dataclass(frozen=True)
 class Chooser:
-    """Sorts the files of a download by lab and attempt. With `only`, other labs are left out."""
+    """Groups a student's files by lab and attempt. If `only` is a lab number, other labs are skipped."""
 
     labs: Mapping[str, CourseLab]
     only: str
@@ -80,7 +86,9 @@ class Chooser:
             which = f"of lab {self.only}" if self.only else "of this course"
             reason = f"it is not a notebook{f' {which}' * bool(others)}, and this student has none"
             notes.append(self._reject(others[:1] or own, reason))
-        if not by_lab:  # if the lab is known, an empty submission carries the reason into the grades
+        # There is no usable notebook. If the lab is known, create an empty submission, so that the grade
+        # tables show the student and the reason.
+        if not by_lab:
             latest = max(own, key=self._order)
             has_row = self.only and not (others and latest.file.changed)
             return [Choice(self.labs[self.only], latest, [], notes[:3])] if has_row else []
@@ -90,7 +98,7 @@ class Chooser:
         return choices
 
     def _started(self, by_lab: dict[str, list[Upload]]) -> dict[str, list[Upload]]:
-        """Drop the labs that the student has not started, which an uploaded copy of the course includes."""
+        """Drop the labs that the student has not started, in case they uploaded the whole course folder."""
         started = {
             id: uploads
             for id, uploads in by_lab.items()
@@ -103,7 +111,8 @@ class Chooser:
         """Select the latest attempt, and fill in any missing notebooks from earlier attempts."""
         latest = max(uploads, key=self._order)
         choice, attempts = Choice(lab, latest, []), {self._order(latest): list[Upload]()}
-        for upload in uploads:  # a file that cannot be dated may be the latest
+        # Treat a file without a submission time as part of the latest attempt.
+        for upload in uploads:
             is_dated = upload.origin.service == "canvas" or parse_time(upload.time)[0]
             attempts.setdefault(self._order(upload if is_dated else latest), []).append(upload)
         ordered = [attempt for _, attempt in sorted(attempts.items(), reverse=True)]
@@ -192,7 +201,7 @@ def is_in_course_copy(upload: Upload) -> bool:
 
 
 def _is_program(upload: Upload, lab: str, project: Project) -> bool:
-    """Whether a file has the name of a project's file, or defines one of its classes."""
+    """Return True if the file has the project's expected name, or defines one of the project's classes."""
     if is_in_course_copy(upload) and upload.file.parts[-2] != lab:  # other labs may use the same class names
         return False
     if copy := content(upload).program:

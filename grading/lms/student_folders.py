@@ -16,11 +16,11 @@ NAME_BYTES_MAX = 150
 
 
 class StudentFolders:
-    """The students who are already in a collected folder, and those who are being added to it."""
+    """An index of the student folders in `target`, including those that this run is about to create."""
 
     def __init__(self, target: Path) -> None:
         self.origins: dict[str, dict[str, Origin]] = {}
-        """The known origins, keyed by student and then by assignment."""
+        """The metadata of each known submission, keyed by student folder and then by assignment."""
         self._by_id: dict[tuple[str, str], set[str]] = {}
         for path in sorted(path for path in target.glob("[!.]*/[!.]*") if path.is_dir()):
             self.reserve(path.parent.name, read_origin(path), path.name)
@@ -35,7 +35,11 @@ class StudentFolders:
             self._by_id.setdefault(key, set()).add(student)
 
     def origin(self, student: str, assignment: str) -> Origin:
-        """Return a student's origin. A Moodle participant number is valid for one assignment only."""
+        """Return the student's metadata for this assignment, or else from another of their submissions.
+
+        In the second case a Moodle participant number is dropped, because it is valid for one assignment
+        only.
+        """
         own = self.origins[student]
         origin = own.get(assignment) or max(own.values(), key=lambda one: bool(one.service))
         return replace(origin, id="") if origin.service == "moodle" and assignment not in own else origin
@@ -54,7 +58,8 @@ class StudentFolders:
         Raises ValueError if the submission has no ID and its name resembles that of an existing student.
         """
         name, person = safe_name(student), Person.submitting(student, origin)
-        if name not in self.origins:  # a folder that was made on macOS may have decomposed accents
+        # Compare normalized names, because macOS may store accented letters in decomposed form (NFD).
+        if name not in self.origins:
             name = next((other for other in self.origins if normal(other) == name), name)
         sharing = {other for key in _ids(person) for other in self._by_id.get(key, ())}
         if same := sorted(other for other in sharing if self._is_same(person, other, assignment)):
@@ -71,12 +76,14 @@ class StudentFolders:
         if is_new_name and (similar := self._from_services.intersection(self._everyone.find(student))):
             raise ValueError(f"it may belong to {min(similar)}; say whose it is with --student")
         if origin.section and student == f"{origin.name}_{origin.section}" and name not in self.origins:
-            earlier = self.origins.get(origin.name, {}).values()  # collected before a namesake appeared
+            # The section was appended to distinguish two students with the same name. If this student already
+            # has a folder under the plain name, keep using it.
+            earlier = self.origins.get(origin.name, {}).values()
             return origin.name if any(one.section == origin.section for one in earlier) else name
         return name
 
     def _is_same(self, person: Person, student: str, assignment: str) -> bool:
-        """Return True if IDs show that this is the same person.
+        """Return True if shared IDs show that `person` owns the folder `student`.
 
         Students may enter their student ID themselves, so it counts only if no other identifier conflicts.
         """

@@ -22,14 +22,14 @@ TITLE_ROWS_MAX = 10
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """A header, and rows of the same length. Cells have no surrounding whitespace."""
+    """A parsed CSV file. Every row is as long as the header, and cells have no surrounding whitespace."""
 
     name: str
     header: list[str]
     rows: list[list[str]]
 
     def column(self, *names: str) -> int | None:
-        """The column with the first of these headings that the table has, in any letter case."""
+        """Return the column index for the first of `names` that is a heading, or None. Case is ignored."""
         headings = [heading_key(heading) for heading in self.header]
         return next((headings.index(key) for key in map(heading_key, names) if key in headings), None)
 
@@ -42,7 +42,7 @@ class Table:
 
 
 class Verbatim(str):
-    """A cell that the instructor entered in the service. It is written back without escaping."""
+    """A cell value that is written back unescaped, such as a comment that the instructor typed in Moodle."""
 
 
 def heading_key(heading: str) -> str:
@@ -74,19 +74,19 @@ def read_table(path: Path, is_header: Callable[[Sequence[str]], bool] = lambda _
 
 
 def write_table(path: Path, rows: Iterable[Sequence[Any]]) -> None:
-    """Write UTF-8 with commas, which every service accepts."""
+    """Write the rows as comma-separated UTF-8, escaping values that a spreadsheet would run as formulas."""
     with replacing(path) as file:
         csv.writer(file).writerows([_cell(value) for value in row] for row in rows)
 
 
 def number(text: str) -> float | None:
-    """The number in a cell, written with a decimal point or a decimal comma."""
+    """Parse a number with a decimal point or a decimal comma. Return None if `text` is not a number."""
     value = float(text.replace(",", ".")) if re.fullmatch(r"[+-]?\d+([.,]\d+)?", text) else None
     return value if value is not None and math.isfinite(value) else None
 
 
 def points_text(points: float) -> str:
-    """Points with at most two decimals.
+    """Format points with at most two decimals.
 
     >>> points_text(71.5), points_text(80.0), points_text(2 / 3)
     ('71.5', '80', '0.67')
@@ -119,7 +119,7 @@ def _text_of(path: Path) -> str:
 
 
 def _rows(text: str, separator: str) -> list[list[str]]:
-    """The rows that are not blank; none if the text is not valid with this separator."""
+    """Parse the non-blank rows. Return [] if the text is not valid CSV with this separator."""
     reader = csv.reader(io.StringIO(text, newline=""), delimiter=separator, skipinitialspace=True)
     try:
         rows = [[cell.strip() for cell in row] for row in reader]

@@ -26,12 +26,12 @@ TIME_COLUMNS = (
     "Timestamp",
 )
 BETWEEN_PAGES = re.compile(r"(?:\s|while\(1\);)*")
-"""Canvas may put ``while(1);`` before JSON that it sends to a browser."""
+"""Matches the filler before each page of JSON: whitespace, and the ``while(1);`` that Canvas may prepend."""
 
 
 @dataclass(frozen=True, slots=True)
 class Listed:
-    """One student's entry in a times file."""
+    """One student's entry in the ``--times`` file. `doubt` is a warning about an uncertain match."""
 
     time: str = ""
     email: str = ""
@@ -77,7 +77,7 @@ def look_up(times: Roster, students: Mapping[str, Origin]) -> tuple[dict[str, Li
 
 
 def moment(text: str, zone: tzinfo | None) -> datetime:
-    """Parse a time as a sort key for attempts. An unreadable time sorts first."""
+    """Parse a submission time for sorting. An invalid time becomes the earliest possible datetime."""
     return parse_time(text, zone)[0] or datetime.min.replace(tzinfo=UTC)
 
 

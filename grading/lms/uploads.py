@@ -1,4 +1,4 @@
-"""``Upload``: a file of a download, with the student and submission time inferred from its path."""
+"""``Upload``: a submitted file, with the student and submission time inferred from its path."""
 
 from __future__ import annotations
 
@@ -19,16 +19,19 @@ class Upload:
     time: str = ""
     layout: str = ""
     name: str = ""
-    """The file's name without the prefix that a service has added."""
+    """The file's name without the prefix that the learning management system (LMS) added."""
     problem: str = ""
     """The reason why no student could be identified."""
     is_metadata: bool = False
-    """True if the service generated the file, so it is not student work."""
+    """True if the LMS generated the file, so it is not student work."""
     entry: str = ""
-    """The path up to the student's name or, for a service, the folder that holds the class."""
+    """The path prefix that identified the student. For an LMS download, the folder of all submissions.
+
+    Two copies of a notebook with different prefixes may come from different people with the same name.
+    """
 
     def doubted(self, doubt: str) -> Upload:
-        """Return a copy with the warning `doubt`, which becomes a flag on the grade."""
+        """Return a copy with `doubt` added to the warnings that the instructor sees next to the grade."""
         return replace(self, origin=replace(self.origin, notes=joined([self.origin.notes, doubt])))
 
 

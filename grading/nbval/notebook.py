@@ -1,4 +1,4 @@
-"""The grader's nbval collector: run a submitted notebook in a fresh copy of the course, for points."""
+"""A pytest collector that runs a submitted notebook under nbval, in a fresh copy of the course."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class LabCell(CourseCell):
 
 
 class CheckCell(CourseCheck, LabCell):
-    """The check of one exercise or part."""
+    """A cell that runs the public checks of one graded question."""
 
     @property
     def points(self) -> float:
@@ -49,9 +49,12 @@ class LabNotebook(CourseNotebook):
         self.addfinalizer(self._open.close)
         self._folder = self._open.enter_context(course_copy(self.lab, name))
         hide_installed_solutions(self._folder)
-        if self.lab.project and (text := embedded_in(self.cells)):  # the BOM overrides a coding comment
+        # Write the project's embedded program to its file. The byte order mark (BOM) makes the kit read it as
+        # UTF-8 even if it has a coding declaration.
+        if self.lab.project and (text := embedded_in(self.cells)):
             (self._folder / self.lab.project.file).write_text(text, encoding="utf-8-sig", errors="replace")
-        # nbval sends no cell ids, so the kit uses this file to distinguish demonstrations from answers.
+        # nbval sends no cell ids to the kernel. Save the demonstration cells in a notebook, so that labkit
+        # can recognise them by their source and keep them out of the student's program.
         demonstrations = [cell for cell in self.cells if kind_of(cell.id) not in PROGRAM_KINDS]
         cells = [{"id": c.id, "cell_type": c.cell_type, "source": c.source} for c in demonstrations]
         (self._folder / "submitted.ipynb").write_text(json.dumps({"nbformat": 4, "cells": cells}))
@@ -102,13 +105,14 @@ def _recording_of_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
         return ""
     program = [cell.source for cell in work.order(milestone).as_checked(milestone) if is_in_program(cell)]
     recorder = '__import__("importlib").import_module("labkit.notebook.exercise").recorder'
-    return "".join(f"{recorder}.note({source!r}, None)\n" for source in program[:-1])  # without the marker
+    # Omit the last cell, which is not student code: labkit appends it to mark the milestones as answered.
+    return "".join(f"{recorder}.note({source!r}, None)\n" for source in program[:-1])
 
 
 def _lab_of_folder(path: Path, course: Path) -> str:
     """Return the lab number of the submission folder that holds `path`, or "".
 
-    A notebook in such a folder must not pass silently just because it has no cells from the course.
+    This lets the caller report a submitted notebook that has no course cells, instead of passing it silently.
     """
     folder = path.resolve().parent.name
     is_lab = folder[:2].isdigit() and (course / "labs" / folder).is_dir()

@@ -121,7 +121,8 @@ def _overview(given: argparse.Namespace) -> int:
     from grading.teaching import overview  # pandas takes a second to import
 
     records, roster = read_results(given.grades, given.lab), Roster(given.roster) if given.roster else None
-    # Separate from feedback/, which may hold the pages of one lab that are about to be returned.
+    # Write the linked pages to their own folder, so that they do not overwrite the pages in feedback/ that
+    # the instructor is about to send to students.
     linked = feedback.write_pages(
         records, given.grades / overview.PAGES, feedback.display_names(records, roster)
     )

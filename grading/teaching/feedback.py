@@ -42,7 +42,7 @@ class Failure:
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """An exercise or part as shown on the feedback page, with a short description of its result."""
+    """One graded question as shown on the feedback page, with a short description of its result."""
 
     id: str
     name: str
@@ -159,7 +159,10 @@ def _result(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -> str
 
 
 def _failures(checks: Sequence[CheckResult]) -> Iterator[Failure]:
-    """Yield the failures. Only the first counterexample is expanded: the rest usually share its cause."""
+    """Yield a Failure for each of these checks.
+
+    Only the first counterexample starts expanded on the page, because the rest usually have the same cause.
+    """
     is_first = True
     for check in checks:
         if "counterexample" not in check:

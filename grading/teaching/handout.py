@@ -1,4 +1,4 @@
-"""The handout: a course folder with the labs and solutions that have been released so far."""
+"""Create and update the handout: the students' course folder, with the labs and solutions released so far."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ MARKER_TEXT = "This course comes from an instructor's handout, and only a newer 
 def hand_out(
     root: Path, folder: Path, labs: Sequence[str], solutions: Sequence[str], hints: HintPolicy | None = None
 ) -> Iterator[str]:
-    """Add labs and solutions to the handout in `folder`, update the rest, and report each step.
+    """Add labs and solutions to the handout in `folder`, update its other files, and yield status messages.
 
-    For labs that `hints` does not cover, the handout keeps the hint policy that it has.
+    For labs that `hints` does not cover, the handout's previous hint policy still applies.
     """
     if folder.exists() and not (folder / HANDOUT).exists() and not _is_unused(folder):
         raise CourseError(
@@ -65,7 +65,8 @@ def hand_out(
         removed = withheld_hints.withhold(Path(stage), chosen.values(), hints)
         about_hints = list(withheld_hints.report(folder, chosen, hints))
         try:
-            withheld_hints.store_policy(folder, hints)  # first, so that an interruption cannot lose it
+            # Save the hint policy before updating the files, so that an interrupted update cannot lose it.
+            withheld_hints.store_policy(folder, hints)
             notices = list(update(Path(stage), folder, installed_version()))
             yield from (notice.text for notice in notices if not notice.routine)
             withheld_hints.require_absent(removed, folder, Path(stage))
@@ -73,7 +74,7 @@ def hand_out(
             raise CourseError(f"The handout cannot be written to {folder}: {error.strerror}") from error
     yield from about_hints
     yield from _solved_notebooks(chosen, folder)
-    # An older grader may have copied a stray file into the handout, and the updater never deletes notebooks.
+    # An earlier release may have copied these excluded files, and ``update`` never deletes notebooks.
     for name in strays:
         if (folder / name).exists():
             yield f"Warning: {folder / name} is still in the handout. Delete it unless students need it."
@@ -113,7 +114,7 @@ def solved_by(root: Path, name: str) -> tuple[CourseLab, set[str]]:
 
 
 def release_solutions(root: Path, name: str, course: Path) -> Path:
-    """Add the solutions of a lab or notebook to those that a copy of the course already has."""
+    """Add the solutions of a lab or notebook to the course folder `course`, and return their file's path."""
     lab, exercises = solved_by(root, name)
     if not (course / "labs" / lab.name).is_dir():
         raise CourseError(f"{course} has no folder labs/{lab.name}. Name the students' copy of the course.")
@@ -196,10 +197,12 @@ def _stage(
     for page in (stage / "labs").glob("*.md") if withheld else ():
         link = rf"\[([^\]]*)\]\((?:{'|'.join(map(re.escape, withheld))})/[^)]*\)"
         text = re.sub(link, r"\1", page.read_text(encoding="utf-8"))
-        if page.name == "README.md":  # below the title
+        # Insert the notice about unreleased labs below the README's title.
+        if page.name == "README.md":
             text = text.replace("\n\n", f"\n\n{PARTIAL_TEXT}\n\n", 1)
         page.write_text(text, encoding="utf-8")
-    for id, lab in labs.items():  # regenerate, because a clone's notebooks may contain answers
+    # Regenerate the notebooks, because the instructor may have typed answers into those in a Git clone.
+    for id, lab in labs.items():
         for name, text in lab.notebooks().items():
             (stage / "labs" / lab.name / name).write_text(text, encoding="utf-8")
         if solved[id]:
@@ -208,7 +211,10 @@ def _stage(
 
 
 def _solved_notebooks(labs: Mapping[str, CourseLab], folder: Path) -> Iterator[str]:
-    """Warn about notebooks that contain answers. The updater preserves edits, including the instructor's."""
+    """Yield a warning for each notebook in the handout that contains answers.
+
+    An update preserves edits, so answers that the instructor typed into the handout would reach the students.
+    """
     for lab in labs.values():
         for path in notebook_files(folder / "labs" / lab.name):
             with suppress(ValueError):

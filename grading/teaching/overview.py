@@ -26,7 +26,7 @@ NOT_ATTEMPTED = ("unwritten", "waits")
 
 
 def scores_frame(records: Sequence[Record]) -> pd.DataFrame:
-    """One row for each submission."""
+    """Return a DataFrame of scores, with one row per submission."""
     return pd.DataFrame(
         {
             "student": record["student"],
@@ -170,7 +170,8 @@ def _most_failed(checks: pd.DataFrame) -> list[dict[str, str]]:
     frame = frame.assign(label=frame.question + " " + frame.check)
     altair, title = enable(), "Checks that the most students fail"
     heading = altair.Title(title, subtitle="One check per question; unwritten answers are not counted")
-    padding = {"left": 80, "top": 5, "right": 5, "bottom": 5}  # the reader's font may be wider than ours
+    # Leave extra room for the labels: the browser's font may be wider than the one used to lay out the SVG.
+    padding = {"left": 80, "top": 5, "right": 5, "bottom": 5}
     chart = altair.Chart(frame, title=heading, width=260, padding=padding).mark_bar(color=NODE_COLOURS[0])
     chart = chart.encode(
         altair.X("students:Q", title="Students", axis=_count_axis(int(frame.students.max()))),

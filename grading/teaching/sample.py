@@ -1,4 +1,4 @@
-"""A synthetic class, as an instructor would download it from Canvas, for trying out the commands."""
+"""Generate a synthetic class in Canvas's download format, for trying out the grading commands."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ LATE_HOURS = {2: 5, 3: 30, 4: 60}
 """Hours late, by student number. Student 4 has an extension."""
 BLANK, ABSENT = 5, 6
 NO_TIME, PDF, MARKDOWN = 7, 8, 9
-"""Flagged students: late without a timestamp, a PDF instead of a notebook, an answer in a Markdown cell."""
+"""The numbers of three students whose submissions trigger warnings.
+
+The first is late but has no timestamp, the second submits a PDF, and the third answers in a Markdown cell.
+"""
 FIRST_ID = 48000
 SETTINGS = """\
 [grading]
@@ -44,7 +47,7 @@ due = {due:%Y-%m-%dT%H:%M:%S}
 
 
 def write_sample(lab: CourseLab, folder: Path, students: int) -> None:
-    """Write the settings, a secret, and Canvas's files for a class. The submissions are always the same."""
+    """Write the settings, a secret and the Canvas files of a sample class. Submissions are deterministic."""
     if students not in STUDENTS:
         raise CourseError(f"A sample class has between {STUDENTS[0]} and {STUDENTS[-1]} students.")
     if not lab.exercises:
@@ -77,7 +80,8 @@ def write_sample(lab: CourseLab, folder: Path, students: int) -> None:
 def _uploads(lab: CourseLab, numbers: range) -> Iterator[tuple[str, str]]:
     generator, notebooks = random.Random(lab.id), lab.notebooks()
     wrong = [answer for answer in wrong_answers(lab) if len(answer.exercises) == 1]
-    common = generator.sample(wrong, min(6, len(wrong)))  # a real class also repeats a few mistakes
+    # Draw mistakes from a small pool, so that several students make the same one, as in a real class.
+    common = generator.sample(wrong, min(6, len(wrong)))
     for number in numbers:
         answers = {} if number == BLANK else _answers(lab, generator, common, is_perfect=number == 1)
         is_late = number in (*LATE_HOURS, NO_TIME)
@@ -93,7 +97,7 @@ def _uploads(lab: CourseLab, numbers: range) -> Iterator[tuple[str, str]]:
 def _answers(
     lab: CourseLab, generator: random.Random, wrong: list[Answer], *, is_perfect: bool
 ) -> dict[str, str]:
-    """The text of each exercise cell that the student has written, by cell id."""
+    """Generate one student's answers, as a map from cell id to source code."""
     ids = list(lab.exercises)
     reached = len(ids) if is_perfect else min(len(ids), generator.randint(len(ids) // 2, 2 * len(ids)))
     cells = {id: lab.ids[lab.exercises[id]] for id in ids[:reached]}  # a project's milestones share one cell
@@ -108,7 +112,7 @@ def _answers(
 
 
 def _filled(notebook_text: str, answers: Mapping[str, str], markdown: str = "") -> str:
-    """The notebook with these answers. The cell whose id is `markdown` becomes a Markdown cell."""
+    """Return the notebook's JSON with the answers filled in. The cell with id `markdown` becomes Markdown."""
     notebook = json.loads(notebook_text)
     for cell in notebook["cells"]:
         cell["source"] = answers.get(cell["id"], cell["source"])

@@ -1,4 +1,7 @@
-"""Remove withheld hints from a handout, save the hint policy, and check that no file leaks a hint."""
+"""Remove withheld hints from a handout, save the hint policy, and check that no file leaks a hint.
+
+A handout is the copy of the course that the instructor gives to students.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ from labkit.notebook.lab import HINTS_FILE, WITHHELD_KEY, CourseError
 
 POLICY_FILE = Path(".labkit", "hint_policy.json")
 PLACEHOLDER = "Your instructor has withheld this hint."
-"""The text that replaces a withheld hint. An older kit, which ignores WITHHELD_KEY, shows it as the hint."""
+"""The text that replaces a withheld hint. Older labkit releases ignore WITHHELD_KEY and display this text."""
 
 
 def stored_policy(folder: Path) -> HintPolicy:
@@ -27,7 +30,8 @@ def stored_policy(folder: Path) -> HintPolicy:
     try:
         if path.exists():
             return HintPolicy(**json.loads(path.read_bytes()))
-        levels = {lab.name[:2]: _level_in(lab) for lab in lab_folders(folder)}  # a copy may lack .labkit/
+        # A copied handout may lack the hidden .labkit/ folder, so infer the policy from the labs' hint files.
+        levels = {lab.name[:2]: _level_in(lab) for lab in lab_folders(folder)}
         return HintPolicy(None, {id: level for id, level in levels.items() if level and level != "none"})
     except (OSError, ValueError, TypeError, AttributeError) as error:
         raise CourseError(
@@ -100,7 +104,10 @@ def _level_in(lab_folder: Path) -> str | None:
 
 
 def _is_course_file(path: Path, folder: Path, stage: Path) -> bool:
-    """Whether `path` is unchanged course material. A copy such as ``hints.json.bak`` is not."""
+    """Return True if `path` is identical to its original in `stage`, and so need not be searched for hints.
+
+    A file with "hint" in its name, such as ``hints.json.bak``, is always searched.
+    """
     staged = stage / path.relative_to(folder)
     if "hint" in path.name.lower() or not (staged.is_file() and path.is_file()):
         return False
@@ -123,5 +130,5 @@ def _strings(value: Any) -> Iterator[str]:
 
 
 def _letters(text: str) -> str:
-    """Drop spacing and punctuation, which differ between the forms in which a hint is shown."""
+    """Remove whitespace and punctuation, so that a hint compares equal in plain text, JSON and HTML."""
     return re.sub(r"\W+", "", text)
