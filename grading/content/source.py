@@ -21,6 +21,7 @@ from labkit.notebook.answers import REFERENCE_PROGRAM
 from labkit.notebook.cells import Definition
 
 BEGIN, END, STUB = "# BEGIN SOLUTION", "# END SOLUTION", "# STUB:"
+DEFAULT_STUB_MESSAGE = "write it here"
 PLAIN_KINDS = ("setup", "given", "predict", "run", "chart")
 NAMED_KINDS = ("exercise", "check", "hints", "part")
 CLASS_EXERCISE = re.compile(r"^@exercise\(.*\nclass ", re.MULTILINE)
@@ -227,7 +228,7 @@ def is_mark(line: str) -> bool:
 
 def _without_solution(text: str, exercise: str, is_class: bool) -> str:
     kept: list[str] = []
-    hint, inside = "write it here", False
+    hint, inside = DEFAULT_STUB_MESSAGE, False
     for line in text.splitlines():
         mark = line.strip()
         if mark.startswith(STUB):
@@ -242,6 +243,8 @@ def _without_solution(text: str, exercise: str, is_class: bool) -> str:
                 kept += [f"{indent}def on_start(self):", f"{indent}    {stub}"]
             else:
                 kept.append("# Define your message classes and helper functions here.")
+                continue  # this block has no placeholder, so keep the message for the next one
+            hint = DEFAULT_STUB_MESSAGE
         elif mark == END:
             inside = False
         elif not inside:
