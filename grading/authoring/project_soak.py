@@ -18,6 +18,7 @@ from hashlib import sha256
 from pathlib import Path
 
 from grading.authoring.programs import REFERENCE, Runner, all_checks, designs, open_project, read_program
+from grading.authoring.soak_inputs import inputs_digest
 from grading.content.course import CourseLab
 from labkit.nodes.bundle import Section
 from labkit.notebook.lab import CourseError
@@ -75,13 +76,12 @@ def soak_project(lab: CourseLab, seeds: int = SEEDS, budget: str = "public", job
 
 def _units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
     """Yield the units seed by seed, so that a short soak covers every program."""
-    files = (*lab.lab.files("given"), *lab.lab.files("checks"), *lab.files("hidden"))
-    texts = [path.read_text(encoding="utf-8") for path in files]
+    inputs = inputs_digest(lab)
     programs = {design: read_program(path) for design, path in designs(lab).items()}
     for number in range(1, seeds + 1):
         for design, program in programs.items():
             if design == REFERENCE or number <= math.ceil(seeds / OTHERS_DIVISOR):
-                digest = sha256(repr((texts, program, number, budget)).encode()).hexdigest()
+                digest = sha256(repr((inputs, program, number, budget)).encode()).hexdigest()
                 yield Unit(lab.lab.root, lab.id, design, program, f"soak {number}", budget, digest)
 
 

@@ -17,6 +17,7 @@ from pathlib import Path
 
 from grading.authoring.answers import Answer
 from grading.authoring.programs import is_project
+from grading.authoring.soak_inputs import inputs_digest
 from grading.authoring.stored import answers_in
 from grading.content.course import CourseLab
 from labkit.judging.verdict import Check, Trial, Verdict, run_check, run_trial
@@ -118,13 +119,12 @@ def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:
     The answers take turns, one per seed, which covers more seeds in the same time than running all answers on
     each. A check that draws no random numbers runs once per answer. The "soak" budget may be too small to
     trigger every fault, so with it "not exercised" is not reported. Progress up to the first failure is saved
-    in ``build/soak/``, so an interrupted soak resumes unless answers or checks changed.
+    in ``build/soak/``, so an interrupted soak resumes unless the answers, lab, data or kit have changed.
     """
     programs = [("the reference solutions", lab.program(lab.submitted(), []), {c.name for c in lab.checks})]
     programs += [(one.name, one.bundle(lab), _seeing(lab, one)) for one in _answers(lab, "right")]
     memory = lab.lab.root / "build" / "soak" / f"{lab.id}.json"
-    texts = [path.read_text(encoding="utf-8") for path in (*lab.lab.files("checks"), *lab.files("hidden"))]
-    texts += [budget, *(bundle.digest for _, bundle, _ in programs)]
+    texts = [inputs_digest(lab), budget, *(bundle.digest for _, bundle, _ in programs)]
     digest = sha256("".join(texts).encode()).hexdigest()
     found = False
     for seed in range(_remembered(memory, digest) + 1, seeds + 1):

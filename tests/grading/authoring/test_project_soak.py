@@ -11,6 +11,7 @@ from collections import Counter
 import psutil
 import pytest
 
+import labkit
 from tests.counter_project import CounterProject
 
 UNLUCKY = "@checks('92.2', 'unlucky')\ndef unlucky(_): expect(trial().seed != 'soak 2', trial().budget)"
@@ -32,7 +33,11 @@ def test_the_reference_gets_50_seeds_and_other_programs_10(project):
     assert (status, Counter(design for design, _, _ in set(units))) == (0, {"reference": 50, "log": 10})
 
 
-def test_a_soak_resumes_and_repeats_only_what_has_changed(project):
+def test_a_soak_resumes_and_repeats_only_what_has_changed(project, monkeypatch):
+    kit = project.root / "kit" / "__init__.py"
+    kit.parent.mkdir()
+    kit.touch()
+    monkeypatch.setattr(labkit, "__file__", str(kit))
     soak(project, "--seeds", "2")
     assert soak(project, "--seeds", "3")[1] == [("reference", "3", "passed")]
     for path, repeated in (
@@ -40,6 +45,7 @@ def test_a_soak_resumes_and_repeats_only_what_has_changed(project):
         (project.own / "hidden.py", 4),
         (project.public / "given_replies.py", 4),
         (project.public / "checks_persistence.py", 4),
+        (kit, 4),
     ):
         path.write_text(path.read_text() + "CHANGED = True\n")
         assert len(soak(project, "--seeds", "3")[1]) == repeated

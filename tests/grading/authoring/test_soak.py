@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+import labkit
 from grading.__main__ import main
 from grading.authoring.soak import soak
 from grading.content.course import CourseLab
@@ -32,6 +33,19 @@ def lab(tmp_path: Path) -> CourseLab:
 def test_right_answers_pass_and_the_seeds_are_remembered(lab: CourseLab) -> None:
     assert list(soak(lab, 2)) == []
     assert '"done": 2' in (lab.lab.root / "build" / "soak" / "90.json").read_text()
+
+
+@pytest.mark.parametrize("changed", ["kit/runs/simulation.py", "datasets/orders/orders.csv"])
+def test_a_soak_starts_again_after_the_kit_or_a_data_set_changes(
+    lab: CourseLab, monkeypatch: pytest.MonkeyPatch, changed: str
+) -> None:
+    monkeypatch.setattr(labkit, "__file__", str(lab.lab.root / "kit" / "__init__.py"))
+    path, progress = lab.lab.root / changed, lab.lab.root / "build" / "soak" / "90.json"
+    path.parent.mkdir(parents=True, exist_ok=True)
+    for text, seeds, done in (("old", 2, 2), ("old", 1, 2), ("new", 1, 1)):
+        path.write_text(text)
+        assert list(soak(lab, seeds)) == []
+        assert f'"done": {done}' in progress.read_text()
 
 
 def test_a_check_that_depends_on_luck_is_found_every_time(lab: CourseLab) -> None:

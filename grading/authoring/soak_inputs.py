@@ -1,0 +1,26 @@
+"""Hash the inputs of a soak test, so that it resumes only while its earlier results are still valid."""
+
+from __future__ import annotations
+
+from hashlib import sha256
+from pathlib import Path
+
+import labkit
+from grading.content.course import CourseLab
+
+
+def inputs_digest(lab: CourseLab) -> str:
+    """Hash the code and data that a lab's verdicts depend on, apart from the answer under test.
+
+    These are ``labkit``, the lab's modules and hidden checks, the data sets, and the reference programs of
+    the earlier labs that it builds on.
+    """
+    files = [
+        *Path(labkit.__file__).parent.rglob("*.py"),
+        *lab.lab.folder.rglob("*.py"),
+        *lab.files("hidden"),
+        *lab.lab.root.glob("datasets/*/*.csv"),
+    ]
+    hashes = [(path.name, sha256(path.read_bytes()).hexdigest()) for path in sorted(files)]
+    hashes += [(id, program.digest) for id, program in lab.bases]
+    return sha256(repr(hashes).encode()).hexdigest()
