@@ -127,18 +127,18 @@ def _parsed(text: str) -> ast.Module:
 class _Marked:
     """One function or class that is decorated with ``@answer``.
 
-    `said` holds the decorator's keyword arguments. `text` is the source, with ``@answer`` replaced by the
+    `keywords` holds the decorator's keyword arguments. `text` is the source, with ``@answer`` replaced by the
     lab's ``@exercise`` line.
     """
 
     exercise: str
-    said: dict[str, str]
+    keywords: dict[str, str]
     name: str
     text: str
 
     @property
     def variant(self) -> str:
-        return self.said.get("variant", "")
+        return self.keywords.get("variant", "")
 
 
 class _Reader:
@@ -156,7 +156,7 @@ class _Reader:
         read = [self._read(function) for function in found]
         if not (read or edits):
             raise AnswersError(f"{self._file} has no function decorated with @{MARK}(...)")
-        whole = [self._together(group, own) for group in _grouped(read)]
+        whole = [self._combined_answer(group, own) for group in _grouped(read)]
         return whole + [self._edited(call, own) for call in edits]
 
     def _edited(self, call: ast.Call, own: str) -> Answer:
@@ -189,19 +189,19 @@ class _Reader:
         assert mark is not None
         try:
             (exercise,) = [ast.literal_eval(value) for value in mark.args]
-            said = {keyword.arg or "": ast.literal_eval(keyword.value) for keyword in mark.keywords}
+            keywords = {keyword.arg or "": ast.literal_eval(keyword.value) for keyword in mark.keywords}
         except ValueError as error:
             raise self._error(
                 mark, f'@{MARK} takes one exercise id, and only string literals: @{MARK}("1.3", ...)'
             ) from error
-        unknown = sorted(said.keys() - KEYWORDS)
+        unknown = sorted(keywords.keys() - KEYWORDS)
         if unknown:
             raise self._error(
                 mark, f"@{MARK} has no argument {unknown[0]!r}; use {', '.join(sorted(KEYWORDS))}"
             )
         self._known_exercise(mark, exercise)
-        self._known_check(mark, said.get("rejected_by", ""))
-        return _Marked(exercise, said, function.name, self._under_exercise(exercise, function))
+        self._known_check(mark, keywords.get("rejected_by", ""))
+        return _Marked(exercise, keywords, function.name, self._under_exercise(exercise, function))
 
     def _under_exercise(self, exercise: str, function: Definition) -> str:
         """Return the function's text, decorated with the ``@exercise`` line from the lab's source."""
@@ -234,11 +234,11 @@ class _Reader:
             what = f"no check of lab {self._lab.id} is called {key!r}; use the name of its function"
             raise self._error(mark, what)
 
-    def _together(self, group: list[_Marked], own: str) -> Answer:
+    def _combined_answer(self, group: list[_Marked], own: str) -> Answer:
         first = group[0]
-        name = first.variant or first.said.get("misconception") or "an answer"
+        name = first.variant or first.keywords.get("misconception") or "an answer"
         texts = {id: self._cell(id, group) for id in dict.fromkeys(one.exercise for one in group)}
-        return self._answer(name, first.said.get("rejected_by", ""), texts, own)
+        return self._answer(name, first.keywords.get("rejected_by", ""), texts, own)
 
     def _answer(self, name: str, rejected_by: str, texts: dict[str, str], own: str) -> Answer:
         cells = tuple(Section(f"exercise {id}", text) for id, text in texts.items())

@@ -48,7 +48,7 @@ def try_answers(
     answers = answers_in(lab, path)
     with judging(lab, host) as judge:
         for answer in answers:
-            checks = [check for check in lab.checks if _concerns(lab, answer, check)]
+            checks = [check for check in lab.checks if _is_relevant(lab, answer, check)]
             if only_named and answer.rejected_by:
                 checks = [check for check in checks if check.name in answer.rejecting]
             names = {check.name for check in checks}
@@ -69,7 +69,7 @@ def as_line(one: Tried) -> str:
     return f"{mark} {one.answer}: {one.exercise} {one.title}{wanted}: {one.status}{what}"
 
 
-def _concerns(lab: CourseLab, answer: Answer, check: Check) -> bool:
+def _is_relevant(lab: CourseLab, answer: Answer, check: Check) -> bool:
     """Whether to run `check` on `answer`.
 
     The checks of the answer's own exercises always run. A wrong answer also runs against its ``rejected_by``

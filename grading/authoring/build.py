@@ -52,7 +52,7 @@ def outputs(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> dic
 
     Raises CourseError if checks and check cells do not match, or an edited exercise is not in `declared`.
     """
-    _same_questions(lab)
+    _require_matching_checks(lab)
     folder = lab.lab.folder
     hints = {name: cell.hints for part in lab.parts for name, cell in part.of_kind("hints").items()}
     texts = {folder / name: text for name, text in lab.notebooks().items()}
@@ -120,7 +120,7 @@ def both_ways(lab: CourseLab, only: str = "") -> Iterator[str]:
             yield from _failures(f"{name}, solved", first)
             run = as_handed_out(lab, name)
             yield from _failures(f"{name}, as handed out", run)
-            yield from _written(name, run, lab)
+            yield from _premature_verdicts(name, run, lab)
             cells = {lab.ids[cell]: cell for cell in lab.cells_by_notebook[name]}
             yield from (f"grading/{lab.name}/{found}" for found in misleading(cells, first, run))
 
@@ -142,7 +142,7 @@ def _failures(name: str, run: Iterable[Executed]) -> Iterator[str]:
             yield f"{name}: cell {cell.id} wrote to stderr: {cell.stderr.strip()[:200]}"
 
 
-def _written(name: str, run: Iterable[Executed], lab: CourseLab) -> Iterator[str]:
+def _premature_verdicts(name: str, run: Iterable[Executed], lab: CourseLab) -> Iterator[str]:
     """Yield a message for each check cell that gives a verdict although no exercise has been answered."""
     cells = [cell for part in lab.parts for cell in part.of_kind("check").values()]
     checks = {lab.ids[cell] for cell in cells if 'should="fail"' not in cell.text}
@@ -153,7 +153,7 @@ def _written(name: str, run: Iterable[Executed], lab: CourseLab) -> Iterator[str
             yield f'{name}, as handed out: {cell.id} does not say "{NOT_WRITTEN}": {said}'
 
 
-def _same_questions(lab: CourseLab) -> None:
+def _require_matching_checks(lab: CourseLab) -> None:
     """Raise CourseError unless every check cell has checks, and every check has a cell."""
     cells = {name for part in lab.parts for name in part.of_kind("check")}
     for name in sorted(cells - lab.points.keys()):

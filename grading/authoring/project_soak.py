@@ -53,16 +53,20 @@ def soak_project(lab: CourseLab, seeds: int = SEEDS, budget: str = "public", job
     """Run the units that have not passed yet in `jobs` processes, and return the number of failed checks."""
     if seeds < 1 or REFERENCE not in designs(lab):
         raise CourseError(f"a soak test of lab {lab.id} needs at least one seed, and programs/{REFERENCE}.py")
-    memory = lab.lab.root / "build" / "soak" / f"{lab.id}.txt"
-    memory.parent.mkdir(parents=True, exist_ok=True)
-    passed = set(memory.read_text(encoding="utf-8", errors="replace").split()) if memory.exists() else set()
+    progress_file = lab.lab.root / "build" / "soak" / f"{lab.id}.txt"
+    progress_file.parent.mkdir(parents=True, exist_ok=True)
+    passed = (
+        set(progress_file.read_text(encoding="utf-8", errors="replace").split())
+        if progress_file.exists()
+        else set()
+    )
     units = list(_units(lab, seeds, budget))
     left = [unit for unit in units if unit.digest not in passed]
     found, seconds = 0, 0.0
     for number, done in enumerate(_results(left, jobs), len(units) - len(left) + 1):
         found, seconds = found + len(done.failures), seconds + done.cpu_seconds
         if not done.failures:
-            with memory.open("a", encoding="utf-8") as file:
+            with progress_file.open("a", encoding="utf-8") as file:
                 file.write(f"{done.unit.digest}\n")
         status = f"{'FAILED' if done.failures else 'passed'}, {done.cpu_seconds:.0f} CPU s"
         head = f"{number}/{len(units)} {done.unit.design}, seed {done.unit.seed!r}: {status}"

@@ -126,10 +126,10 @@ def _helpers() -> Iterator[str]:
 def _signature(thing: Any) -> str:
     """Return the parameters of a function or class, or "" if the class has no constructor to call."""
     if not isinstance(thing, type):
-        return _given(thing)
+        return _parameters(thing)
     if not inspect.isfunction(inspect.getattr_static(thing, "__init__")) or Protocol in thing.__bases__:
         return ""
-    return _given(thing)
+    return _parameters(thing)
 
 
 def _group(title: str, names: tuple[str, ...]) -> Iterator[str]:
@@ -138,13 +138,13 @@ def _group(title: str, names: tuple[str, ...]) -> Iterator[str]:
         thing = getattr(labkit, name)
         yield f"### {name}\n"
         if not isinstance(thing, type) or name in CONSTRUCTED:
-            yield f"```python\n{name}{_given(thing)}\n```\n"
+            yield f"```python\n{name}{_parameters(thing)}\n```\n"
         yield _prose(thing) + "\n"
-        if isinstance(thing, type) and (calls := list(_calls(thing))):
+        if isinstance(thing, type) and (calls := list(_method_rows(thing))):
             yield "\n".join(["| | |", "|---|---|", *calls, ""])
 
 
-def _calls(cls: type) -> Iterator[str]:
+def _method_rows(cls: type) -> Iterator[str]:
     """Yield a table row for each public, documented method and property that the class itself defines.
 
     ``Simulation`` also lists the fault-injection methods that it inherits from ``Interception``.
@@ -152,11 +152,11 @@ def _calls(cls: type) -> Iterator[str]:
     for name, member in {**vars(cls), **(vars(Interception) if cls is labkit.Simulation else {})}.items():
         function = getattr(member, "fget", member)
         if not name.startswith("_") and callable(function) and function.__doc__:
-            given = "" if isinstance(member, property) else _given(member, without=("self",))
+            given = "" if isinstance(member, property) else _parameters(member, without=("self",))
             yield f"| `{name}{given}` | {_prose(function).splitlines()[0].replace('|', chr(92) + '|')} |"
 
 
-def _given(function: Any, without: tuple[str, ...] = ()) -> str:
+def _parameters(function: Any, without: tuple[str, ...] = ()) -> str:
     """Format a function's parameters: names and defaults, without type annotations."""
     signature = inspect.signature(function)
     parameters = signature.parameters.items()

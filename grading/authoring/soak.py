@@ -28,20 +28,20 @@ from labkit.nodes.program import LocalProgram
 def kills(lab: CourseLab, budget: str = "small") -> dict[str, dict[str, int]]:
     """Return the kill matrix: {wrong answer: {rejecting check: number of the run that failed}}.
 
-    Only the checks that ``_seeing`` selects for an answer are run, including hidden ones.
+    Only the checks that ``_relevant_checks`` selects for an answer are run, including hidden ones.
     """
     answers = _answers(lab, "wrong")
     return {
         _row(answer): {
-            verdict.check.name: _run_of(verdict)
-            for verdict in _verdicts(lab, answer.bundle(lab), "public", budget, _seeing(lab, answer))
+            verdict.check.name: _failing_run(verdict)
+            for verdict in _verdicts(lab, answer.bundle(lab), "public", budget, _relevant_checks(lab, answer))
             if verdict.rejects
         }
         for answer in answers
     }
 
 
-def _run_of(verdict: Verdict) -> int:
+def _failing_run(verdict: Verdict) -> int:
     """Return the 1-based number of the run in which the check failed, or 1 if it has no numbered runs."""
     found = verdict.counterexample
     number = str(found.seed).rpartition("/")[2] if found and "experiment" in found.setup else ""
@@ -59,25 +59,25 @@ def witnesses(
     """
     wrong = _answers(lab, "wrong")
     found: dict[str, list[str]] = {_row(answer): [] for answer in wrong}
-    relevant = [(answer, _seeing(lab, answer)) for answer in wrong]
+    relevant = [(answer, _relevant_checks(lab, answer)) for answer in wrong]
     for check in lab.checks:
         named = [answer for answer in wrong if check.name in answer.rejecting]
         seen = [answer for answer, names in relevant if check.name in names]
         first = (try_first or {}).get(check.name)
         seen.sort(key=lambda answer: _row(answer) != first)
-        for answer in named or islice((one for one in seen if _falls(lab, one, check.name, budget)), 1):
+        for answer in named or islice((one for one in seen if _is_rejected(lab, one, check.name, budget)), 1):
             found[_row(answer)].append(check.name)
     return found
 
 
-def _falls(lab: CourseLab, answer: Answer, name: str, budget: str) -> bool:
+def _is_rejected(lab: CourseLab, answer: Answer, name: str, budget: str) -> bool:
     """Whether the check called `name` rejects the answer."""
     program, checks = _loaded(lab, answer.bundle(lab))
     check = next(check for check in checks if check.name == name)
     return run_trial(Trial(check, budget=budget, explains=False), program).rejects
 
 
-def _seeing(lab: CourseLab, answer: Answer) -> set[str]:
+def _relevant_checks(lab: CourseLab, answer: Answer) -> set[str]:
     """Return the names of the checks that are relevant to an answer.
 
     These are the checks of its exercises, its notebook's integration checks, and its ``rejected_by`` check.
@@ -122,12 +122,12 @@ def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:
     in ``build/soak/``, so an interrupted soak resumes unless the answers, lab, data or kit have changed.
     """
     programs = [("the reference solutions", lab.program(lab.submitted(), []), {c.name for c in lab.checks})]
-    programs += [(one.name, one.bundle(lab), _seeing(lab, one)) for one in _answers(lab, "right")]
-    memory = lab.lab.root / "build" / "soak" / f"{lab.id}.json"
+    programs += [(one.name, one.bundle(lab), _relevant_checks(lab, one)) for one in _answers(lab, "right")]
+    progress_file = lab.lab.root / "build" / "soak" / f"{lab.id}.json"
     texts = [inputs_digest(lab), budget, *(bundle.digest for _, bundle, _ in programs)]
     digest = sha256("".join(texts).encode()).hexdigest()
     found = False
-    for seed in range(_remembered(memory, digest) + 1, seeds + 1):
+    for seed in range(_last_completed_seed(progress_file, digest) + 1, seeds + 1):
         name, bundle, asked = programs[seed % len(programs)]
         for verdict in _verdicts(lab, bundle, f"soak {seed}", budget, asked):
             if verdict.passed and not verdict.drawn:
@@ -136,8 +136,8 @@ def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:
                 found = True
                 yield f"seed {seed}, {name}: {verdict.check.title}: {verdict.status} {verdict.what}"
         if not found:
-            memory.parent.mkdir(parents=True, exist_ok=True)
-            memory.write_text(json.dumps({"digest": digest, "done": seed}), encoding="utf-8")
+            progress_file.parent.mkdir(parents=True, exist_ok=True)
+            progress_file.write_text(json.dumps({"digest": digest, "done": seed}), encoding="utf-8")
 
 
 def soaked(lab: CourseLab, seeds: int, budget: str) -> int:
@@ -172,9 +172,9 @@ def _loaded(lab: CourseLab, bundle: Bundle) -> tuple[LocalProgram, list[Check]]:
     return LocalProgram(loaded.namespace), lab.checks_over(loaded.given)
 
 
-def _remembered(memory: Path, digest: str) -> int:
+def _last_completed_seed(progress_file: Path, digest: str) -> int:
     """Return the last seed that an earlier soak test with the same `digest` completed, or 0."""
-    if not memory.exists():
+    if not progress_file.exists():
         return 0
-    kept = json.loads(memory.read_text(encoding="utf-8"))
-    return int(kept["done"]) if kept.get("digest") == digest else 0
+    saved = json.loads(progress_file.read_text(encoding="utf-8"))
+    return int(saved["done"]) if saved.get("digest") == digest else 0

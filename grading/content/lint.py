@@ -75,10 +75,10 @@ def _project_findings(parts: list[Part]) -> Iterator[Finding]:
     for cell in (cell for cell in exercises if cell.project):
         if len(parts) > 1 or len(exercises) > 1:
             yield cell.place, "a project must be the only exercise of a lab with one notebook"
-        yield from ((cell.place, what) for what in _about_project(cell, list(parts[0].exercises)))
+        yield from ((cell.place, what) for what in _lint_project(cell, list(parts[0].exercises)))
 
 
-def _about_project(cell: SourceCell, milestones: list[str]) -> Iterator[str]:
+def _lint_project(cell: SourceCell, milestones: list[str]) -> Iterator[str]:
     try:
         classes = [one for one in ast.parse(cell.text).body if isinstance(one, ast.ClassDef)]
     except SyntaxError as error:
@@ -105,41 +105,41 @@ def _about_project(cell: SourceCell, milestones: list[str]) -> Iterator[str]:
 def _findings(parts: list[Part]) -> Iterator[Finding]:
     for part in parts:
         for cell in part.cells:
-            yield from ((cell.place, what) for what in _about_cell(cell))
-            yield from ((cell.place, what) for what in _about_partners(cell, part))
+            yield from ((cell.place, what) for what in _lint_cell(cell))
+            yield from ((cell.place, what) for what in _lint_related_cells(cell, part))
         for claim in part.claims:
-            yield from ((claim.cell.place, what) for what in _about_claim(claim))
-        yield from _about_title(part)
-        yield from _about_rhythm(part)
+            yield from ((claim.cell.place, what) for what in _lint_claim(claim))
+        yield from _lint_title(part)
+        yield from _lint_consecutive_code(part)
 
 
-def _about_cell(cell: SourceCell) -> Iterator[str]:
+def _lint_cell(cell: SourceCell) -> Iterator[str]:
     if cell.kind.startswith("?"):
         yield f"unknown cell marker {cell.kind[1:]!r}; use one of: {', '.join(HEADS)}"
     elif cell.kind == "markdown":
-        yield from _about_prose(cell)
+        yield from _lint_prose(cell)
     elif cell.kind == "hints":
         if len(cell.hints) != HINTS:
             yield f"found {len(cell.hints)} hints; write {HINTS}: a nudge, the main idea, and almost the code"
     elif cell.is_code and not cell.project:
-        yield from _about_code(cell)
+        yield from _lint_code(cell)
 
 
-def _about_prose(cell: SourceCell) -> Iterator[str]:
+def _lint_prose(cell: SourceCell) -> Iterator[str]:
     if MARKERS.search(cell.text):
         yield "this markdown cell contains an nbgrader marker, such as BEGIN SOLUTION; reword it"
     if any(line and not line.startswith("#") for line in cell.text.splitlines()):
         yield "a line of this markdown cell does not begin with #; add one"
 
 
-def _about_code(cell: SourceCell) -> Iterator[str]:
+def _lint_code(cell: SourceCell) -> Iterator[str]:
     text = cell.released if cell.is_class else cell.text  # a class's solution has no line limit
     lines = text.splitlines()
     most = LINES_MAX * max(1, sum(line.strip() == BEGIN for line in lines))  # the limit is per function
     if (length := len(lines) - _docstring_lines(text)) > most:
         yield f"this code cell has {length} lines, but the limit is {most}; move some code into given.py"
     if cell.kind == "exercise":
-        yield from _about_exercise(cell)
+        yield from _lint_exercise(cell)
     elif any(is_mark(line) for line in lines):
         yield f"this {cell.kind} cell contains a solution marker; solutions belong in exercise cells"
 
@@ -154,7 +154,7 @@ def _docstring_lines(source: str) -> int:
     return sum((one.end_lineno or one.lineno) - one.lineno + 1 for one in docstrings)
 
 
-def _about_claim(claim: Claim) -> Iterator[str]:
+def _lint_claim(claim: Claim) -> Iterator[str]:
     if claim.about is None:
         yield "a claim has no code cell above it; move it below the cell whose output it tests"
     if answered_in(claim.cell.text):
@@ -168,7 +168,7 @@ def _about_claim(claim: Claim) -> Iterator[str]:
         yield "a claim has no assert statement, so it cannot fail; add one"
 
 
-def _about_exercise(cell: SourceCell) -> Iterator[str]:
+def _lint_exercise(cell: SourceCell) -> Iterator[str]:
     marks = [line.strip() for line in cell.text.splitlines() if line.strip() in (BEGIN, END)]
     if not marks or marks != [BEGIN, END] * (len(marks) // 2):
         found = " ".join(marks) or "neither"
@@ -197,7 +197,7 @@ def _about_exercise(cell: SourceCell) -> Iterator[str]:
             yield f"exercise {cell.name} has no docstring; add one that states the requirements"
 
 
-def _about_partners(cell: SourceCell, part: Part) -> Iterator[str]:
+def _lint_related_cells(cell: SourceCell, part: Part) -> Iterator[str]:
     exercises, name = part.exercises, cell.name
     is_milestone = cell.kind == "check" and name in exercises and exercises[name].project
     if is_milestone or (cell.kind == "exercise" and not cell.project):
@@ -212,14 +212,14 @@ def _about_partners(cell: SourceCell, part: Part) -> Iterator[str]:
         yield f"hints={name} matches no exercise in this notebook; correct the id"
 
 
-def _about_title(part: Part) -> Iterator[Finding]:
+def _lint_title(part: Part) -> Iterator[Finding]:
     titles = [c.place for c in part.cells if c.kind == "markdown" and "\n# # " in f"\n{c.text}"]
     first = part.cells[0].place if part.cells else ("source.py", 1)
     if titles != [first]:
         yield first, f"a notebook needs exactly one title (# # ...), in its first cell; found {len(titles)}"
 
 
-def _about_rhythm(part: Part) -> Iterator[Finding]:
+def _lint_consecutive_code(part: Part) -> Iterator[Finding]:
     row = 0
     for cell in part.cells:
         row = row + 1 if cell.is_code else 0

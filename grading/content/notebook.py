@@ -46,7 +46,7 @@ def notebook_name(folder: str, part: Part, number: int) -> str:
 def _cell(cell: SourceCell, id: str, points: Mapping[str, float], solved: bool) -> dict[str, Any]:
     source = cell.solved if solved else cell.released
     cell_type = "code" if cell.is_code else "markdown"
-    about = _about(cell, id, points)
+    about = _nbgrader_metadata(cell, id, points)
     about |= {"cell_type": cell_type, "checksum": checksum(source, cell_type, about)}
     metadata: dict[str, Any] = {"deletable": False, "nbgrader": about}
     if about["locked"]:
@@ -59,7 +59,7 @@ def _cell(cell: SourceCell, id: str, points: Mapping[str, float], solved: bool) 
     return made | ({"execution_count": None, "outputs": []} if cell.is_code else {})
 
 
-def _about(cell: SourceCell, id: str, points: Mapping[str, float]) -> dict[str, Any]:
+def _nbgrader_metadata(cell: SourceCell, id: str, points: Mapping[str, float]) -> dict[str, Any]:
     is_answer, is_check = cell.kind == "exercise", cell.kind == "check"
     about = {
         "schema_version": 3, "grade_id": id, "grade": is_check, "solution": is_answer,
