@@ -7,6 +7,7 @@ import re
 import sys
 from collections.abc import Sequence
 from pathlib import Path
+from typing import Any
 
 from grading.authoring import project_command
 from grading.authoring.answers import AnswersError
@@ -16,6 +17,7 @@ from grading.authoring.course_map import write_map
 from grading.authoring.mutants import survivors
 from grading.authoring.new import write_skeleton
 from grading.authoring.programs import is_project, open_project, open_unbuilt
+from grading.authoring.project_command import BUDGET_HELP, LAB_HELP
 from grading.authoring.project_soak import SEEDS, soak_project
 from grading.authoring.reference import reference
 from grading.authoring.revisions import declarations
@@ -34,6 +36,8 @@ from labkit.judging.verdict import BUDGETS
 from labkit.notebook.changes import CHANGED, RELAXED, REWORDED, Change
 from labkit.notebook.console import print_anything
 from labkit.notebook.lab import CourseError
+
+HOST_HELP = "run answers in a sandbox, in separate processes (the default), or locally in this process"
 
 
 def main(argv: Sequence[str]) -> int:
@@ -149,13 +153,20 @@ def _parser() -> argparse.ArgumentParser:
     commands = parser.add_subparsers(required=True, metavar="COMMAND")
     for group in (teaching, exams, lms, classroom, hub, project_command):
         group.add_to(commands)
+    _add_build_commands(commands)
+    _add_test_commands(commands)
+    _add_soak_command(commands)
+    return parser
 
+
+def _add_build_commands(commands: Any) -> None:
     one = commands.add_parser("build", help="generate the notebooks from their sources")
     one.add_argument("labs", nargs="*", metavar="LAB", help="two digits; all labs if none is given")
     one.add_argument(
         "--check",
         action="store_true",
-        help="only verify: run each notebook solved and unsolved, and test its claims; LAB may be 09b",
+        help="verify instead of building: run each notebook with and without the solutions, and test the "
+        "assertions about its output; LAB may name one notebook, such as 09b",
     )
     one.add_argument("--record", action="store_true", help="run the cluster cells and save their recordings")
     for kind, meaning in ((REWORDED, "have the same requirements"), (RELAXED, "only allow more answers")):
@@ -175,38 +186,62 @@ def _parser() -> argparse.ArgumentParser:
     one.add_argument("name", metavar="NN_NAME", help="two digits and words, such as 24_my_lab")
     one.set_defaults(run=_new)
 
+
+def _add_test_commands(commands: Any) -> None:
     one = commands.add_parser("try", help="run the checks on a file of right or wrong answers")
-    one.add_argument("lab", metavar="LAB")
-    one.add_argument("--answers", type=Path, required=True, metavar="FILE")
-    one.add_argument("--host", choices=HOSTS, default="process")
-    one.add_argument("--seed", default="public")
-    one.add_argument("--budget", choices=tuple(BUDGETS), default="public")
-    one.add_argument("--json", action="store_true")
+    one.add_argument("lab", metavar="LAB", help=LAB_HELP)
+    one.add_argument(
+        "--answers",
+        type=Path,
+        required=True,
+        metavar="FILE",
+        help="a file in the format of wrong.py or right.py",
+    )
+    one.add_argument("--host", choices=HOSTS, default="process", help=HOST_HELP)
+    one.add_argument("--seed", default="public", help="the base seed (default: public, as in notebooks)")
+    one.add_argument(
+        "--budget", choices=tuple(BUDGETS), default="public", help=f"{BUDGET_HELP} (default: public)"
+    )
+    one.add_argument("--json", action="store_true", help="print the verdicts as JSON")
     one.set_defaults(run=_try)
 
     one = commands.add_parser("matrix", help="show which check rejects which wrong answer")
-    one.add_argument("lab", metavar="LAB")
-    one.add_argument("--budget", choices=tuple(BUDGETS), default="small")
+    one.add_argument("lab", metavar="LAB", help=LAB_HELP)
+    one.add_argument(
+        "--budget", choices=tuple(BUDGETS), default="small", help=f"{BUDGET_HELP} (default: small)"
+    )
     one.set_defaults(run=_matrix)
 
     one = commands.add_parser("mutants", help="list mutations of the solutions that no check rejects")
-    one.add_argument("lab", metavar="LAB")
+    one.add_argument("lab", metavar="LAB", help=LAB_HELP)
     one.add_argument("exercises", metavar="EXERCISE", nargs="*", help="all exercises if none is given")
-    one.add_argument("--host", choices=HOSTS, default="process")
-    one.add_argument("--budget", choices=tuple(BUDGETS), default="soak")
+    one.add_argument("--host", choices=HOSTS, default="process", help=HOST_HELP)
+    one.add_argument(
+        "--budget", choices=tuple(BUDGETS), default="soak", help=f"{BUDGET_HELP} (default: soak)"
+    )
     one.set_defaults(run=_mutants)
 
+
+def _add_soak_command(commands: Any) -> None:
     one = commands.add_parser("soak", help="run the right answers under many seeds; resumable")
-    one.add_argument("lab", metavar="LAB")
+    one.add_argument("lab", metavar="LAB", help=LAB_HELP)
     one.add_argument(
-        "--seeds", type=int, help=f"default: 200, or {SEEDS} for a project, whose other designs get a fifth"
+        "--seeds",
+        type=int,
+        help=f"the number of base seeds (default: 200, or {SEEDS} for a project); "
+        "a project's alternative solutions run under a fifth of them",
     )
-    one.add_argument("--budget", choices=tuple(BUDGETS), help="default: soak, or public for a project")
     one.add_argument(
-        "--jobs", type=project_command.positive, default=1, metavar="N", help="processes for a project"
+        "--budget", choices=tuple(BUDGETS), help=f"{BUDGET_HELP} (default: soak, or public for a project)"
+    )
+    one.add_argument(
+        "--jobs",
+        type=project_command.positive,
+        default=1,
+        metavar="N",
+        help="the number of worker processes (projects only)",
     )
     one.set_defaults(run=_soak)
-    return parser
 
 
 if __name__ == "__main__":

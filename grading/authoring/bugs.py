@@ -76,9 +76,9 @@ class Bug:
         try:
             runner = Runner(lab, program)
         except AnswersError as error:
-            raise self.error(f"the result does not load: {error}") from error
+            raise self.error(f"the edited code does not load: {error}") from error
         if runner.warnings:
-            raise self.error(f"the result is incomplete: {runner.warnings[0]}")
+            raise self.error(f"the edited code is incomplete: {runner.warnings[0]}")
         return runner
 
     def _verify_names(self, lab: CourseLab) -> None:
@@ -173,7 +173,8 @@ def outcome(one: Bug, last: Result) -> str:
 def raised(result: Result) -> str:
     """Return the name of the exception that the program raised, if that is why the check failed.
 
-    The failure's first line is searched first, because ``origin`` needs a traceback, which may be missing.
+    A verdict has the exception only as text, in Python's "TypeError: ..." format. Its first line is searched
+    before calling ``origin``, which needs a traceback that may be missing.
     """
     found = re.search(r"\b[A-Z]\w*(Error|Exception)(?=: )", result.summary)
     return found[0] if found else origin(result.verdict.what).partition(" ")[0]

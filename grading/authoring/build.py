@@ -93,7 +93,11 @@ def record(lab: CourseLab) -> Iterator[str]:
     for name, text in lab.notebooks(solved=True).items():
         run = execute(lab, name, text, "recorded", strict=False, cluster="ray", bring_back="recorded")
         yield from _failures(f"{name}, recorded", run)
-    yield from (f"{path.name} was not recorded" for path in recordings(lab) if not path.exists())
+    yield from (
+        f"{path.name} was not recorded; its cell must start a cluster"
+        for path in recordings(lab)
+        if not path.exists()
+    )
 
 
 def solved_notebook(id: str, root: Path = ROOT) -> list[Path]:
@@ -157,6 +161,6 @@ def _require_matching_checks(lab: CourseLab) -> None:
     """Raise CourseError unless every check cell has checks, and every check has a cell."""
     cells = {name for part in lab.parts for name in part.of_kind("check")}
     for name in sorted(cells - lab.points.keys()):
-        raise CourseError(f"lab {lab.id} has a cell check={name}, but no @checks({name!r}, ...)")
+        raise CourseError(f"lab {lab.id} has a cell check={name}, but no @checks({name!r}, ...); add a check")
     for name in sorted(lab.points.keys() - cells):
-        raise CourseError(f"lab {lab.id} has @checks({name!r}, ...), but no cell check={name}")
+        raise CourseError(f"lab {lab.id} has @checks({name!r}, ...), but no cell check={name}; add the cell")

@@ -41,7 +41,7 @@ def apply_edits(source: str, edits: Iterable[tuple[str, str]]) -> str:
     try:
         compile(text, "<edited>", "exec", dont_inherit=True)
     except SyntaxError as error:
-        raise EditError(f"the result does not compile: line {error.lineno}: {error.msg}") from error
+        raise EditError(f"the edited code does not compile: line {error.lineno}: {error.msg}") from error
     if _tree(text) == _tree(source):
         raise EditError("the edits do not change the code")
     return text

@@ -20,7 +20,7 @@ def write_skeleton(name: str, root: Path) -> Iterator[Path]:
     number, _, words = name.partition("_")
     taken = [path.name for tree in ("labs", "grading") for path in (root / tree).glob(f"{number}_*")]
     if taken:
-        raise CourseError(f"number {number} is taken by {taken[0]}")
+        raise CourseError(f"number {number} is taken by {taken[0]}; choose an unused lab number")
     for text in sorted(SKELETON.glob("*.txt")):
         file = LISTING_FILE if text.stem == "lab" else f"{text.stem}.py"
         path = root / ("labs" if text.stem in IN_LABS else "grading") / name / file

@@ -36,6 +36,9 @@ from labkit.notebook.report import Report
 SUMMARY_MAX = 200
 """The maximum length, in characters, of the one-line summary of a check's result."""
 
+LAB_HELP = "the lab's two-digit number"
+BUDGET_HELP = "scales the number of runs per check: " + ", ".join(f"{k} by {v:g}" for k, v in BUDGETS.items())
+
 
 def add_to(commands: Any) -> None:
     """Add ``project`` to the grader's commands."""
@@ -49,20 +52,37 @@ def add_to(commands: Any) -> None:
     one.set_defaults(run=_try)
 
     one = _action(actions, "bugs", "verify that the public checks reject each wrong answer")
-    one.add_argument("--match", default="", metavar="TEXT", help="in the misconception, check or file:line")
-    one.add_argument("--design", action="append", default=[], help="only the edits of this program")
+    one.add_argument(
+        "--match",
+        default="",
+        metavar="TEXT",
+        help="only bugs with TEXT in their misconception, check name or file:line",
+    )
+    one.add_argument("--design", action="append", default=[], help="only bugs in this program from programs/")
     one.set_defaults(run=_bugs)
 
 
 def _action(actions: Any, name: str, help: str) -> Any:
     one = actions.add_parser(name, help=help)
-    one.add_argument("lab", metavar="LAB")
+    one.add_argument("lab", metavar="LAB", help=LAB_HELP)
     one.add_argument("--milestone", action="append", default=[], metavar="N", help="only this milestone")
     seeds = one.add_mutually_exclusive_group()
-    seeds.add_argument("--seeds", type=positive, default=1, metavar="N", help='"public", "soak 1" and so on')
-    seeds.add_argument("--seed", help='one base seed, such as "soak 7"')
-    one.add_argument("--budget", choices=tuple(BUDGETS), default="public")
-    one.add_argument("--report", action="store_true", help="shrink failures, and show a student's report")
+    seeds.add_argument(
+        "--seeds",
+        type=positive,
+        default=1,
+        metavar="N",
+        help='run under N base seeds: "public", "soak 1" and so on (default: 1)',
+    )
+    seeds.add_argument("--seed", help='run under this base seed only, such as "soak 7"')
+    one.add_argument(
+        "--budget", choices=tuple(BUDGETS), default="public", help=f"{BUDGET_HELP} (default: public)"
+    )
+    one.add_argument(
+        "--report",
+        action="store_true",
+        help="minimize each failure, and show the report that a student would see",
+    )
     return one
 
 
@@ -162,7 +182,9 @@ def _bugs(given: argparse.Namespace) -> int:
         and one.milestone in (wanted or [one.milestone])
     ]
     if not bugs:
-        raise CourseError(f"no bug in {lab.own / 'wrong*.py'} matches")
+        raise CourseError(
+            f"no bug in {lab.own / 'wrong*.py'} matches; check --match, --design and --milestone"
+        )
     outcomes = Counter(_try_bug(lab, one, given) for one in bugs)
     counts = ", ".join(f"{count} {name}" for name, count in outcomes.items())
     print(f"{counted(len(bugs), 'wrong answer')}: {counts}; {time.process_time() - start:.1f} CPU s")

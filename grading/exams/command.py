@@ -31,11 +31,11 @@ def add_to(commands: Any) -> None:
     parser = commands.add_parser("exam", help="write printable exams and their answer keys")
     add = parser.add_argument
     add("--labs", nargs="+", required=True, metavar="LABS", help="the labs to examine, as in 01-07")
-    add("--versions", type=int, default=1, metavar="N", help="how many versions, each with its own key (1)")
+    add("--versions", type=int, default=1, metavar="N", help="the number of exam versions (default: 1)")
     add("--title", metavar="TEXT", help="the title on the first page")
     add("--minutes", "--duration", type=int, metavar="N", help="the duration; questions are chosen to fit it")
     add("--name", help="identifies the exam: another name gives other questions (default: from the title)")
-    add("--out", type=Path, default=Path("exams"), metavar="DIR", help="write to DIR/NAME (exams)")
+    add("--out", type=Path, default=Path("exams"), metavar="DIR", help="write to DIR/NAME (default: exams)")
     add("--force", action="store_true", help="replace an exam that has the same name")
     add("--settings", type=Path, metavar="FILE", help="the course.toml to use")
     add("--seed-file", type=Path, metavar="F", help="a file with the secret from which seeds are derived")
