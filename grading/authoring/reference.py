@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any, Protocol
 
 import labkit
-from labkit.runs.interception import Interception
+from labkit.judging.by_hand import ByHand
 
 GROUPS = {
     "Write a node": ("message", "Node", "Client"),
@@ -54,6 +54,7 @@ HELPERS = {
     },
     "nodes.message": {
         "encode": "Convert plain data to JSON values. Equal values give equal results in any process.",
+        "canonical": "Serialize the result of `encode` to a unique JSON string, for hashing or sorting.",
     },
     "runs.network": {
         "Stream": "A random number generator that depends only on `seed` and `name`. It has `below(limit)`, "
@@ -65,6 +66,22 @@ HELPERS = {
     },
     "nodes.trace": {
         "Trace": "The events of a run, in order. Iterate over it, or use `of_kind(*kinds)` or `to_frame()`.",
+        "Event": "One event of a trace: a named tuple of `time_us`, `kind`, `node`, `peer`, `data` and `id`.",
+    },
+    "runs.runtime": {
+        "Runtime": "The run that a `judge` function receives, with its `history`, `trace` and `observe(id)`.",
+    },
+    "runs.explorer": {
+        "Experiment": "The input of a search or random walk outside a check, as in a demonstration.",
+    },
+    "runs.search": {
+        "search": "Model-check an `Experiment`: explore every state within `bounds`.",
+    },
+    "nodes.bundle": {
+        "Bundle": "A program as source text. `LocalProgram(bundle.load().namespace)` makes it runnable.",
+    },
+    "notebook.exercise": {
+        "current_bundle": "Return the learner's program, from the executed cells or a project's file.",
     },
     "notebook.demonstrations": {
         "your_code": "A context manager for a cell that calls exercises. If one is not written yet, the cell "
@@ -81,17 +98,26 @@ HELPERS = {
         "sweep": "Plot the median of `y` for each `x`, with a band from the minimum to the maximum. `theory` "
         "has the records of a dashed reference line.",
         "percentile": "Return the nearest-rank percentile. `percent` is between 0 and 100.",
+        "instead": "Return a placeholder chart that shows the message `said`, for when there is no data.",
     },
     "figures.vega": {
         "enable": "Import Altair, turn on the course's theme and renderer, and return the module.",
         "finished": "Add a title to an Altair chart, and its first `rows` as a text alternative.",
+        "tooltip": "Return a tooltip encoding that lists every field of the rows.",
+    },
+    "figures.theme": {
+        "NODE_COLOURS": "Eight colours for nodes that colour-blind readers can distinguish.",
+        "INK": "The colour of text and lines. The module also has `FAINT` (grey), `BAND` (light grey), "
+        "`PAPER` (white) and `VIOLATION` (red, only for violations).",
     },
     "figures.display": {
         "Figure": "The base class of figures with SVG, text and interactive forms.",
     },
     "figures.svg": {
-        "picture": "Combine SVG elements, such as those of `line`, `path` and `text_at` in the same module, "
-        "into an image with a white background.",
+        "picture": "Combine SVG elements into an image with a white background.",
+        "line": "Return an SVG line. `look` has further SVG attributes.",
+        "path": "Return an SVG path. With a `width` of 0, only the fill is drawn.",
+        "text_at": 'Return SVG text that starts at (x, y), unless `anchor` is "middle" or "end".',
     },
     "cluster": {
         "load_recording": "Read a file that `Cluster.save_recording` wrote.",
@@ -124,9 +150,9 @@ def _helpers() -> Iterator[str]:
 
 
 def _signature(thing: Any) -> str:
-    """Return the parameters of a function or class, or "" if the class has no constructor to call."""
+    """Return the parameters of a function or class, or "" for a constant or a class with no constructor."""
     if not isinstance(thing, type):
-        return _parameters(thing)
+        return _parameters(thing) if callable(thing) else ""
     if not inspect.isfunction(inspect.getattr_static(thing, "__init__")) or Protocol in thing.__bases__:
         return ""
     return _parameters(thing)
@@ -140,20 +166,24 @@ def _group(title: str, names: tuple[str, ...]) -> Iterator[str]:
         if not isinstance(thing, type) or name in CONSTRUCTED:
             yield f"```python\n{name}{_parameters(thing)}\n```\n"
         yield _prose(thing) + "\n"
-        if isinstance(thing, type) and (calls := list(_method_rows(thing))):
+        cls = ByHand if name == "by_hand" else thing  # list the methods of the object that it returns
+        if isinstance(cls, type) and (calls := list(_method_rows(cls))):
             yield "\n".join(["| | |", "|---|---|", *calls, ""])
 
 
 def _method_rows(cls: type) -> Iterator[str]:
     """Yield a table row for each public, documented method and property that the class itself defines.
 
-    ``Simulation`` also lists the fault-injection methods that it inherits from ``Interception``.
+    ``Simulation`` also lists the methods that it inherits, since its base classes have no section.
     """
-    for name, member in {**vars(cls), **(vars(Interception) if cls is labkit.Simulation else {})}.items():
+    owners = inspect.getmro(cls) if cls is labkit.Simulation else (cls,)
+    for name in dict.fromkeys(name for owner in owners for name in vars(owner) if not name.startswith("_")):
+        member = getattr(cls, name)
         function = getattr(member, "fget", member)
-        if not name.startswith("_") and callable(function) and function.__doc__:
+        if callable(function) and function.__doc__:
             given = "" if isinstance(member, property) else _parameters(member, without=("self",))
-            yield f"| `{name}{given}` | {_prose(function).splitlines()[0].replace('|', chr(92) + '|')} |"
+            call = f"{cls.__name__}.{name}{given}" if inspect.ismethod(member) else f"{name}{given}"
+            yield f"| `{call}` | {_prose(function).splitlines()[0].replace('|', chr(92) + '|')} |"
 
 
 def _parameters(function: Any, without: tuple[str, ...] = ()) -> str:

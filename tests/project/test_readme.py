@@ -87,3 +87,8 @@ def test_the_kits_reference_says_what_the_docstrings_say():
 def test_the_kits_reference_names_everything():
     named = [name for names in GROUPS.values() for name in names]
     assert sorted([*named, "NodeId"]) == labkit.__all__
+
+
+@pytest.mark.parametrize("call", ["System.of(nodes, ", "sent_to(peer, kind=None)", "handle(id)"])
+def test_the_kits_reference_has_class_methods_test_node_methods_and_inherited_methods(call):
+    assert f"| `{call}" in reference()
