@@ -28,7 +28,7 @@ class Key(NamedTuple):
     """A hashable snapshot of a member's local state. Equal keys respond identically to the same event.
 
     ``waiting`` is the index of a client's next operation, and ``free`` says whether it can invoke it now.
-    ``dice`` is the state of the random number generator: (incarnation, number of draws). The incarnation
+    ``rng`` is the state of the random number generator: (incarnation, number of draws). The incarnation
     stays at 1 if the class does not use ``random``, so that restarts do not create needless states.
     """
 
@@ -37,7 +37,7 @@ class Key(NamedTuple):
     timers: tuple[Any, ...]
     waiting: int
     free: bool
-    dice: tuple[int, int]
+    rng: tuple[int, int]
 
 
 class Done(NamedTuple):
@@ -58,7 +58,7 @@ class Actor:
         self.id, self.calls, self.handle = id, system.calls(id), handle
         self.may_crash = id in system.node_ids
         self.asked = 0
-        self._rolls_dice = _may_use_random(handle.role)
+        self._uses_random = _may_use_random(handle.role)
 
     def run(self, key: Key | None, step: Step) -> Done:
         """Run `step` in the state `key`, which is None before the first boot.
@@ -71,32 +71,32 @@ class Actor:
         if step.kind == "start":
             done = self._start(draft, key is not None)
         else:
-            done = self._tell(before, step, draft)
+            done = self._handle_event(before, step, draft)
         self.asked = len(done)
         if step.cut is not None:
             done = done[: step.cut]
-            draft.settle(done, len(self.calls))
+            draft.apply(done, len(self.calls))
             booted = self._start(draft, True)
-            draft.settle(booted, len(self.calls))
+            draft.apply(booted, len(self.calls))
             done += booted
         elif done:
-            draft.settle(done, len(self.calls))
+            draft.apply(done, len(self.calls))
         node: Any = self.handle.node
-        attributes, dice = freeze(node.__dict__, node), (draft.life, node.random.count)
-        return Done(Key(attributes, draft.storage, draft.timers, draft.waiting, draft.free, dice), done)
+        attributes, rng = freeze(node.__dict__, node), (draft.incarnation, node.random.count)
+        return Done(Key(attributes, draft.storage, draft.timers, draft.waiting, draft.free, rng), done)
 
     def _start(self, draft: _Draft, again: bool) -> list[Effect]:
         draft.timers = ()
-        draft.life += again and self._rolls_dice
+        draft.incarnation += again and self._uses_random
         self.handle.forget()
-        return _without_prints(self.handle.start(dict(draft.storage), draft.life, None))
+        return _without_prints(self.handle.start(dict(draft.storage), draft.incarnation, None))
 
-    def _tell(self, key: Key, step: Step, draft: _Draft) -> list[Effect]:
+    def _handle_event(self, key: Key, step: Step, draft: _Draft) -> list[Effect]:
         handle = self.handle
         handle.forget()
-        node = handle.place(dict(key.storage), draft.life)
+        node = handle.place(dict(key.storage), draft.incarnation)
         node.__dict__.update(thaw(key.attributes))
-        node.random.count = key.dice[1]  # type: ignore[attr-defined]
+        node.random.count = key.rng[1]  # type: ignore[attr-defined]
         if step.kind == "deliver":
             return _without_prints(handle.deliver(step.source or "", step.data, None))
         if step.kind == "timer":
@@ -111,12 +111,12 @@ class Actor:
 class _Draft:
     """A mutable copy of a ``Key``, without the node's attributes, to which a step's effects are applied."""
 
-    __slots__ = ("free", "life", "storage", "timers", "waiting")
+    __slots__ = ("free", "incarnation", "storage", "timers", "waiting")
 
     def __init__(self, key: Key) -> None:
-        _, self.storage, self.timers, self.waiting, self.free, (self.life, _) = key
+        _, self.storage, self.timers, self.waiting, self.free, (self.incarnation, _) = key
 
-    def settle(self, effects: list[Effect], calls: int) -> None:
+    def apply(self, effects: list[Effect], calls: int) -> None:
         """Apply `effects` in order. `calls` is the length of the client's workload."""
         for effect in effects:
             kind = effect[0]

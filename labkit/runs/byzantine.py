@@ -39,10 +39,10 @@ class Byzantine:
         self, role: str, id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
     ) -> Handle:
         """Return the node's handle, wrapped if the node is Byzantine."""
-        right = self._program.handle(role, id, peers, system, seed)
+        correct = self._program.handle(role, id, peers, system, seed)
         behaviour = self._behaviours.get(id)
-        liar: Any = behaviour and _Liar(right, behaviour, Stream(seed, f"{id} lies"), system)
-        return liar or right
+        liar: Any = behaviour and _Liar(correct, behaviour, Stream(seed, f"{id} lies"), system)
+        return liar or correct
 
     def call(self, function: str, *given: Any) -> Any:
         """Call the named top-level function of the program. Its result is never altered."""
@@ -52,15 +52,15 @@ class Byzantine:
 class _Liar:
     """A handle wrapper that passes each ``send`` effect through a Byzantine behaviour."""
 
-    def __init__(self, right: Handle, behaviour: str, chance: Stream, system: Iterable[NodeId]) -> None:
-        self._right, self._behaviour, self.chance = right, _BEHAVIOURS[behaviour], chance
+    def __init__(self, correct: Handle, behaviour: str, chance: Stream, system: Iterable[NodeId]) -> None:
+        self._correct, self._behaviour, self.chance = correct, _BEHAVIOURS[behaviour], chance
         self.system = tuple(system)
         self.sent: list[Effect] = []
         self.told: dict[Any, Any] = {}
 
     def __getattr__(self, name: str) -> Any:
         """Delegate to the correct node's handle, and rewrite the effects that its handlers return."""
-        asked = getattr(self._right, name)
+        asked = getattr(self._correct, name)
         return (lambda *given: self._change(asked(*given))) if name in HANDLERS else asked
 
     def _change(self, effects: list[Effect]) -> list[Effect]:
@@ -99,8 +99,8 @@ def _replaying(liar: _Liar, effect: Effect) -> list[Effect]:
     return [effect, *again, *([("fault", "byzantine: replaying")] if again else [])]
 
 
-def _sending(peer: NodeId, right: Any, told: Any, name: str) -> list[Effect]:
-    fault: list[Effect] = [("fault", f"byzantine: {name}")] if told != right else []
+def _sending(peer: NodeId, correct: Any, told: Any, name: str) -> list[Effect]:
+    fault: list[Effect] = [("fault", f"byzantine: {name}")] if told != correct else []
     return [("send", peer, told), *fault]
 
 

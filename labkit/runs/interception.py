@@ -71,7 +71,7 @@ class Interception(Runtime):
         super().__init__(*arguments, **options)
         self.goals: list[tuple[str, bool]] = []
         self._rules: list[Rule] = []
-        self._letters: dict[Delivery, Any] = {}
+        self._held_rows: dict[Delivery, Any] = {}
         self._is_intercepting = False
 
     def drop(self, selects: Predicate, what: str = "selected messages") -> Rule:
@@ -121,19 +121,19 @@ class Interception(Runtime):
             self._announce(rule.what)
         return rule
 
-    def _intercepts(self, delivery: Delivery, letter: Any) -> bool:
+    def _intercepts(self, delivery: Delivery, send_row: Any) -> bool:
         """Apply the rules to a message that is about to arrive. Return whether it must not be delivered.
 
-        `letter` is the message's "send" row, in the format of the trace.
+        `send_row` is the message's "send" row, in the format of the trace.
         """
-        action = self._action_for(delivery, letter[4])
+        action = self._action_for(delivery, send_row[4])
         if action is None:
             return False
         self.faults[INTERCEPTION] += 1
         if action == DROP:
-            self._log("drop", delivery[1], letter[4], delivery[0], letter[5])
+            self._log("drop", delivery[1], send_row[4], delivery[0], send_row[5])
         else:
-            self._letters[delivery] = letter
+            self._held_rows[delivery] = send_row
         return action != COPY
 
     def _action_for(self, delivery: Delivery, message: Any) -> str | None:
@@ -192,12 +192,12 @@ class Interception(Runtime):
         return None
 
     def _redeliver(self, source: NodeId, destination: NodeId, count: int) -> None:
-        if letter := self._letters.get(
+        if send_row := self._held_rows.get(
             (source, destination, count)
         ):  # when a recorded run is replayed on changed code, the message may never have been held
-            self._deliver_now(source, destination, letter)
+            self._deliver_now(source, destination, send_row)
 
-    def _deliver_now(self, source: NodeId, destination: NodeId, letter: Any) -> None:
+    def _deliver_now(self, source: NodeId, destination: NodeId, send_row: Any) -> None:
         raise NotImplementedError
 
     def _announce(self, text: str) -> None:

@@ -68,7 +68,7 @@ class Nemesis:
         if self.run.now_ms < self._until_ms:
             action(*given)
 
-    def _mend_later(self, action: Callable[..., object], *given: object) -> None:
+    def _repair_later(self, action: Callable[..., object], *given: object) -> None:
         self._later(self.chance.between(*self._lasting), action, *given)
 
     def _victim(self) -> NodeId:
@@ -83,7 +83,7 @@ class Nemesis:
     def _partition(self) -> None:
         side = self.chance.some(self.run.system.node_ids)
         self.run.partition(side, [id for id in self.run.system.node_ids if id not in side])
-        self._mend_later(self.run.heal)
+        self._repair_later(self.run.heal)
 
     def _isolate(self) -> None:
         """Partition one node from the others. Half of the time, clients can still reach it."""
@@ -92,14 +92,14 @@ class Nemesis:
             self.run.isolate(id)
         else:
             self.run.partition((id,), self._others(id))
-        self._mend_later(self.run.heal)
+        self._repair_later(self.run.heal)
 
     def _one_way(self) -> None:
         id = self._victim()
         outwards = self.chance.chance(0.5)
         for other in self.chance.some(self._others(id) or [id]):
             self.run.cut(*((id, other) if outwards else (other, id)))
-        self._mend_later(self.run.heal)
+        self._repair_later(self.run.heal)
 
     def _bridge(self) -> None:
         """Partition the nodes into two halves, except for one bridge node that can reach both."""
@@ -107,7 +107,7 @@ class Nemesis:
         nodes += [id for id in self.run.system.node_ids if id not in nodes]
         half = len(nodes) // 2
         self.run.partition(nodes[:half], nodes[half + 1 :])
-        self._mend_later(self.run.heal)
+        self._repair_later(self.run.heal)
 
     def _swizzle(self) -> None:
         """Isolate some nodes one by one, then reconnect them in another order (FoundationDB's swizzling)."""
@@ -119,7 +119,7 @@ class Nemesis:
 
     def _slow(self) -> None:
         self.run.slow(self._victim(), (50, self.chance.between(100, 500)))
-        self._mend_later(self.run.heal)
+        self._repair_later(self.run.heal)
 
     # -- nodes ----------------------------------------------------------------------------------
 
@@ -129,7 +129,7 @@ class Nemesis:
     def _crash_within(self) -> None:
         id = self._victim()
         self.run.crash_within(id, self.chance.below(6))
-        self._mend_later(self.run.restart, id)
+        self._repair_later(self.run.restart, id)
 
     def _kill_after_accepting(self) -> None:
         """Crash a node soon after its next save, while the new data is probably not yet replicated."""
@@ -137,12 +137,12 @@ class Nemesis:
         saved = len(self.run.trace)
         self._watch(id, saved, 40)
 
-    def _watch(self, id: NodeId, seen: int, patience: int) -> None:
+    def _watch(self, id: NodeId, seen: int, polls_left: int) -> None:
         rows = self.run.trace.rows
         if any(row[1] == "save" and row[2] == id for row in rows[seen:]):
             self._later(self.chance.between(0, 8), self._kill, id)
-        elif patience:
-            self._later(2, self._watch, id, len(rows), patience - 1)
+        elif polls_left:
+            self._later(2, self._watch, id, len(rows), polls_left - 1)
 
     def _churn(self) -> None:
         for place, id in enumerate(self.chance.some(self.run.system.node_ids)):
@@ -152,11 +152,11 @@ class Nemesis:
     def _pause(self) -> None:
         id = self._victim()
         self.run.pause(id)
-        self._mend_later(self.run.resume, id)
+        self._repair_later(self.run.resume, id)
 
     def _kill(self, id: NodeId) -> None:
         self.run.crash(id)
-        self._mend_later(self.run.restart, id)
+        self._repair_later(self.run.restart, id)
 
     def _clock(self) -> None:
         skew_ms, drift = self.chance.between(-200, 200), self.chance.between(-100_000, 100_000)
@@ -167,7 +167,7 @@ class Nemesis:
     def _lose_writes(self) -> None:
         id = self._victim()
         self.run.crash(id, disk="torn" if self.chance.chance(0.3) else "lost")
-        self._mend_later(self.run.restart, id)
+        self._repair_later(self.run.restart, id)
 
 
 KINDS: dict[str, Callable[[Nemesis], None]] = {

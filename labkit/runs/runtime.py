@@ -112,7 +112,7 @@ class Runtime:
         self.events = 0
         self._rows = self.trace.rows
         self._derive, self._events_max = tuple(derive), events_max
-        self._asked = by_kind(self._derive)
+        self._derive_by_kind = by_kind(self._derive)
         self._sent = 0
         self._members = Members()
         nodes, calls = system.node_ids, dict(system.workload)
@@ -261,11 +261,11 @@ class Runtime:
             self._lose_messages(lambda ends: is_disconnected(ends, id, is_within_handler=is_within_handler))
 
     def _derive_facts(self, first: int) -> None:
-        asked = self._asked
+        functions = self._derive_by_kind
         for row in self._rows[first:]:
-            if row[1] in asked:
+            if row[1] in functions:
                 event = event_of(row)
-                for derive in asked[row[1]]:
+                for derive in functions[row[1]]:
                     for key, value in derive(event):
                         self._state(key, value, row[2])
 

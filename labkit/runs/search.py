@@ -96,7 +96,7 @@ class Search:
     def __init__(self, space: Space, start: Global, path: tuple[Step, ...] = ()) -> None:
         self.space, self._path = space, path
         self.states: list[Global] = [start]
-        self._came: list[tuple[int, Edge | None]] = [(-1, None)]
+        self._parents: list[tuple[int, Edge | None]] = [(-1, None)]
         self._covers: dict[tuple[Local, ...], dict[int, int]] = defaultdict(dict)
         self._covered: set[int] = set()
         self.violation: Violation | None = None
@@ -122,8 +122,8 @@ class Search:
     def schedule(self) -> tuple[Step, ...]:
         """The steps that led to the state at which the search ended."""
         steps, index = [], self.end
-        while self._came[index][1] is not None:
-            index, edge = self._came[index]
+        while self._parents[index][1] is not None:
+            index, edge = self._parents[index]
             assert edge is not None
             steps.append(edge.step)
         return self._path + tuple(reversed(steps))
@@ -163,7 +163,7 @@ class Search:
         """Add a successor of the state at `index`. Return whether it is a violation or a goal state."""
         self.end = len(self.states)
         self.states.append(state)
-        self._came.append((index, edge))
+        self._parents.append((index, edge))
         if edge.broken or edge.facts:
             known = self.states[index][1]
             self.violation = edge.broken or self.space.clash(edge.facts & ~known, state[1])

@@ -193,7 +193,7 @@ class Simulation(Interception):
             data[0](*data[1:])
             return
         member = self._members[id]
-        if kind == TIMER and not self._rings(member, data, count):
+        if kind == TIMER and not self._should_fire(member, data, count):
             return
         if member.paused:
             member.held.append(item)
@@ -213,7 +213,7 @@ class Simulation(Interception):
         elif member.up:
             self._invoke(member)
 
-    def _rings(self, member: Member, name: Any, serial: int) -> bool:
+    def _should_fire(self, member: Member, name: Any, serial: int) -> bool:
         """Return whether a timer's heap entry should fire. If the timer was postponed, requeue it.
 
         ``member.timers`` has each timer's current deadline, and ``member.alarms`` has its entry in the heap.
@@ -243,34 +243,34 @@ class Simulation(Interception):
     def _send(self, source: NodeId, destination: NodeId, message: Any) -> None:
         self._sent = number = self._sent + 1
         now, rows = self.now_us, self._rows
-        letter = now, "send", source, destination, message, number
-        rows.append(letter)
+        send_row = now, "send", source, destination, message, number
+        rows.append(send_row)
         channel = self._channels.get((source, destination))
         if channel is None:
             channel = self.network.channel(source, destination)
         if channel.is_plain and not channel.is_cut:  # fast path: a link without faults
             channel.count = count = channel.count + 1
             after = channel.least_us + (channel.bits(53) * channel.span_us >> 53)
-            heappush(self._heap, (now + after, DELIVER, source, destination, count, letter))
+            heappush(self._heap, (now + after, DELIVER, source, destination, count, send_row))
             return
         copies = self.network.arrivals(channel, message)
         if not copies:
             rows.append((now, "drop", destination, source, message, number))
         for delay_us, content in copies:
             channel.count += 1
-            letter = now, "send", source, destination, content, number
+            send_row = now, "send", source, destination, content, number
             channel.last_us = max(now + delay_us, channel.last_us if channel.is_fifo else 0)
-            self._push(channel.last_us, DELIVER, source, destination, channel.count, letter)
+            self._push(channel.last_us, DELIVER, source, destination, channel.count, send_row)
 
-    def _deliver_now(self, source: NodeId, destination: NodeId, letter: Any) -> None:
+    def _deliver_now(self, source: NodeId, destination: NodeId, send_row: Any) -> None:
         channel = self._channels[source, destination]
         channel.count += 1
-        self._push(self.now_us, DELIVER, source, destination, channel.count, letter)
+        self._push(self.now_us, DELIVER, source, destination, channel.count, send_row)
 
     def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
         lost = sorted(item for item in self._heap if item[1] == DELIVER and is_lost(item[2:4]))
-        for _, _, source, destination, _, letter in lost:
-            self._log("drop", destination, letter[4], source, letter[5])
+        for _, _, source, destination, _, send_row in lost:
+            self._log("drop", destination, send_row[4], source, send_row[5])
             self._channels[source, destination].last_us = 0
         self._heap[:] = sorted(item for item in self._heap if item[1] != DELIVER or not is_lost(item[2:4]))
 
@@ -283,7 +283,7 @@ class Simulation(Interception):
         self._rows.append((now, "set_timer", member.id, None, (name, least_us, most_us), 0))
         member.timers[name] = due = now + after, serial
         alarm = member.alarms.get(name)
-        if alarm is None or alarm[0] > due[0]:  # otherwise _rings requeues the existing, earlier entry
+        if alarm is None or alarm[0] > due[0]:  # otherwise _should_fire requeues the existing, earlier entry
             self._wait(member, name, due)
 
     def _may_invoke(self, member: Member, first: bool) -> None:

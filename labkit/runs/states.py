@@ -99,7 +99,7 @@ class Space:
         self._bits: dict[tuple[Any, ...], int] = {}
         self.restarts = (1 << restarts) - 1
         self._said: list[tuple[Any, Any, Any]] = [(None, None, None)] * restarts
-        self._rivals: dict[Any, int] = {}
+        self._facts_by_key: dict[Any, int] = {}
         self._locals: dict[tuple[int, Key], Local] = {}
         self._taken: dict[tuple[Any, ...], int] = {}
         self._deliveries: dict[int, Step] = {}  # maps a message's bit position to its delivery
@@ -150,7 +150,7 @@ class Space:
             bit = new & -new
             new ^= bit
             key, value, node = self._said[bit.bit_length() - 1]
-            others = said & self._rivals[key] & ~bit
+            others = said & self._facts_by_key[key] & ~bit
             if others:
                 book = FactBook()
                 book.state(*self._said[others.bit_length() - 1], 0)
@@ -250,7 +250,7 @@ class Space:
         if bit is None:
             bit = self._bits[key, value] = 1 << len(self._said)
             self._said.append((key, value, node))
-            self._rivals[key] = self._rivals.get(key, 0) | bit
+            self._facts_by_key[key] = self._facts_by_key.get(key, 0) | bit
             self.facts |= bit
         return bit
 

@@ -37,8 +37,8 @@ class Pace(NamedTuple):
 
 def pace_of(trace: Trace, channels: Mapping[tuple[str, str], Channel] | None = None) -> Pace:
     """Measure a run's timing bounds. Slow links, clock drift and pauses can exceed the configured ones."""
-    could = (channels or {}).items()
-    links = {ends: (one.least_us, one.tail_us if one.tail else one.most_us) for ends, one in could}
+    configured = (channels or {}).items()
+    links = {ends: (one.least_us, one.tail_us if one.tail else one.most_us) for ends, one in configured}
     sent: dict[tuple[Any, int], int] = {}
     due: dict[tuple[str, Any], tuple[int, int]] = {}
     delays, early, late = list[int](), 0, 0
@@ -80,12 +80,12 @@ def fits(trace: Trace, pace: Pace) -> bool:
         for a, b, after in constraints:
             if earliest[a] + after > earliest[b]:
                 earliest[b], cause[b], is_settled = earliest[a] + after, a, False
-        if _goes_round(cause):
+        if _has_cycle(cause):
             return False
     return True
 
 
-def _goes_round(cause: dict[int, int]) -> bool:
+def _has_cycle(cause: dict[int, int]) -> bool:
     """Return whether the predecessor graph has a cycle."""
     checked: set[int] = set()
     for step in cause:

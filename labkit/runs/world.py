@@ -63,45 +63,47 @@ class World(Runtime):
         super().__init__(program, system, seed=seed, derive=derive, events_max=events_max)
         self._copies_max, self._gaps = 0 if system.fifo else copies_max, gaps
         self._copies_left = None if duplicates is None else {row[:3]: row[3] for row in duplicates}
-        self._flying: list[_Item] = []
+        self._in_flight: list[_Item] = []
         self._deliveries: list[Option] = []  # the delivery of each message in flight, cached for options()
-        self._landed: dict[Ends, list[_Item]] = defaultdict(list)
+        self._delivered: dict[Ends, list[_Item]] = defaultdict(list)
         self._channels: dict[tuple[NodeId, NodeId], int] = {}
         self._free: set[NodeId] = set()
         self._acts: dict[NodeId, list[Option]] = {id: [] for id in self._members}
         self._all_acts: list[Option] = []
-        self._moved = set(self._members)  # members whose entry in _acts is stale
+        self._stale = set(self._members)  # members whose entry in _acts is stale
         for id in self._members:
             self._boot(id)
 
     def copies(self) -> list[Option]:
         """Return the possible duplicate deliveries: one for each message that was already delivered."""
-        links = () if self.system.fifo else sorted(self._landed)
-        return [("deliver", to, source, item[4]) for source, to in links for item in self._landed[source, to]]
+        links = () if self.system.fifo else sorted(self._delivered)
+        return [
+            ("deliver", to, source, item[4]) for source, to in links for item in self._delivered[source, to]
+        ]
 
     @property
     def has_copies(self) -> bool:
         """Whether any duplicate delivery is possible."""
-        return bool(self._landed) and not self.system.fifo
+        return bool(self._delivered) and not self.system.fifo
 
     def choose_copy(self, below: Callable[[int], int]) -> Option:
         """Choose one of ``copies()`` without building the list. ``below(n)`` picks an index less than n."""
-        place = below(sum(map(len, self._landed.values())))
-        for link in sorted(self._landed):
-            if place < len(self._landed[link]):
+        place = below(sum(map(len, self._delivered.values())))
+        for link in sorted(self._delivered):
+            if place < len(self._delivered[link]):
                 break
-            place -= len(self._landed[link])
-        return "deliver", link[1], link[0], self._landed[link][place][4]
+            place -= len(self._delivered[link])
+        return "deliver", link[1], link[0], self._delivered[link][place][4]
 
     def options(self, *, timers: bool = True) -> list[Option]:
         """Return the enabled deliveries, invocations and (if `timers`) timers, in a deterministic order."""
         deliveries = _oldest(self._deliveries) if self.system.fifo else self._deliveries
         if not (timers or self._free):
             return deliveries.copy()
-        if self._moved:
-            for id in self._moved:
+        if self._stale:
+            for id in self._stale:
                 self._acts[id] = self._acts_of(self._members[id])
-            self._moved.clear()
+            self._stale.clear()
             self._all_acts = list(chain.from_iterable(self._acts.values()))
         return deliveries + (self._all_acts if timers else [a for a in self._all_acts if a[0] != "timer"])
 
@@ -127,14 +129,14 @@ class World(Runtime):
             pending = len(member.timers)
             taken = self._deliver(member, step)
             if len(member.timers) != pending:
-                self._moved.add(member.id)
+                self._stale.add(member.id)
             return taken
         member.crash_after = step.cut
         taken = self._take(member, step)
         member.crash_after = None
         if taken and not member.up:
             self._boot(member.id)
-        self._moved.add(member.id)
+        self._stale.add(member.id)
         return taken
 
     def _take(self, member: Member, step: Step) -> Step | None:
@@ -160,10 +162,10 @@ class World(Runtime):
             if self._copies_left is not None:
                 self._copies_left[source, to, type(message).__name__] -= 1
         else:
-            del self._flying[place], self._deliveries[place]
-            insort(self._landed[source, to], item)
+            del self._in_flight[place], self._deliveries[place]
+            insort(self._delivered[source, to], item)
             if self.system.fifo:
-                self._drop(self._flying[bisect_left(self._flying, (source, to)) : place])
+                self._drop(self._in_flight[bisect_left(self._in_flight, (source, to)) : place])
         self._rows.append((None, "deliver", to, source, message, number))
         self._apply(member, member.handle.deliver(source, message, None))
         return step if message is step.data else Step(step.kind, to, source, message, step.cut)
@@ -175,10 +177,10 @@ class World(Runtime):
         message of the same type on that channel. The index is None for a duplicate, and both results are None
         if nothing matches.
         """
-        flying, source, to, data = self._flying, step.source or "", step.node, step.data
+        in_flight, source, to, data = self._in_flight, step.source or "", step.node, step.data
         alike, kind = None, type(data).__name__
-        for place in range(bisect_left(flying, (source, to)), len(flying)):
-            item = flying[place]
+        for place in range(bisect_left(in_flight, (source, to)), len(in_flight)):
+            item = in_flight[place]
             if item[1] != to or item[0] != source:
                 break
             if item[4] is data:
@@ -191,10 +193,10 @@ class World(Runtime):
                 break
         is_allowed = self._copies_left is None or self._copies_left.get((source, to, kind))
         if is_allowed and self.faults.get("duplication", 0) < self._copies_max:
-            for item in self._landed.get((source, to), ()):
+            for item in self._delivered.get((source, to), ()):
                 if type(item[4]).__name__ == kind and (item[4] is data or item[4] == data):
                     return None, item
-        return alike, None if alike is None else flying[alike]
+        return alike, None if alike is None else in_flight[alike]
 
     def _fire(self, member: Member, step: Step) -> Step | None:
         if step.data not in member.timers:
@@ -220,26 +222,26 @@ class World(Runtime):
         ends = source, destination
         self._channels[ends] = count = self._channels.get(ends, 0) + 1
         item = source, destination, count, self._sent, message
-        place = bisect_left(self._flying, item)
-        self._flying.insert(place, item)
+        place = bisect_left(self._in_flight, item)
+        self._in_flight.insert(place, item)
         self._deliveries.insert(place, ("deliver", destination, source, message))
         self._rows.append((None, "send", source, destination, message, self._sent))
 
     def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
-        self._drop([item for item in self._flying if is_lost(item[:2])])
+        self._drop([item for item in self._in_flight if is_lost(item[:2])])
 
     def _drop(self, items: list[_Item]) -> None:
         for source, to, count, number, message in items:
-            place = bisect_left(self._flying, (source, to, count))
-            del self._flying[place], self._deliveries[place]
+            place = bisect_left(self._in_flight, (source, to, count))
+            del self._in_flight[place], self._deliveries[place]
             self._log("drop", to, message, source, number)
 
     def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:
         if name not in member.timers:
             member.timers[name] = 0
-            self._moved.add(member.id)
+            self._stale.add(member.id)
         self._rows.append((None, "set_timer", member.id, None, (name, least_us, most_us), 0))
 
     def _may_invoke(self, member: Member, first: bool) -> None:
         self._free.add(member.id)
-        self._moved.add(member.id)
+        self._stale.add(member.id)
