@@ -18,8 +18,9 @@ from labkit.nodes.handle import view
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.node import Storage
 from labkit.nodes.plain import DEPTH_MAX, INT_BITS_MAX, NotPlainData, surely_plain
-from labkit.runs.explorer import Experiment, random_walk
+from labkit.runs.explorer import COPY_RATE, RESTART_RATE, Experiment, Walk, random_walk
 from labkit.runs.frozen import freeze, thaw
+from labkit.runs.network import Stream
 from labkit.runs.search import Bounds, search
 from labkit.runs.states import Local
 
@@ -89,6 +90,23 @@ def test_the_cached_options_of_a_world_are_never_stale(protocol, fifo):
         assert world.has_copies == bool(copies)
         for place, copy in enumerate(copies):
             assert world.choose_copy({len(copies): place}.get) == copy
+
+
+def test_the_inlined_draws_of_a_random_walk_match_stream_chance():
+    experiment = Experiment(RAFT.program(), RAFT.more["small"].system)
+    limits = Walk(steps_max=300, restarts=300, duplicates=True, timers=10**9)
+    _, steps = random_walk(experiment, 0, limits)
+    world, stream = experiment.seeded(0).world(), Stream(0, "walk")
+    assert stream.between(1, limits.timers) > len(steps) == limits.steps_max  # timers never run out
+    for step in steps:
+        is_duplicate = stream.chance(COPY_RATE) and world.has_copies
+        if stream.chance(RESTART_RATE):
+            assert step == Step("start", stream.choice(experiment.system.node_ids))
+        else:
+            assert step == Step(*stream.choice(world.copies() if is_duplicate else world.options()))
+        world.perform(step)
+    assert world.faults["crash"]
+    assert world.faults["duplication"]
 
 
 def test_a_step_check_has_the_same_verdict_without_an_explanation():
