@@ -1,7 +1,7 @@
 """The cluster runtime: run a system as real processes, with or without Ray, and inject faults into it.
 
 The *controller* is the process that owns the ``Cluster``, usually a notebook kernel. Each node and client (a
-*member*) runs in its own process, under a ``host.Host``.
+*member*) runs in its own process, where a ``host.Host`` object calls its handlers.
 
 Names are imported lazily, because every member's process imports this package to reach ``host``.
 """

@@ -1,7 +1,8 @@
-"""The per-machine agent that a controller runs on an existing Ray cluster.
+"""A Ray actor that manages the node processes on one machine of an existing Ray cluster.
 
-It reads logs and sends signals, which works even for nodes that are paused or stuck. It has its own
-``Session``, so the machine's nodes and files are removed when the agent dies with its controller.
+The agent reads logs and sends signals for the *controller*, the process that owns the ``Cluster``. This works
+even for nodes that are paused or stuck. If the controller dies, Ray kills the agent, and the agent's
+``Session`` then cleans up the node processes and files on its machine.
 """
 
 from __future__ import annotations

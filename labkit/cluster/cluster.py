@@ -4,7 +4,7 @@ It has most methods of ``Simulation`` and produces the same kinds of trace, hist
 real time, from the moment it is constructed. Wait with ``await cluster.until(...)``, which keeps the notebook
 responsive. Inspect it or inject faults at any time, then ``close`` it (or use ``with``).
 
-``launcher`` is "ray", "subprocess" or "either" (the operator's setting, or else Ray if it can start).
+``launcher`` is "ray", "subprocess" or "either" (LABKIT_CLUSTER if it is set, or else Ray if it can start).
 """
 
 from __future__ import annotations
@@ -201,7 +201,7 @@ class Cluster:
             self._watch.add(self._fleet.kill(id))
 
     def crash_within(self, id: NodeId, effects: int | None) -> None:
-        """Crash the node during its next handler, after `effects` effects. None cancels the crash."""
+        """Crash the node in its next handler, after this many effects (sends, saves, ...); None cancels."""
         if self._open().members[id].up:
             self._fleet.tell(id, "crash_within", effects)
 

@@ -1,7 +1,7 @@
 """Process management for one cluster: start members, send them commands and signals, and read their logs.
 
-Every call to a process has a timeout. Link changes are numbered and broadcast with a start time slightly in
-the future, so that all members apply them at the same time.
+A *member* is a node or a client. Every call to a process has a timeout. Link changes are numbered and
+broadcast with a start time slightly in the future, so that all members apply them at the same time.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ class Fleet:
             raise
 
     def _member(self, system: System, id: NodeId, number: int, places: list[str]) -> LiveMember:
-        """Place nodes round-robin, and all clients on the first machine, so that they share a clock."""
+        """Assign a member to a machine: nodes round-robin, and all clients to the first to share a clock."""
         place = places[number % len(places)] if id in system.node_ids else places[0]
         return LiveMember(id, place, f"{self._launcher.folder_on(place, self._folder)}/{log_name(id)}")
 

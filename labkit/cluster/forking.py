@@ -1,7 +1,8 @@
-"""The controller's side of the fork server (``host.fork_server``), which starts hosts cheaply on Linux.
+"""The client of the fork server (``host.fork_server``), which starts node processes quickly on Linux.
 
-Forked hosts share one hash seed, which would hide a student's reliance on ``hash()``. They are therefore
-used only with LABKIT_FORK_SERVER=1, which is set when the course's own notebooks are executed in a batch.
+A *host* is a process that runs one node. Forked hosts share one hash seed, which would hide the bug of
+expecting ``hash()`` to agree across processes. The fork server is therefore used only with
+LABKIT_FORK_SERVER=1, which is set when the course notebooks are executed in a batch.
 """
 
 from __future__ import annotations
@@ -50,7 +51,7 @@ class ForkServer:
         return self._child.poll() is None
 
     def preload(self, bundle: Mapping[str, Any]) -> None:
-        """Import and compile what an encoded bundle needs, for all hosts that are forked later."""
+        """Load a program (an encoded ``Bundle``) in the server, so that later hosts inherit its imports."""
         with tempfile.TemporaryFile() as file:
             file.write(json.dumps(bundle).encode())
             file.seek(0)

@@ -10,9 +10,10 @@ from queue import Empty, SimpleQueue
 
 
 class IdleTimer:
-    """Calls `expire` from a background thread, with `lock` held, once there has been no user for a timeout.
+    """Calls `expire` once a resource has had no user for the timeout given to ``hold``.
 
-    Hold `lock` and call ``cancel`` to take the resource without racing against its release.
+    `expire` runs in a background thread, with ``lock`` held. To use the resource without racing against
+    `expire`, acquire ``lock`` and call ``cancel``.
     """
 
     def __init__(self, expire: Callable[[], None]) -> None:

@@ -1,8 +1,8 @@
-"""The Ray launcher: runs hosts as Ray actors, on this machine or on the Ray cluster at `address`.
+"""The Ray launcher: runs nodes as Ray actors, on this machine or on the Ray cluster at `address`.
 
-Ray places, starts and kills processes, and carries the controller's commands. Messages between nodes do not
-go through it. Each member is one actor in its own process. Ray's restarts and retries are disabled, and nodes
-never see its failure detection.
+Ray places, starts and kills processes, and carries commands from the ``Cluster`` object. Messages between
+nodes do not go through it. Each node or client is one actor in its own process. Ray's restarts and retries
+are disabled, and nodes never see its failure detection.
 
 A local Ray starts with the first cluster and runs until it is idle (``launchers``). It listens only on the
 loopback interface, requires a private token, keeps its files in a private folder (``session``), and contacts
@@ -31,7 +31,7 @@ from labkit.cluster.host.machine import remove
 from labkit.cluster.limits import cores
 from labkit.cluster.process import LOOPBACK, ClusterError, Spares, Unreachable
 from labkit.cluster.ray_actors import ACTOR, RayProcess, RemoteMachine, live_nodes
-from labkit.cluster.ray_actors import END_S as END_S  # released under this name
+from labkit.cluster.ray_actors import END_S as END_S  # re-exported for compatibility
 from labkit.cluster.ray_refusals import WITHOUT, explained, look_before, stop
 from labkit.cluster.session import Session, end, users_of
 
@@ -44,10 +44,10 @@ of that project, such as a lab's (``ray/_private/runtime_env/uv_runtime_env_hook
 
 LOCAL_SETTINGS = {
     "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",  # listen on loopback only, as Ray does on those systems
-    "RAY_worker_niceness": "0",  # the default of 15 starves timers
+    "RAY_worker_niceness": "0",  # at the default niceness of 15, timers fire late under load
     "RAY_DISABLE_FAILURE_SIGNAL_HANDLER": "1",
     "RAY_USAGE_STATS_ENABLED": "0",
-    "RAY_AUTH_MODE": "token",  # even if the environment has turned it off
+    "RAY_AUTH_MODE": "token",  # require a token even if the environment disables authentication
     # disable the monitor, which kills nodes when the machine's memory is 95% full
     "RAY_memory_monitor_refresh_ms": "0",
     "RAY_prestart_worker_first_driver": "0",  # otherwise Ray starts one idle worker per core
@@ -90,9 +90,10 @@ class RayLauncher:
             print(" failed")
             raise
         print(f" ready in {time.monotonic() - began:.1f} s", flush=True)
-        atexit.register(self.close)  # runs before Ray's exit handler, which the import registered
+        atexit.register(self.close)  # atexit is last in, first out, so this runs before Ray's own handler
         self._actor, self._session, self._is_local = ray.remote(Host), session, not address
-        # A removed session folder can be recreated under the same name, but without Ray's files.
+        # ``is_alive`` checks this path. For a local Ray it is Ray's subfolder, because a deleted session
+        # folder can be recreated under the same name without Ray's files.
         self._files = session.folder if address else session.folder / "r"
         self._machines: dict[str, RemoteMachine] = {}
         self._is_closed = False
@@ -137,7 +138,7 @@ class RayLauncher:
 
     def close(self) -> None:
         if self._is_closed:
-            return  # a later launcher may own the current Ray
+            return  # closing again could shut down a Ray that a later launcher started
         self._is_closed = True
         atexit.unregister(self.close)
         self._spares.close()
@@ -166,7 +167,7 @@ def _started(session: Session) -> Any:
             try:
                 ray.init(address="local", _temp_dir=str(session.folder / "r"), **LOCAL_OPTIONS)
             except Exception as error:
-                if "timed out" not in str(error):
+                if "timed out" not in str(error):  # Ray has no exception type for a startup timeout
                     raise
                 print(" this machine is busy; retrying ...", end="", flush=True)
                 _shut_down(session)

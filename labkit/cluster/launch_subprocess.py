@@ -1,4 +1,4 @@
-"""The subprocess launcher: runs hosts as child processes, for tests, grading, and systems without Ray.
+"""The subprocess launcher: runs nodes as child processes, for tests, grading, and systems without Ray.
 
 It is lightweight and starts in about a third of a second, but uses only this machine.
 """
@@ -141,7 +141,7 @@ class SubprocessLauncher:
         return self._folder.is_dir() and (self._server is None or self._server.is_alive())
 
     def preload(self, bundle: Any) -> None:
-        """Prepare the fork server, if there is one, for hosts that run this encoded bundle."""
+        """Load the program in the fork server, if there is one, so that node processes start faster."""
         if self._server:
             self._server.preload(bundle)
 

@@ -1,4 +1,7 @@
-"""The registry of this process's launchers. Each starts on first use, and Ray stops when it is idle."""
+"""The registry of *launchers*, the back ends that start node processes: Ray or plain subprocesses.
+
+Each launcher starts on first use. Ray shuts down when it has been idle for a while.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +22,9 @@ _running: dict[tuple[str, str | None], Launcher] = {}
 def launcher_for(name: str, address: str | None) -> Launcher:
     """Return the launcher called `name`, starting it if necessary.
 
-    For Ray, an `address` of None means the operator's Ray cluster if there is one, and "" always means a
-    local Ray. Ray then runs until this process exits, or until the idle timeout after the next ``hold``.
+    For Ray, an `address` of None means the cluster at LABKIT_RAY_ADDRESS if that is set, and "" always means
+    a local Ray. Ray then runs until this process exits, unless ``hold`` is used: releasing the last hold
+    starts the idle timeout.
     """
     if name == "either":
         name = "ray" if address else default_launcher()
@@ -67,7 +71,7 @@ def _either() -> Launcher:
     """
     is_ray_expected = not windows.IS_WINDOWS or default_address()
     if is_ray_expected and ("subprocess", None) not in _running:
-        session()  # outside the try: the fallback needs a session too
+        session()  # create the temporary folder first: if that fails, subprocesses cannot run either
         try:
             return launcher_for("ray", None)
         except ClusterError as refusal:

@@ -1,4 +1,4 @@
-"""Find the Ray processes and node hosts that belong to a session folder, so that they can be killed.
+"""Find the Ray and node processes that use a cluster session's temporary folder, so they can be killed.
 
 A process must both be one of these programs and refer to the folder. A ``tail -f`` or an editor on a log file
 refers to the folder too, and is left alone. Processes are listed through /proc on Linux, and with ``ps`` and
@@ -19,19 +19,20 @@ PROGRAMS = re.compile(
     r"/ray/core/src/ray/(gcs/gcs_server|raylet/raylet) --"
     r"|(^|/)[Pp]ython[^/ ]*( -\w+)* (.*/ray/\S+\.py --|-m labkit\.cluster\.host\.(piped|fork_server) )"
 )
-"""Command lines of Ray's servers, of its Python scripts (workers and agents), and of labkit's hosts."""
+"""Matches the command lines of Ray's servers, workers and agents, and of labkit's node processes."""
 RENAMED = "ray::"
 """Once started, Ray's workers and agents replace their command line with a title that begins like this."""
 
 
 def users_of(folder: Path) -> Iterator[tuple[int, str]]:
-    """Yield the pid and start time of this user's Ray processes and hosts that use `folder`.
+    """Yield the pid and start time of this user's Ray and node processes that use `folder`.
 
-    A renamed process is recognised by the log files it has open.  This matters for ``ray::DashboardAgent``
-    and ``ray::RuntimeEnvAgent``, which outlive a killed raylet because each keeps open the pipe whose closing
+    A renamed process is recognised by the log files it has open. This matters for ``ray::DashboardAgent`` and
+    ``ray::RuntimeEnvAgent``, which outlive a killed raylet because each keeps open the pipe whose closing
     would tell the other that the raylet died.
     """
-    if windows.IS_WINDOWS:  # Ray does not run there, and the session has recorded all hosts
+    # Ray is not used on Windows, and the session already has the pids of all node processes.
+    if windows.IS_WINDOWS:
         return
     paths = "|".join(re.escape(path) for path in (str(folder), os.path.realpath(folder)))
     inside = re.compile(f"({paths})(/| |$)")
@@ -45,7 +46,7 @@ def users_of(folder: Path) -> Iterator[tuple[int, str]]:
 
 
 def _command_lines() -> Iterator[tuple[int, str]]:
-    """This user's processes, each with its arguments joined by spaces."""
+    """Yield the pid and command line of each of this user's processes."""
     if not machine.has_proc():
         for line in machine.output_of("ps", "-ww", "-U", str(os.getuid()), "-o", "pid=", "-o", "args="):
             pid, _, command = line.strip().partition(" ")

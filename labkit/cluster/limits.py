@@ -17,7 +17,7 @@ MEMORY_FILES = (
     ("memory.high", "memory.current", ""),
     ("memory.limit_in_bytes", "memory.usage_in_bytes", "total_"),
 )
-"""The file with a limit, the file with the usage, and the prefix of subtree totals in ``memory.stat``."""
+"""For each cgroup memory limit: (limit file, usage file, prefix of the subtree totals in ``memory.stat``)."""
 
 
 def free_bytes() -> int:

@@ -10,7 +10,7 @@ from labkit.runs.network import Network
 
 
 class Links:
-    """Inspects and changes a cluster's links. Changes reach every process, not just the controller's copy."""
+    """Inspects and changes a cluster's links. Each change is sent to all node and client processes."""
 
     def __init__(self, cluster: Any, network: Network, heal: Callable[..., None]) -> None:
         self._network, self._heal, self.is_cut = network, heal, network.is_cut

@@ -1,4 +1,4 @@
-"""The controller's view of a cluster member: its current process and its log."""
+"""The state that a ``Cluster`` tracks for each node or client: its current process and its event log."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ from labkit.nodes.message import NodeId
 class LiveMember:
     """A node or client, with its current process and its log.
 
-    The log is parsed lazily. Only urgent rows and the last `latest` bytes of each read are parsed at once.
+    The log is parsed lazily. A read parses only the rows in its last ``latest`` bytes and the *urgent* rows,
+    such as crashes and errors (``record.URGENT``). The others are parsed when ``rows`` is accessed.
     """
 
     latest = 8_000
@@ -37,7 +38,7 @@ class LiveMember:
             found += rows
             self._offset += size
             self._unparsed.append(data[:size])
-            # stop at a short read: a busy node's log never stops growing
+            # Stop at a short read. Waiting for an empty one could take forever if the node is busy.
             has_more = size > 0 and len(data) == READ_BYTES
         self.up = self.up and all(row[1] != "crash" for row in found)
         return found
@@ -45,7 +46,7 @@ class LiveMember:
     @property
     def rows(self) -> list[Row]:
         """All rows read from the log so far."""
-        with without_collection():  # rows are never garbage, and scanning them doubled the cost
+        with without_collection():  # garbage collection would double the parsing time and free nothing
             self._rows += [row for data in self._unparsed for row in parse(data)[0]]
             self._unparsed.clear()
         return self._rows
@@ -56,14 +57,18 @@ class LiveMember:
         found = self.read()
         if self.up:
             within, done = self._interrupted()
-            last_us = self.rows[-1][0] if self.rows else 0  # a lost host may take the whole log with it
+            last_us = self.rows[-1][0] if self.rows else 0  # there may be no rows if the machine was lost
             found.append([max(now_us, last_us + 1), "crash", self.id, None, pack(within), done])
             self.rows.append(found[-1])
         self.up = self.paused = False
         return found
 
     def _interrupted(self) -> tuple[str | None, int]:
-        """Return ("within", effects applied) if it died partway through its last handler, else (None, 0)."""
+        """Determine from the log whether the process died partway through its last handler.
+
+        If so, return ("within", the number of sends, saves and other effects applied). Otherwise, return
+        (None, 0).
+        """
         if not self.rows:
             return None, 0
         last = max(at for at, row in enumerate(self.rows) if len(row) > 6 and row[6] is not None)

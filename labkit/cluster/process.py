@@ -1,7 +1,8 @@
 """The ``Launcher`` and ``Process`` interfaces, which both the Ray and subprocess back ends implement.
 
-A launcher creates processes that each run a host, and knows the machines ("places") available for them. A
-process accepts commands, which return futures, and signals. Its files are read without its help, so they are
+A launcher creates processes for the *controller*, the process that owns the ``Cluster``. Each contains a
+*host* (``host.Host``), which runs one node or client. A *place* is a launcher's name for a machine. A process
+accepts commands, which return futures, and signals. Its files are read without its help, so they are
 available even when it is paused, busy or dead.
 """
 
@@ -61,7 +62,7 @@ class Process(Protocol):
         """Send the host a command. The future raises ProcessDied if the process exits first."""
 
     def is_reachable(self) -> bool:
-        """Whether its machine responds."""
+        """Whether the machine that runs this process responds."""
 
     def strike(self, pid: int, signal_name: str) -> None:
         """Send a signal to process `pid` on this process's machine."""
@@ -135,9 +136,10 @@ class Spares:
 def answers(
     asked: Mapping[str, Future[Any]], timeout_s: float, doing: str, late: Iterable[str] = ()
 ) -> dict[str, Any]:
-    """Wait for responses, and return them by id. Raises ClusterError if one fails or times out.
+    """Wait for responses, and return them by node id. Raises ClusterError if one fails or times out.
 
-    Ids in `late` may time out; they are then omitted from the result.
+    `doing` names the command in error messages. Ids in `late` may time out; they are then omitted from the
+    result.
     """
     wait(asked.values(), timeout_s)
     found = {}

@@ -1,4 +1,4 @@
-"""The controller's side of Ray actors: a node's process, and the agent on each machine of a Ray cluster."""
+"""Proxies for two kinds of Ray actor: a node's process, and the agent that manages a remote machine."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ END_S = 6
 AGENT_START_S = 60
 ACTOR = {"num_cpus": 0, "max_restarts": 0, "max_task_retries": 0}
 HEAD = "node:__internal_head__"
-"""The resource that marks the head (``HEAD_NODE_RESOURCE_NAME`` in ``ray/_common/constants.py``)."""
+"""The resource that marks Ray's head node (``HEAD_NODE_RESOURCE_NAME`` in ``ray/_common/constants.py``)."""
 
 
 def live_nodes() -> dict[str, str]:
-    """The IP address of each live Ray node by its id: the head, then the workers.
+    """Map the id of each live machine in the Ray cluster to its IP address, with the head node first.
 
     The workers are rotated by this process's pid, to spread different students' nodes over the machines.
     """
@@ -106,13 +106,13 @@ class RemoteMachine:
 
 
 class RayProcess:
-    """An actor that hosts one node, on `machine` or, if that is None, on this one."""
+    """A Ray actor that runs one node on `machine`, or locally if `machine` is None."""
 
     def __init__(self, actor: Any, place: str, machine: RemoteMachine | None) -> None:
         self._actor, self.place, self._machine = actor, place, machine
         self.dead, self._why = threading.Event(), ""
         self._hello = self.ask("hello")
-        # This call never returns. It fails within about 15 ms of the process's exit.
+        # Detect the process's exit: ``live`` never returns, and fails within about 15 ms of the exit.
         _settle(actor.live.remote, Future()).add_done_callback(self._ended)
 
     def _ended(self, told: Future[Any]) -> None:
@@ -143,7 +143,7 @@ class RayProcess:
         try:
             return bytes(self._machine.request("read", path, offset))
         except Unreachable:
-            return b""  # the next read starts at the same offset
+            return b""  # nothing is lost: the caller reads from the same offset next time
 
     def end(self) -> None:
         import ray
@@ -151,7 +151,7 @@ class RayProcess:
         if not ray.is_initialized():
             return  # no actor is alive, and ray.kill would start a new Ray
         if not self.dead.is_set() and self._hello.done() and not self._hello.exception():
-            with suppress(Unreachable):  # ray.kill alone takes 5 s for a paused process
+            with suppress(Unreachable):  # send SIGKILL first: ray.kill takes 5 s for a paused process
                 self.strike(self._hello.result()["pid"], "SIGKILL")
         ray.kill(self._actor)
         if self.is_reachable():
@@ -161,8 +161,8 @@ class RayProcess:
 def _settle(call: Callable[[], Any], future: Future[Any]) -> Future[Any]:
     """Complete `future` with the outcome of `call`, translating Ray's exceptions into ours.
 
-    Ray reports a process that has been paused for minutes as "unavailable". Retrying tells the cases apart:
-    Ray fails immediately for a dead process, and waits for a paused one.
+    Ray reports a process that has been paused for minutes as "unavailable". Retrying distinguishes it from a
+    dead one: Ray fails immediately for a dead process, and waits for a paused one.
     """
 
     def ended(theirs: Future[Any]) -> None:

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from labkit.cluster.host import windows
-from labkit.cluster.limits import cores as cores  # released under this name
+from labkit.cluster.limits import cores as cores  # re-exported for compatibility
 from labkit.cluster.limits import free_bytes
 from labkit.cluster.process import ClusterError
 
@@ -54,7 +54,11 @@ def look_before(address: str | None) -> None:
 
 
 def _how_to_install() -> str:
-    """Return installation advice. PyPI has no Ray for the newest Python or Intel Macs (pyproject.toml)."""
+    """Return a sentence that says how to install Ray, or that Ray is not available on this system.
+
+    PyPI has no suitable Ray package for Python 3.15 and later, or for Intel Macs. Keep this condition in sync
+    with the environment marker of the Ray dependency in pyproject.toml.
+    """
     if sys.version_info >= (3, 15) or (sys.platform, platform.machine()) == ("darwin", "x86_64"):
         return "It is not available for this platform and Python version."
     return "Install it: pip install 'ray>=2.59,<3'."
@@ -113,6 +117,7 @@ def explained() -> Iterator[None]:
 
 
 def _why(error: Exception) -> str:
+    """Explain why Ray failed to start. Ray raises generic exceptions, so this has to match their text."""
     text = " ".join(str(error).split())
     for pattern, sentence in _KNOWN:
         found = re.search(pattern, text)

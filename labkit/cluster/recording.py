@@ -1,9 +1,9 @@
 """Merge the nodes' logs into one trace and one history, and save and load them as a recording.
 
 Rows are merged by hybrid logical time, which preserves causality and each node's own order. The history
-orders client events by their machine's monotonic clock alone, so that it claims only real-time order that is
-certain (see ``host.clients``). The rows up to any time T form a consistent cut, because a send is logged
-before its message leaves.
+orders client events by the monotonic clock that all clients share, so one operation precedes another only if
+it did in real time (see ``host.clients``). The rows up to any time T form a consistent cut, because a send is
+logged before its message leaves.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from labkit.nodes.trace import Event, Trace
 from labkit.runs.runtime import Derive
 
 BROKEN = {"error": RAISED, "unwritten": UNWRITTEN, "storm": STORM}
-"""The kinds of rows that are violations in themselves, each with the rule that it violates."""
+"""Maps each kind of log row that reports a failure to the name of the violated invariant."""
 
 ENDS = ("ok", "fail", "info")
 Said = list[Any]
@@ -90,7 +90,7 @@ def history_of(said: Iterable[Said], unwritten: str = "") -> History:
 
 
 def judged(trace: Iterable[Event], derive: Iterable[Derive] = ()) -> tuple[FactBook, Violation | None]:
-    """Return all facts of a run, and its first invariant violation or None."""
+    """Check a trace's invariants. Return the facts it asserts (``nodes.facts``) and its first violation."""
     book = FactBook()
     found = [v for at, event in enumerate(trace) for v in violations(book, event, at, derive)]
     return book, found[0] if found else None
@@ -121,7 +121,10 @@ def lag_ms(trace: Iterable[Event]) -> float:
 
 
 def event_of(row: Row, decoded: Decoder, numbers: Mapping[int, int]) -> tuple[Any, ...]:
-    """Convert a log row to the fields of a trace event."""
+    """Convert a log row to the fields of a trace event.
+
+    `numbers` maps operation ids in the log to those in the history.
+    """
     time_us, kind, node, peer, data, id = row[:6]
     value = decoded(data)
     if kind == "save":

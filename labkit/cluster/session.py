@@ -1,9 +1,12 @@
-"""A controller's private temporary folder, and cleanup after controllers that were killed.
+"""Temporary files and process cleanup for clusters.
+
+A *session* is the private folder and the processes of one *owner*: a process that starts clusters, usually a
+notebook kernel.
 
 All cluster files, including Ray's sockets, are under one folder with mode 0700, because Ray makes its own
 folders world-readable and world-writable. The path is short because socket paths have a length limit. The
 folder's name identifies its owner, and a file in it lists the session's processes by pid and start time. If
-the owner is killed, its watchdog kills them; if the watchdog is killed too, a later session does.
+the owner is killed, a watchdog process kills them; if the watchdog is killed too, a later session does.
 """
 
 from __future__ import annotations
@@ -32,7 +35,7 @@ KILL_ROUNDS = 20
 
 
 class Session:
-    """The folder of one controller process, from its first cluster until it exits."""
+    """The owner's temporary folder and process list, which last from its first cluster until it exits."""
 
     def __init__(self) -> None:
         root = _root()
@@ -55,9 +58,9 @@ class Session:
             file.write(f"{pid} {since}\n")
 
     def close(self) -> None:
-        """Remove the folder; in a fork of the owner, do nothing."""
+        """Remove the folder. Do nothing if called in a forked child of the owner."""
         if os.getpid() == self._owner:
-            if windows.IS_WINDOWS:  # files cannot be deleted while a host has them open
+            if windows.IS_WINDOWS:  # kill the nodes first, because Windows cannot delete open files
                 remove_session(self.folder)
             else:
                 shutil.rmtree(self.folder, ignore_errors=True)
@@ -83,7 +86,10 @@ def clean_up(root: Path) -> None:
 
 
 def remove_session(folder: Path) -> None:
-    """Kill a session's processes, then delete its folder.  Repeats, as a raylet may be starting a worker."""
+    """Kill a session's processes, then delete its folder.
+
+    The processes are listed and killed repeatedly, because Ray may start another worker in the meantime.
+    """
     for _ in range(KILL_ROUNDS):
         found = [*_recorded(folder), *users_of(folder)]
         running = [(pid, since) for pid, since in found if since and started(pid) == since]

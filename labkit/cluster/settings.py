@@ -12,7 +12,7 @@ IDLE_S = 120.0
 
 
 def default_launcher() -> str:
-    """Return the operator's choice for the launcher "either": LABKIT_CLUSTER, if it is set."""
+    """Return the launcher to use if the caller does not choose one: LABKIT_CLUSTER, or else "either"."""
     name = os.environ.get("LABKIT_CLUSTER") or "either"
     if name not in LAUNCHERS:
         raise ClusterError(

@@ -39,7 +39,7 @@ def measure(program: Bundle, function: str, tasks: Sequence[Task], *, on: str = 
 
 @cache
 def _loaded(program: Bundle) -> LocalProgram:
-    """The program, loaded once in each process."""
+    """Load the program, at most once per process."""
     return LocalProgram(program.load().namespace)
 
 

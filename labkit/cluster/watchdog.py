@@ -1,8 +1,8 @@
-"""Clean up after a kernel that is killed.
+"""A watchdog process that removes a notebook kernel's cluster processes and files if the kernel is killed.
 
-Each session has a shell process that waits on a pipe from its owner. If the pipe closes before the owner has
-written a line, the shell runs ``python -m labkit.cluster.session FOLDER``. Waiting in a shell saves the
-memory of a second interpreter. Windows has no such shell, so an interpreter waits there.
+The watchdog is a shell that waits on a pipe from the kernel. If the pipe closes before the kernel has written
+a line, the shell runs ``python -m labkit.cluster.session FOLDER``. Waiting in a shell saves the memory of a
+second interpreter. Windows has no such shell, so an interpreter waits there.
 """
 
 from __future__ import annotations
@@ -26,13 +26,14 @@ WINDOWS_SCRIPT = f"import runpy, sys; sys.stdin.read(1) or runpy.run_module({CLE
 
 
 class Watchdog:
-    """Removes the session in `folder`, with its processes, if this process dies before ``dismiss``."""
+    """Deletes `folder` and kills the processes that use it, if this process dies before ``dismiss``."""
 
     def __init__(self, folder: Path) -> None:
         reader, writer = os.pipe()
         self._writer: int | None = writer
         os.register_at_fork(after_in_child=self._close)  # a fork must not keep the pipe open
-        with contextlib.suppress(OSError):  # without a shell, the next session cleans up instead
+        # without a shell, cleanup waits until another kernel starts a cluster
+        with contextlib.suppress(OSError):
             subprocess.run(
                 ["/bin/sh", "-c", SCRIPT, "sh", sys.executable, "-P", "-m", CLEANER, str(folder)],
                 stdin=reader,

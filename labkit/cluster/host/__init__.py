@@ -1,7 +1,8 @@
 """The node host: runs one node or client in a real process, with real time, sockets and storage.
 
-The controller tells a host which member to run (``prepare``), where its peers listen (``locate``), and when
-to ``start``. ``life`` runs the handlers, ``wire`` is the transport, and ``record`` is the log.
+The *controller*, the process that owns the ``Cluster``, tells a host which *member* (node or client) to run
+(``prepare``), where its peers listen (``locate``), and when to ``start``. The module ``life`` runs the
+handlers, ``wire`` is the transport, and ``record`` is the log.
 
 This package does not depend on Ray: commands reach ``Host.ask`` through a pipe or a Ray actor.
 """
@@ -48,7 +49,11 @@ class Host:
         return await answer if asyncio.iscoroutine(answer) else answer
 
     async def live(self) -> None:
-        """Never return. The caller's pending request fails when the process exits or a callback raises."""
+        """Wait forever, so that the controller can detect a failure of this process.
+
+        The controller's pending call of this method fails when the process exits or an event loop callback
+        raises.
+        """
         loop = asyncio.get_running_loop()
         broken: asyncio.Future[None] = loop.create_future()
         loop.set_exception_handler(lambda _loop, found: self._break(broken, found))
@@ -78,7 +83,8 @@ class Host:
         network = Network(f"{birth.seed}/{birth.id}/{birth.number}", link, fifo=system.fifo)
         Path(birth.folder).mkdir(mode=0o700, parents=True, exist_ok=True)
         self._life, self._classes = Life(program, system, birth, network), program.classes
-        gc.freeze()  # loaded objects are permanent, and messages create no reference cycles
+        # Collect garbage less: the objects loaded so far are permanent, and messages form no cycles.
+        gc.freeze()
         gc.set_threshold(GC_ALLOCATIONS)
         for change in config["changes"]:
             self._change(self._epoch + 1, change)

@@ -1,8 +1,10 @@
-"""The fork server: a single-threaded process that loads a program once, and forks hosts that start warm.
+"""The fork server: a single-threaded process that loads a program once, and forks node processes.
+
+The forked processes (*hosts*) inherit the server's imports, so they start quickly.
 
 Standard input is a Unix socket. A request is one byte with file descriptors: either a file that holds a
-bundle to preload, or the three standard streams of a new host. The response is the new host's pid, or 0.
-The server exits when the socket closes.
+program (an encoded ``Bundle``) to preload, or the three standard streams of a new host. The response is the
+new host's pid, or 0. The server exits when the socket closes.
 """
 
 from __future__ import annotations
@@ -41,7 +43,10 @@ def _serve(controller: socket.socket) -> None:
 
 
 def _preload(descriptor: int) -> None:
-    """Fill the import and compilation caches. Each host still loads its own copy, and reports any error."""
+    """Load a program to fill the import and compilation caches.
+
+    Errors are ignored here, because each host loads the program again and reports them.
+    """
     with open(descriptor, "rb", closefd=False) as file, suppress(Exception):
         Bundle.from_encoded(json.load(file)).load()
 
@@ -53,7 +58,7 @@ def _run_host(streams: list[int]) -> NoReturn:
         for number, descriptor in enumerate(streams):
             os.dup2(descriptor, number)
             os.close(descriptor)
-        gc.freeze()  # scanning the inherited objects would copy their memory pages
+        gc.freeze()  # garbage collection of inherited objects would trigger copy-on-write
         gc.enable()
         piped.main()
     except BaseException:

@@ -1,7 +1,8 @@
 """The event loop of one incarnation ("life") of a node: run its handlers and apply their effects.
 
-As in the simulator, each effect is logged and then applied, in program order. A send is written to the log
-before the message leaves, and messages leave before the next save is written. SIGKILL between any two effects
+An incarnation lasts from a start to the next crash. As in the simulator, each *effect* of a handler (a send,
+a save, a timer change, ...) is logged and then applied, in program order. A send is written to the log before
+the message leaves, and messages leave before the next save is written. SIGKILL between any two effects
 therefore leaves the same state as a simulated crash at that point.
 
 The sender injects link faults, using the simulator's ``Network``. Cut links are checked again when a delayed
@@ -39,7 +40,7 @@ LAG_NOTED_S = 0.05
 
 @dataclass(frozen=True, slots=True)
 class Birth:
-    """The configuration of one incarnation: the member, its incarnation `number`, and cluster-wide settings.
+    """The configuration of one incarnation: the node, its incarnation `number`, and cluster-wide settings.
 
     `sent` counts the messages of earlier incarnations, so that message numbers are not reused. `clock` is the
     (skew in microseconds, drift in ppm) from ``set_clock``.
@@ -57,7 +58,7 @@ class Birth:
 
 
 class Life:
-    """One incarnation of a member of `system`, starting from the storage of its earlier incarnations."""
+    """One incarnation of a node or client, starting from the storage of its earlier incarnations."""
 
     def __init__(self, program: Program, system: System, birth: Birth, network: Network) -> None:
         id, number, seed = birth.id, birth.number, birth.seed
@@ -196,7 +197,7 @@ class Life:
             self._loop.call_later(seconds, self._calls.begin, self._invoke)
 
     def _send(self, peer: NodeId, message: Any) -> None:
-        if message is not self._last:  # a broadcast packs its message once
+        if message is not self._last:  # serialize a broadcast message only once
             self._last, self._body = message, pack(message)
         body, time_us = self._body, self.clock.tick()
         self._serial += self._step

@@ -1,4 +1,4 @@
-"""Operating-system utilities for hosts: machine and process identity, signals, and output capture."""
+"""Operating-system utilities for clusters: machine and process identity, signals, and output capture."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def has_numeric_start_times() -> bool:
 
 
 def output_of(*command: str) -> list[str]:
-    """The output lines of a system tool, independent of locale and time zone; none if it is missing."""
+    """Run a system tool in the C locale and UTC. Return its output lines, or [] if it cannot be run."""
     environment = os.environ | {"LC_ALL": "C", "TZ": "UTC"}
     try:
         done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True)
@@ -94,11 +94,15 @@ def remove(folder: str) -> None:
 
 
 SERVICES = {"read": read, "strike": strike, "remove": remove}
-"""The operations that a machine's agent performs for a remote controller."""
+"""The operations that a ``Cluster`` can request on another machine (see ``cluster.agent``)."""
 
 
 class TaggedOutput(io.TextIOBase):
-    """A replacement for stdout that records lines in the trace, as effects of the running handler if any."""
+    """A replacement for stdout that records printed lines in the trace.
+
+    A line printed by a node's handler is recorded with that handler's effects. Any other line goes to
+    `outside`.
+    """
 
     def __init__(self, outside: Callable[[str], None]) -> None:
         self._outside, self._line = outside, ""

@@ -1,9 +1,9 @@
-"""A host as a plain subprocess: RPC over standard input and output.
+"""The entry point of a node's subprocess: serves ``Host`` commands as RPCs over standard input and output.
 
-The subprocess launcher runs ``python -m labkit.cluster.host.piped FOLDER``; FOLDER only marks the process as
-belonging to a session. Both streams are msgpack. A request is ``[number, command, arguments]``, and a
-response is ``[number, error or None, result]``. The process exits when its input closes, so it does not
-outlive its controller.
+The subprocess launcher runs ``python -m labkit.cluster.host.piped FOLDER``; FOLDER is there only so that
+cleanup can recognize the process by its command line. Both streams are msgpack. A request is ``[number,
+command, arguments]``, and a response is ``[number, error or None, result]``. The process exits when its input
+closes, so it does not outlive the process that owns the cluster.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ class _Pipe(asyncio.Protocol):
     async def _answer(self, number: int, command: str, given: list[Any]) -> None:
         try:
             answer = [number, None, await self._host.ask(command, given)]
-        except BaseException as error:  # sent to the controller, which raises it
+        except BaseException as error:  # returned to the RPC's caller, which raises HostError
             answer = [number, "".join(traceback.format_exception_only(error)).strip(), None]
         block = memoryview(self._pack(answer))
         while block:
@@ -59,7 +59,7 @@ async def _serve() -> None:
 
 def main() -> None:
     """Serve requests until the input closes."""
-    gc.set_threshold(GC_ALLOCATIONS)  # also while the program's imports run
+    gc.set_threshold(GC_ALLOCATIONS)  # set early, to speed up the program's imports too
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # interrupting a cell must not crash the node
     with asyncio.Runner(loop_factory=windows.EventLoop if windows.IS_WINDOWS else None) as runner:
         runner.run(_serve())

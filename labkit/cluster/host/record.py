@@ -2,14 +2,17 @@
 
 The same file is both the trace and the stable storage, so the two cannot disagree. A row is written before
 its effect leaves the process, and a restart rebuilds the storage from the ``save`` rows, truncating any
-partly written last row. The controller reads the file directly, so it can read a paused or dead node.
+partly written last row. The ``Cluster`` reads the file directly, which works even if the node is paused or
+dead.
 
 A row is ``[time_us, kind, node, peer, data, id, effects, machine_ns]`` in msgpack; see ``labkit.nodes.trace``
 for the first six fields. ``data`` is the output of ``pack``, because messages are already in that form.
-``effects`` is the number of effects of a handler, which reveals a kill between two of them. ``machine_ns`` is
-the monotonic clock, for client events. Other rows omit the last two fields.
+``effects`` is the number of sends, saves and other effects that a handler returned; if fewer rows follow, the
+node was killed partway. ``machine_ns`` is the monotonic clock, for client events. Other rows omit the last
+two fields.
 
-There is no fsync: a machine failure can lose the tail of the log, and unsynced writes are only simulated.
+There is no fsync: a machine failure can lose the tail of the log. Only the simulator models the loss of
+unsynced writes in a node crash.
 """
 
 from __future__ import annotations
@@ -44,7 +47,7 @@ EFFECTS = frozenset(
 """The kinds of rows that record a handler's effects, one row per effect."""
 
 URGENT = frozenset(("start", "crash", "drop", "fact", "error", "unwritten", "storm"))
-"""The kinds of rows that the controller must parse immediately."""
+"""The kinds of rows that ``parse`` never skips, because a ``Cluster`` must notice them immediately."""
 
 
 class Clock:
@@ -123,7 +126,8 @@ class LifeLog:
 def parse(data: bytes, latest: int = 0) -> tuple[list[Row], int]:
     """Return the complete rows at the start of `data`, and their size in bytes.
 
-    Rows that end at or before offset `latest` are skipped unless ``URGENT``, which halves their cost.
+    Rows that end at or before offset `latest` are left out, unless their kind is in ``URGENT``. Skipping a
+    row takes about half as long as keeping it.
     """
     import msgpack
 
@@ -148,7 +152,7 @@ def read(path: str, offset: int) -> bytes:
 
 
 def pack(value: Any) -> bytes:
-    """Serialize plain data. The fields of a save may be given as a dict."""
+    """Serialize a message or other immutable data. A top-level dict becomes sorted (key, value) pairs."""
     packed: bytes = _packer(get_ident())(tuple(sorted(value.items())) if isinstance(value, dict) else value)
     return packed
 

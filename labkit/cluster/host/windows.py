@@ -21,7 +21,7 @@ ACTIONS = {"SIGKILL": "kill", "SIGSTOP": "suspend", "SIGCONT": "resume"}
 """The method of ``psutil.Process`` that replaces each signal."""
 EXIT_S = 1
 PIPE_BYTES = 1 << 16
-"""The pipe buffer size, as on Linux. With Windows' 4 KB, commands to a paused node block the controller."""
+"""The pipe buffer size, as on Linux. A paused node would soon fill the default 4 KB and block the writer."""
 
 
 def started(pid: int) -> str:

@@ -30,7 +30,7 @@ Frame = tuple[int, int, bytes]
 
 
 class Receiver(Protocol):
-    """The member at the local end of a connection."""
+    """The node or client at the local end of a connection."""
 
     secret: bytes
     id: NodeId
