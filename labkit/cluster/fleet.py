@@ -120,7 +120,7 @@ class Fleet:
         member.process.strike(member.pid, "SIGKILL")
         if not member.process.dead.wait(ANSWER_S):
             raise ClusterError(f"{id} (process {member.pid}) is still alive {ANSWER_S} s after SIGKILL.")
-        return self._bury(member)
+        return self._reap(member)
 
     def restart(self, id: NodeId) -> list[Row]:
         """Start a new process on the member's existing storage. Return the old process's unread rows."""
@@ -144,7 +144,7 @@ class Fleet:
             if is_dead and member.up:  # killed by the OS or by an error: its log has no crash row
                 lost.setdefault(member.process.why, []).append(member.id)
             if is_dead:
-                found += self._bury(member)
+                found += self._reap(member)
         for why, ids in lost.items():
             print(f"{', '.join(ids)} crashed unexpectedly: {why}.")
         return found
@@ -154,7 +154,7 @@ class Fleet:
         """Whether the cluster's folder has been deleted."""
         return not Path(self._folder).is_dir()
 
-    def _bury(self, member: LiveMember) -> list[Row]:
+    def _reap(self, member: LiveMember) -> list[Row]:
         self._processes.pop(member.id, None)
         return member.bury(self.clock.now_us())
 

@@ -103,7 +103,7 @@ class Piped:
             self._unpacker.feed(data)
             for number, error, answer in self._unpacker:
                 self._answered(number, error, answer)
-        self._ended(self._last_words())
+        self._ended(self._exit_reason())
         for number in list(self._pending):
             self._fail(number)
 
@@ -121,9 +121,9 @@ class Piped:
     def _fail(self, number: int) -> None:
         future = self._pending.pop(number, None)
         if future is not None:
-            future.set_exception(ProcessDied(self._last_words()))
+            future.set_exception(ProcessDied(self._exit_reason()))
 
-    def _last_words(self) -> str:
+    def _exit_reason(self) -> str:
         last = read(str(self._errors), 0).decode(errors="replace").splitlines()[-ERRORS_SHOWN:]
         return f"{KILLED}. Its last output: {' / '.join(last)}" if last else KILLED
 

@@ -41,7 +41,7 @@ def look_before(address: str | None) -> None:
     if importlib.util.find_spec("ray") is None:
         raise ClusterError(f"Ray is not installed here. {_how_to_install()}", alternative=WITHOUT)
     if address is not None:
-        _refuse_silence(address)
+        _require_reachable(address)
     else:
         _refuse_foreign_ray()
         free = free_bytes()
@@ -64,7 +64,7 @@ def _how_to_install() -> str:
     return "Install it: pip install 'ray>=2.59,<3'."
 
 
-def _refuse_silence(address: str) -> None:
+def _require_reachable(address: str) -> None:
     """Fail fast if `address` is malformed or unreachable. Ray itself would retry for minutes."""
     if address == "auto" or re.fullmatch(r"ray://[\w.-]+", address):  # Ray resolves these itself
         return

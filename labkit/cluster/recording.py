@@ -66,7 +66,7 @@ def said_in(rows: list[Row], decoded: Decoder) -> list[Said]:
     numbers = {row[5]: number for number, row in enumerate(_invocations(rows))}
     said: list[Said] = []
     ended: set[int] = set()
-    for row in sorted(filter(_is_said, rows), key=lambda row: (row[7], row[1] != "invoke")):
+    for row in sorted(filter(_is_client_event, rows), key=lambda row: (row[7], row[1] != "invoke")):
         time_us, kind, node, _, data, id = row[:6]
         if kind == "invoke":
             said.append([kind, node, *decoded(data), time_us])
@@ -140,7 +140,7 @@ def _invocations(rows: list[Row]) -> list[Row]:
     return sorted((row for row in rows if row[1] == "invoke"), key=lambda row: row[7])
 
 
-def _is_said(row: Row) -> bool:
+def _is_client_event(row: Row) -> bool:
     return len(row) > 7 and (row[1] == "invoke" or row[1] in ENDS)
 
 

@@ -17,7 +17,7 @@ class Waiting(Coroutine[Any, Any, T]):
     def __init__(self, name: str, begin: Callable[[], Coroutine[Any, Any, T]]) -> None:
         self._name, self._begin = name, begin
         self._begun: Coroutine[Any, Any, T] | None = None
-        self._is_told = False
+        self._has_warned = False
 
     def _coroutine(self) -> Coroutine[Any, Any, T]:
         self._begun = self._begun or self._begin()
@@ -36,11 +36,11 @@ class Waiting(Coroutine[Any, Any, T]):
         self._coroutine().close()
 
     def __repr__(self) -> str:
-        self._is_told = True
+        self._has_warned = True
         return f"{self._name}(...) was not awaited: put await in front of it."
 
     def __del__(self) -> None:
-        if self._begun is None and not self._is_told:
+        if self._begun is None and not self._has_warned:
             print(self)
 
 

@@ -92,7 +92,7 @@ class Life:
         """Run ``on_start``, deliver any messages that arrived early, and start the client's workload."""
         sys.stdout = TaggedOutput(lambda line: self._add("print", line))
         time_us = self.clock.tick()
-        effects = self.handle.start(self._storage, self.number, self._own_us())
+        effects = self.handle.start(self._storage, self.number, self._local_us())
         self.running = True
         self._apply(effects, time_us, "start", self.id, None, pack(None), self.number, len(effects))
         for source, frames in self._early:
@@ -136,19 +136,19 @@ class Life:
         except ValueError as error:
             self._add("error", f"{source} sent {self.id} a message that cannot be decoded: {error}")
             return
-        effects = self.handle.deliver(source, message, self._own_us())
+        effects = self.handle.deliver(source, message, self._local_us())
         self._apply(effects, time_us, "deliver", self.id, source, body, number, len(effects))
 
     def _fire(self, name: Any) -> None:
         del self._timers[name]
         time_us = self.clock.tick()
-        effects = self.handle.fire(name, self._own_us())
+        effects = self.handle.fire(name, self._local_us())
         self._apply(effects, time_us, "timer", self.id, None, pack(name), 0, len(effects))
         self._flush()
 
     def _invoke(self, operation: Operation, machine_ns: int) -> None:
         time_us = self.clock.tick()
-        effects = self.handle.invoke(operation, self._own_us())
+        effects = self.handle.invoke(operation, self._local_us())
         call = pack((operation.f, operation.key, operation.value))
         self._apply(effects, time_us, "invoke", self.id, None, call, operation.id, len(effects), machine_ns)
         self._flush()
@@ -208,42 +208,42 @@ class Life:
             return
         channel = self._link(peer)
         if channel.is_plain and not channel.is_cut and not channel.most_us and peer != self.id:
-            self._leave(peer, (time_us, self._serial, body))
+            self._transmit(peer, (time_us, self._serial, body))
             return
         arrivals = self.network.arrivals(channel, message)
         if not arrivals:
             self._undeliverable(peer, [(time_us, self._serial, body)])
         for delay_us, content in arrivals:
             frame = time_us, self._serial, body if content is message else pack(content)
-            self._travel(peer, frame, delay_us * self._scale / 1e6)
+            self._transmit_after(peer, frame, delay_us * self._scale / 1e6)
 
-    def _travel(self, peer: NodeId, frame: Frame, delay_s: float) -> None:
+    def _transmit_after(self, peer: NodeId, frame: Frame, delay_s: float) -> None:
         if self._delayed is not None and (delay_s or self._delayed[peer] or peer == self.id):
             self._delayed[peer].append(frame)
             self._loop.call_later(delay_s, self._release_oldest, peer, self._delayed[peer])
         elif peer == self.id:
             self._loop.call_later(delay_s, self.arrived, peer, [frame])
         elif delay_s:
-            self._loop.call_later(delay_s, self._leave_late, peer, frame)
+            self._loop.call_later(delay_s, self._transmit_delayed, peer, frame)
         else:
-            self._leave(peer, frame)
+            self._transmit(peer, frame)
 
     def _release_oldest(self, peer: NodeId, queue: deque[Frame]) -> None:
         if peer == self.id:
             self.arrived(peer, [queue.popleft()])
         else:
-            self._leave_late(peer, queue.popleft())
+            self._transmit_delayed(peer, queue.popleft())
 
-    def _leave(self, peer: NodeId, frame: Frame) -> None:
+    def _transmit(self, peer: NodeId, frame: Frame) -> None:
         channel = self._channels[peer]
         channel.send(frame)
         self._busy[channel] = None
 
-    def _leave_late(self, peer: NodeId, frame: Frame) -> None:
+    def _transmit_delayed(self, peer: NodeId, frame: Frame) -> None:
         if self.network.is_cut(self.id, peer):
             self._undeliverable(peer, [frame])
         else:
-            self._leave(peer, frame)
+            self._transmit(peer, frame)
         self._flush()
 
     def _undeliverable(self, peer: NodeId, frames: list[Frame]) -> None:
@@ -286,6 +286,6 @@ class Life:
         self._flush()
         self._loop.call_later(LAG_EVERY_S, self._watch_lag, self._loop.time() + LAG_EVERY_S)
 
-    def _own_us(self) -> int:
+    def _local_us(self) -> int:
         now_us = int(self.clock.read_us / self._scale)
         return now_us + self.skew_us + now_us * self.drift_ppm // 1_000_000

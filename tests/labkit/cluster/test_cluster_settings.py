@@ -88,7 +88,7 @@ def test_an_invalid_setting_is_named(
 )
 def test_a_malformed_address_is_refused_before_any_connection(address: str) -> None:
     with pytest.raises(ClusterError, match="Write it as HOST:PORT"):
-        ray_refusals._refuse_silence(address)
+        ray_refusals._require_reachable(address)
 
 
 def test_a_spare_process_is_kept_when_another_machine_needs_one() -> None:
