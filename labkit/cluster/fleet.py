@@ -18,7 +18,6 @@ from typing import Any
 
 from labkit.cluster.host.machine import machine_name
 from labkit.cluster.host.record import Clock, Row, log_name, monotonic_ns, unpack
-from labkit.cluster.launch_subprocess import SubprocessLauncher
 from labkit.cluster.launchers import hold, launcher_for
 from labkit.cluster.members import LiveMember
 from labkit.cluster.process import ClusterError, Launcher, Process, answers, clock_offset
@@ -62,8 +61,7 @@ class Fleet:
         try:
             places, ids = self._launcher.places(), [id for id, _ in system.members]
             self.members = Members({id: self._member(system, id, n, places) for n, id in enumerate(ids)})
-            if isinstance(self._launcher, SubprocessLauncher):
-                self._launcher.preload(self._program["bundle"])
+            self._launcher.preload(self._program["bundle"])
             self._boot(self.members.values())
         except BaseException:
             self._finish()

@@ -126,6 +126,9 @@ class RayLauncher:
         else:
             self._session.belongs(pid, since)
 
+    def preload(self, bundle: Any) -> None:
+        """Do nothing: each Ray worker is a fresh interpreter, and cannot inherit a loaded program."""
+
     def is_alive(self) -> bool:
         import ray
 

@@ -10,6 +10,7 @@ import pytest
 from labkit import start_cluster
 from labkit.cluster import ClusterError, launchers, ray_refusals
 from labkit.cluster.idle import IdleTimer
+from labkit.cluster.launch_ray import RayLauncher
 from labkit.cluster.launch_subprocess import SubprocessLauncher
 from labkit.cluster.process import Spares
 from labkit.command import doctor, machines
@@ -154,3 +155,8 @@ def test_a_cluster_error_keeps_the_problem_apart_from_the_alternative() -> None:
     error = pickle.loads(pickle.dumps(ClusterError("No Ray.", alternative="Use any wording.")))
     assert (error.problem, str(error)) == ("No Ray.", "No Ray. Use any wording.")
     assert str(ClusterError("No Ray.")) == "No Ray."
+
+
+def test_both_launchers_have_the_same_methods() -> None:
+    ray, plain = ({name for name in dir(cls) if name[0] != "_"} for cls in (RayLauncher, SubprocessLauncher))
+    assert ray == plain
