@@ -66,7 +66,8 @@ class Grading:
             save_counterexamples(record, self.out)
         except (Exception, HostFailed):  # a grader error: report it and continue with the class
             traceback.print_exc(file=sys.stderr)
-            record["flags"].append(f"the judge failed: {traceback.format_exc(limit=-1).strip()}")
+            details = traceback.format_exc(limit=-1).strip()
+            record["flags"].append(f"the grader failed; run grade again to retry. {details}")
             record["failed"] = True
         return record
 

@@ -113,8 +113,9 @@ def compare(one: Person, other: Person) -> Evidence:
     if _is_called(one, other) or _is_called(other, one):
         return Evidence(Strength.ALIAS)
     if not by_name and one.values(*SERVICE_KINDS) & other.values("id"):
-        return Evidence(Strength.GUESS, f"only a number in the column ID links it to {name or 'its row'}")
-    return Evidence(by_name, f"it was taken to be {name}, in another order" * (by_name == Strength.GUESS))
+        return Evidence(Strength.GUESS, f"only the number in the ID column matches {name or 'its row'}")
+    warning = f"the name matches {name} only with its words reordered; check that this is the same person"
+    return Evidence(by_name, warning * (by_name == Strength.GUESS))
 
 
 def match(people: Sequence[Person], rows: Sequence[Person]) -> list[Match]:
@@ -149,7 +150,7 @@ def _decide(
     if not free:
         return Match()
     if len(best) > 1:
-        return Match(free, None, strength, f"{len(best)} rows could be this student's")
+        return Match(free, None, strength, f"{len(best)} rows match this student")
     if is_by_name and len(claims[best[0]]) > sum(other < strength for other, _ in claims[best[0]]) + 1:
         name = next(iter(rows[best[0]].texts("name")), "")
         return Match(free, None, strength, f"the row of {name} fits several students")

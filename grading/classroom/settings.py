@@ -26,7 +26,7 @@ from labkit.notebook.lab import PACKED, CourseError
 
 NO_SECRET = b"this course has no secret"
 LATE = ("none", "zero")
-TOML_ADVICE = "Each [table] and each key may appear only once, and texts need quotes."
+TOML_ADVICE = "Each [table] and each key may appear only once, and strings need quotes."
 ASSUMED_UTC = timezone(timedelta(0), "UTC")
 """The time zone of due dates if none is set. ``zone is ASSUMED_UTC`` is False for an explicit UTC."""
 
@@ -251,7 +251,7 @@ def _decision(where: str, entry: dict[str, Any]) -> None:
     if type(points) not in (int, float) or not math.isfinite(points):
         raise ValueError(f"{where} has points = {points!r}; it must be a number, such as 2 or -1.5")
     if not isinstance(entry.get("comment", ""), str):
-        raise ValueError(f"{where} has a comment that is not a text in quotes")
+        raise ValueError(f"{where} has a comment that is not a string; put it in quotes")
 
 
 def _require_questions(root: Path, lab: str, about: dict[str, Any]) -> None:

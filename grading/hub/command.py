@@ -72,7 +72,9 @@ def add_to(commands: Any) -> None:
     one.add_argument("--install-only", action="store_true", help="install, but do not start")
     one.set_defaults(run=_start)
 
-    one = actions.add_parser("add-users", help="create or admit accounts, and print new passwords as CSV")
+    one = actions.add_parser(
+        "add-users", help="give new or existing accounts access, and print new passwords as CSV"
+    )
     one.add_argument("names", nargs="+", metavar="NAME")
     one.set_defaults(run=_add_users)
 

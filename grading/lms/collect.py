@@ -30,7 +30,7 @@ from labkit.notebook.lab import CourseError
 
 __all__ = ["TIME_COLUMNS", "Collection"]
 
-UNOWNED = "its path does not say whose it is; collect it alone, with --student"
+UNOWNED = "its path does not identify a student; collect it separately with --student NAME"
 
 
 @dataclass
@@ -204,7 +204,8 @@ class Collection:
         doubts = [listing.doubt, "" if listing.time else latest.file.doubt]
         if self.times and listing.time and latest.time and contradict(listing.time, latest.time, self.zone):
             doubts.append(
-                f"the download says {latest.time}, but {self.times.table.name} says {time}, which counts"
+                f"the download says {latest.time}, but {self.times.table.name} says {time}; "
+                "the second time was used"
             )
         if time:
             (folder / TIME).write_text(time + "\n", encoding="utf-8", errors="replace")

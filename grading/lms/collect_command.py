@@ -54,7 +54,11 @@ def add_to(commands: Any) -> None:
     )
     add("--roster", type=Path, metavar="CSV", help="the class, with names, IDs, aliases and groups")
     add("--pattern", default="", help="the layout of the paths, such as '{section}/{name}_{id}'")
-    add("--student", default="", help="whose files these are; they replace that student's, at the same time")
+    add(
+        "--student",
+        default="",
+        help="collect all files for this student, replacing any earlier submission but keeping its time",
+    )
     parser.set_defaults(run=_collect)
 
 

@@ -32,7 +32,7 @@ class Pattern:
             raise CourseError(f"The pattern {text!r} has an unknown placeholder. Use {known} and *.")
         if set(names).isdisjoint(IDENTITIES):
             raise CourseError(
-                f"The pattern {text!r} does not say whose a file is. Add {{student}} or {{id}}."
+                f"The pattern {text!r} does not identify the student. Add {{student}} or {{id}}."
             )
         if len(set(names)) < len(names) or len(tokens[1::2]) > WILDCARDS_MAX or "" in tokens[2:-1:2]:
             raise CourseError(

@@ -74,7 +74,7 @@ class StudentFolders:
             return in_section
         is_new_name = not origin.service and name not in self.origins and not _ids(person)
         if is_new_name and (similar := self._from_services.intersection(self._everyone.find(student))):
-            raise ValueError(f"it may belong to {min(similar)}; say whose it is with --student")
+            raise ValueError(f"it may belong to {min(similar)}; collect it separately with --student NAME")
         if origin.section and student == f"{origin.name}_{origin.section}" and name not in self.origins:
             # The section was appended to distinguish two students with the same name. If this student already
             # has a folder under the plain name, keep using it.

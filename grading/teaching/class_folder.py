@@ -33,7 +33,7 @@ def initialise(root: Path, file: Path) -> Iterator[str]:
             new.write(secrets.token_hex(32) + "\n")
     except OSError as error:
         raise CourseError(f"{error.filename} cannot be created: {error.strerror}") from error
-    yield f"Created {secret}. Keep it from students, and keep it until the last appeal."
+    yield f"Created {secret}. Do not share it with students, and keep it until all grades are final."
 
 
 def default_settings() -> str:

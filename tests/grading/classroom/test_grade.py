@@ -284,6 +284,6 @@ def test_a_judge_that_fails_says_so_and_goes_on(
     options = ["grade", str(tmp_path), "--out", str(tmp_path / "out"), "--host", "local"]
     assert main(["--root", str(lab.lab.root), *options]) == 1
     ada, bob = json.loads((tmp_path / "out" / "grades.json").read_text())
-    assert "the judge failed" in ada["flags"][0]
+    assert "the grader failed; run grade again" in ada["flags"][0]
     assert "no such luck" in ada["flags"][0]
     assert (ada["score"], bob["score"], bob["flags"]) == (0, 1, [])

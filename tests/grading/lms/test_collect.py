@@ -108,7 +108,7 @@ def test_moodle(instructor, download, full):
 def test_gradescope(instructor, download, full):
     files = {f"export/submission_{number}/sub/x.ipynb": full for number in (301, 302, 303)}
     printed = instructor.run("collect", download(files | {"export/submission_metadata.yml": METADATA}))
-    assert "export/submission_303/sub/x.ipynb was not collected: its path does not say whose" in printed
+    assert "export/submission_303/sub/x.ipynb was not collected: its path does not identify" in printed
     assert graded(instructor) == {"ann@example.edu": 6, "bo@example.edu": 3, "zoe@example.edu": 6}
     records = instructor.records()
     assert records["zoe@example.edu"]["origin"]["id"] == "0123"
@@ -129,7 +129,7 @@ def test_plain_files(instructor, download, full, outer):
     names = ["ada.ipynb", "bob_90_tiny.ipynb", "Eve Lee (1).IPYNB", "zoe/x.ipynb", "90_tiny-Copy1.ipynb"]
     files = {outer + name: full for name in names} | {f"__MACOSX/{outer}._ada.ipynb": ""}
     printed = instructor.run("collect", download(files))
-    assert "90_tiny-Copy1.ipynb was not collected: its path does not say whose it is" in printed
+    assert "90_tiny-Copy1.ipynb was not collected: its path does not identify a student" in printed
     assert graded(instructor) == {"Eve Lee": 6, "ada": 6, "bob": 6, "zoe": 6}
 
 

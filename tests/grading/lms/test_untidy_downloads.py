@@ -116,7 +116,7 @@ def test_notebooks_are_recognized_by_content_and_inside_archives(c):
     students = ["ada", "ben", "cem", "dee", "eve", "fay", "okaforada_48001", "bergben_48002"]
     assert (c.scores(), c.flags()) == (dict.fromkeys(students, 6), {})
     write({"lab90-hand-in.zip": hand_in, "gus.zip": hand_in})
-    assert "does not say whose" in c.instructor.run("collect", "lab90-hand-in.zip", "gus.zip")
+    assert "does not identify" in c.instructor.run("collect", "lab90-hand-in.zip", "gus.zip")
     assert Path("submitted/gus", LAB, f"{LAB}.ipynb").read_text() == c.full
 
 
@@ -176,7 +176,7 @@ def test_a_row_of_the_times_file_belongs_to_one_student(c):
     assert c.scores() == {"Li Wei": 3, "Wei Li": 6, "Ann Lee": 3, "chenbo_1": 6, "chenbo_2": 6}
     flags = c.flags()
     assert "Li Wei" not in flags
-    assert "taken to be Lee Ann" in flags["Ann Lee"]
+    assert "matches Lee Ann only with its words reordered" in flags["Ann Lee"]
     assert "fits several students" in flags["chenbo_2"]
     c.collect({})
     assert c.flags() == flags, "a doubt lasts as long as the time does"
