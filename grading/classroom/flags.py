@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from grading.classroom.leaks import WITHHELD
+from grading.classroom.leaks import WithheldVerdict
 from grading.untrusted.limits import ENDED, NOT_LOADED, TIME_LIMIT
 from labkit.judging.verdict import Verdict
 from labkit.nodes.blocking import BLOCKED_CALL
@@ -29,7 +29,6 @@ CAUSES = (
     (r"\b(MemoryError)\b", "exceeded the memory limit ({})"),
     (f"({ENDED})", "{}"),
     (rf"({NOT_LOADED}[^\n]*)", "{}"),
-    (rf"^({WITHHELD}[^\n]*)", "{}"),
 )
 """(regex, flag template) pairs for failures that may come from how the work was saved or run, not a bug."""
 
@@ -44,6 +43,8 @@ def flags_for(verdicts: Iterable[Verdict]) -> list[str]:
 
 
 def _cause(verdict: Verdict) -> str:
+    if isinstance(verdict, WithheldVerdict):
+        return verdict.what
     for pattern, text in () if verdict.passed else CAUSES:
         if found := re.search(pattern, verdict.what):
             return text.format(found[1][:400])

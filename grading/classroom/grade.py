@@ -19,7 +19,7 @@ from pathlib import Path
 
 from grading.classroom.examiner import NO_CREDIT, Examiner
 from grading.classroom.flags import REVIEW, flags_for
-from grading.classroom.leaks import WITHHELD, LeakFilter
+from grading.classroom.leaks import LeakFilter, WithheldVerdict
 from grading.classroom.nbval_leg import run_nbval
 from grading.classroom.record import CheckResult, CodeCell, QuestionResult, Record, checks_of
 from grading.classroom.settings import Settings
@@ -175,7 +175,7 @@ class Grading:
             "points": most if verdict.passed else 0.0, "max": most,
             "column": lab.column(check),
         }  # fmt: skip
-        if verdict.status == "failed" and check.look_at and not verdict.what.startswith(WITHHELD):
+        if verdict.status == "failed" and check.look_at and not isinstance(verdict, WithheldVerdict):
             made["look_at"] = check.look_at
         if verdict.counterexample is not None:
             made["counterexample"] = verdict.counterexample.encoded()

@@ -11,7 +11,6 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
 from functools import cached_property
 
 from grading.content.course import CourseLab
@@ -33,6 +32,10 @@ LINE_CHARS_MIN = 20
 WITHHELD = "details withheld: "
 
 
+class WithheldVerdict(Verdict):
+    """A verdict whose details were replaced by a notice, because they might reveal a reference solution."""
+
+
 class LeakFilter:
     """Withholds the details of one submission's failures if they might reveal a reference solution."""
 
@@ -43,7 +46,7 @@ class LeakFilter:
         """Return the verdict, with its details replaced by a notice if they could leak a solution."""
         if verdict.passed or not (reason := self._reason(verdict, program)):
             return verdict
-        return replace(verdict, what=WITHHELD + reason, counterexample=None)
+        return WithheldVerdict(verdict.check, verdict.status, WITHHELD + reason)
 
     def _reason(self, verdict: Verdict, program: Bundle) -> str:
         own = [one for one in pruned(program).sections if not one.name.startswith(REFERENCE)]

@@ -123,6 +123,7 @@ def test_introspection_below_the_check_withholds_the_details(lab, tmp_path):
     record = grade(lab, path.parents[2], "--host", "local")["ada"]
     checks = record["questions"]["90.1"]["checks"]
     assert [one["what"].startswith(WITHHELD) for one in checks] == [False, True]
+    assert any(checks[1]["what"] in flag for flag in record["flags"])
 
 
 def test_a_helper_that_is_defined_only_below_the_check_is_used(lab, tmp_path):
