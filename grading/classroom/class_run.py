@@ -76,7 +76,7 @@ class ClassRun:
         inputs = {key: self._inputs(self._locations[key]) for key in keys}
         for one in (self._locations[key] for key in keys if not self._locations[key].problem):
             self._details.folders[f"{one.student}/{one.assignment}"] = str(one.folder.resolve())
-        pending = [self._locations[key] for key in keys if self._is_due(key, inputs[key], force)]
+        pending = [self._locations[key] for key in keys if self._needs_grading(key, inputs[key], force)]
         self.outcome.unchanged, self.outcome.left = len(keys) - len(pending), len(pending)
         if ray is None or not pending:
             records = in_processes(self._worker, pending, max(1, min(jobs, len(pending))))
@@ -112,12 +112,12 @@ class ClassRun:
     def write_tables(self) -> None:
         """Apply the policy to the last record of every submission, and write the tables from them."""
         grading, details = self._worker.grading, self._details
-        models: dict[str, Record] = {}
-        write_views(self._counted(self._final_records(), models), grading.out, grading.settings)
+        templates: dict[str, Record] = {}
+        write_views(self._counted(self._final_records(), templates), grading.out, grading.settings)
         details.warnings = self.policy.warnings
         details.without_submission = [
             record | {"origin": self._identity(record["student"])}
-            for model in models.values()
+            for model in templates.values()
             for record in self.policy.without_submission(model)
         ]
         details.write(grading.out)
@@ -144,7 +144,7 @@ class ClassRun:
         parts = [self._checks.get(location.lab, ""), files, location.folder.name, str(settings.timezone)]
         return fingerprints.digest([*parts, settings.secret, repr(options)])
 
-    def _is_due(self, key: Key, inputs: str, force: bool) -> bool:
+    def _needs_grading(self, key: Key, inputs: str, force: bool) -> bool:
         """Whether the submission needs to be graded in this run."""
         if self._locations[key].problem and key in self.store.history and self.store.read(key)["questions"]:
             return False  # keep the earlier grade if the submission is now missing or cannot be graded
@@ -204,14 +204,14 @@ class ClassRun:
             self.outcome.reports.append(summary(new) + f"   (was {final_score(old):g})" * is_rescored)
         self.outcome.rescored += is_rescored and key not in self._regraded
 
-    def _counted(self, records: Iterable[Record], models: dict[str, Record]) -> Iterator[Record]:
+    def _counted(self, records: Iterable[Record], templates: dict[str, Record]) -> Iterator[Record]:
         """Yield the records, and count them in ``self.outcome``.
 
-        Also save one record per lab in `models`, as a template for students who have no submission.
+        Also save one record per lab in `templates`, as a template for students who have no submission.
         """
         for record in records:
             if record["max_score"]:
-                models[lab_of(record)] = record
+                templates[lab_of(record)] = record
             is_here = (record["student"], record["assignment"]) in self._locations
             self.outcome.rows += 1
             self.outcome.flagged += bool(record["flags"])

@@ -19,7 +19,7 @@ def differences(store: Store, lab: str = "") -> Iterator[str]:
         records = (store.read(key, version) for version in reversed(range(len(entries))))
         graded = (record for record in records if not record.get("failed"))
         new = next(graded, None)
-        old = new and next((record for record in graded if not _is_restated(record, new)), None)
+        old = new and next((record for record in graded if not _is_same_grading(record, new)), None)
         if old is None or new is None:
             continue
         regraded += 1
@@ -34,7 +34,7 @@ def differences(store: Store, lab: str = "") -> Iterator[str]:
     yield f"Points changed in {changed} of {counted(regraded, 'regraded submission')}."
 
 
-def _is_restated(old: Record, new: Record) -> bool:
+def _is_same_grading(old: Record, new: Record) -> bool:
     """Return True if `new` is the same grading as `old`, saved again with different flags or comments."""
     is_same_run = (old.get("inputs"), old.get("graded_at")) == (new.get("inputs"), new.get("graded_at"))
     return is_same_run and old["questions"] == new["questions"] and not any(_changed_policy(old, new))

@@ -110,7 +110,7 @@ def compare(one: Person, other: Person) -> Evidence:
     by_name = _by_name(one, other)
     if differing:
         return Evidence(doubt=f"{name or 'a similar row'} {difference}" * bool(shared or by_name))
-    if _is_called(one, other) or _is_called(other, one):
+    if _matches_alias(one, other) or _matches_alias(other, one):
         return Evidence(Strength.ALIAS)
     if not by_name and one.values(*SERVICE_KINDS) & other.values("id"):
         return Evidence(Strength.GUESS, f"only the number in the ID column matches {name or 'its row'}")
@@ -187,7 +187,7 @@ def _has_lookalike_id(person: Person, row: Person) -> bool:
     return any(len(a) == len(b) and a.isdigit() == b.isdigit() for a in own for b in row.values("id") - own)
 
 
-def _is_called(one: Person, other: Person) -> bool:
+def _matches_alias(one: Person, other: Person) -> bool:
     """Return True if a name, alias or generic ID of `one` exactly equals an ID or alias of `other`."""
     ids = other.values(*KINDS.keys() - {"moodle"})
     return bool(

@@ -230,22 +230,22 @@ def _lab(name: str, table: Any, zone: tzinfo) -> dict[str, Any]:
     _whole_days(f"max_slip_days in [{name}]", about.get("max_slip_days", 0))
     _number(f"scale in [{name}]", about.get("scale", 1))
     if "due" in about:
-        about["due"] = _moment(f"due in [{name}]", about["due"], zone)
+        about["due"] = _due_datetime(f"due in [{name}]", about["due"], zone)
     extensions = _table(f"[{name}.extensions]", about.get("extensions", {}))
     for student, due in extensions.items():
-        extensions[student] = _moment(f"{student!r} in [{name}.extensions]", due, zone)
+        extensions[student] = _due_datetime(f"{student!r} in [{name}.extensions]", due, zone)
     for student, entry in _table(f"[{name}.adjustments]", about.get("adjustments", {})).items():
         where = f"{student!r} in [{name}.adjustments]"
-        _decision(where, _table(where, entry, ("points", "comment", "questions")))
+        _validate_manual_points(where, _table(where, entry, ("points", "comment", "questions")))
         for question, override in _table(f"questions of {where}", entry.get("questions", {})).items():
             if "." not in question:
                 raise ValueError(f'{where} has the question {question}; write it in quotes, as in "1.3"')
             place = f"question {question} of {where}"
-            _decision(place, _table(place, override, ("points", "comment")))
+            _validate_manual_points(place, _table(place, override, ("points", "comment")))
     return about
 
 
-def _decision(where: str, entry: dict[str, Any]) -> None:
+def _validate_manual_points(where: str, entry: dict[str, Any]) -> None:
     """Validate the points and the comment of an adjustment or override."""
     points = entry.get("points", 0)
     if type(points) not in (int, float) or not math.isfinite(points):
@@ -272,7 +272,7 @@ def _require_questions(root: Path, lab: str, about: dict[str, Any]) -> None:
                 )
 
 
-def _moment(name: str, due: Any, zone: tzinfo) -> datetime:
+def _due_datetime(name: str, due: Any, zone: tzinfo) -> datetime:
     """Convert a due date to an aware datetime, in `zone` by default. A bare date means the end of the day."""
     if isinstance(due, date) and not isinstance(due, datetime):
         due = datetime.combine(due, time.max)

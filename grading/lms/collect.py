@@ -72,7 +72,7 @@ class Collection:
                 for own in _by_student(download).values()
                 for choice in Chooser(self.labs, lab, self.ledger, self.zone).choices(own)
             ]
-            _note_repeats(choices, listings)
+            _warn_if_ambiguous(choices, listings)
             for choice in choices:
                 self._deliver(choice, listings.get(choice.latest.student, Listed()))
 
@@ -85,7 +85,7 @@ class Collection:
     ) -> list[list[Upload]]:
         """Assign authors to folders, and return the uploads with ``student`` set to the folder's name."""
         authors: dict[tuple[str, Origin], Author] = {}
-        downloads = [self._owned(download) for download in downloads]
+        downloads = [self._with_known_student(download) for download in downloads]
         for download, lab in zip(downloads, labs, strict=True):
             for upload in sorted(download, key=lambda one: content(one).lab not in self.labs):
                 if _identity(upload) not in authors:
@@ -106,7 +106,7 @@ class Collection:
             found.append([_by_author(upload, author) for upload, author in pairs if author.folder])
         return found
 
-    def _owned(self, download: Sequence[Upload]) -> list[Upload]:
+    def _with_known_student(self, download: Sequence[Upload]) -> list[Upload]:
         """Return the uploads whose student is known, and report the others as not collected."""
         self.ledger.enter((one for one in download if one.is_metadata), Fate.IGNORED)
         download = [one for one in download if not one.is_metadata]
@@ -179,7 +179,7 @@ class Collection:
         with TemporaryDirectory(prefix=".collecting-", dir=self.target) as stage:
             staged = Path(stage, choice.lab.name)
             choice.write(staged)
-            self._describe(staged, choice, listing)
+            self._write_metadata(staged, choice, listing)
             is_home = bool(choice.latest.file.changed) and not listing.time
             delivery = Delivery(choice.lab, staged, folder, is_home, bool(self.student), bool(self.times))
             self.notebooks += len(choice.used)
@@ -196,7 +196,7 @@ class Collection:
         for doubt in read_origin(folder).doubts if choice.used else ():
             self.ledger.say(f"{folder.parent.name} will be flagged: {doubt}")
 
-    def _describe(self, folder: Path, choice: Choice, listing: Listed) -> None:
+    def _write_metadata(self, folder: Path, choice: Choice, listing: Listed) -> None:
         """Write the timestamp and metadata files of the submission in `folder`."""
         latest, uploads = choice.latest, [*choice.used, *choice.programs] or [choice.latest]
         changes = [one.file.changed for one in uploads if one.file.changed]
@@ -247,7 +247,7 @@ def _by_student(uploads: Sequence[Upload]) -> dict[str, list[Upload]]:
     return students
 
 
-def _note_repeats(choices: Sequence[Choice], listings: Mapping[str, Listed]) -> None:
+def _warn_if_ambiguous(choices: Sequence[Choice], listings: Mapping[str, Listed]) -> None:
     """Add a warning to each submission whose version or time is ambiguous.
 
     The version is ambiguous if several downloads contain the submission and nothing shows which is newest.

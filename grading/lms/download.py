@@ -136,7 +136,7 @@ class _Listing:
         for path in children:
             has_login = path in courses and any(os.path.lexists(path / name) for name in LOGIN_FILES)
             has_owner = path in courses and path.lstat().st_uid != source.lstat().st_uid
-            if has_login or (_is_one_users(path, courses.get(path, [])) and (is_named_home or has_owner)):
+            if has_login or (_looks_like_home(path, courses.get(path, [])) and (is_named_home or has_owner)):
                 found = list(_in_home(path, courses[path]))
                 problem = f"{path.name}/ was not collected: this home directory has no course notebooks"
             else:
@@ -175,7 +175,7 @@ def _courses(folder: Path, depth: int = COURSE_DEPTH_MAX) -> list[Path]:
     return [course for inner in _subfolders(folder) for course in _courses(inner, depth - 1)] if depth else []
 
 
-def _is_one_users(folder: Path, courses: list[Path]) -> bool:
+def _looks_like_home(folder: Path, courses: list[Path]) -> bool:
     """Return True if the folder looks like one user's home directory.
 
     It must contain exactly one copy of the course, or have a copy as a direct child. Several copies further

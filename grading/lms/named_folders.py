@@ -123,7 +123,7 @@ class NamedFolders:
             is_shared = has_copies(own for child, own in children.items() if self.is_on_roster(child))
         else:
             is_shared = has_copies(children.values()) or bool(has_sections and children)
-            is_shared = is_shared or _is_around_one_folder(files, depth, children.values())
+            is_shared = is_shared or _has_one_named_subfolder(files, depth, children.values())
         doubt = f"{name} was taken to be one student, but may be the folder of {listed(children)}; {ADVICE}"
         times = {
             file.parts[:-1]: _time_in(file)
@@ -144,7 +144,7 @@ class NamedFolders:
         return upload
 
 
-def _is_around_one_folder(files: Sequence[File], depth: int, children: Iterable[list[File]]) -> bool:
+def _has_one_named_subfolder(files: Sequence[File], depth: int, children: Iterable[list[File]]) -> bool:
     """Return True if all notebooks are in one subfolder that could be named after a person.
 
     The outer folder may then be a section with a single student. A copy of the course, an archive or a folder

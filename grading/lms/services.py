@@ -77,7 +77,9 @@ class Services:
                     self._canvas_names.setdefault(file.parts[:depth], []).append(found)
                 elif GRADESCOPE.fullmatch(part):
                     self._exports.add(file.parts[:depth])
-        self._canvas_folders = {path for path, names in self._canvas_names.items() if _is_class(path, names)}
+        self._canvas_folders = {
+            path for path, names in self._canvas_names.items() if _is_canvas_download(path, names)
+        }
 
     def read(self, file: File) -> tuple[int, list[Upload]]:
         """Find the path component that a service generated, and return (its index, one upload per author).
@@ -160,7 +162,7 @@ class Services:
         return [Upload(file, login, Origin(id=login, service="github"), layout="GitHub Classroom")]
 
 
-def _is_class(folder: Parts, names: Sequence[re.Match[str]]) -> bool:
+def _is_canvas_download(folder: Parts, names: Sequence[re.Match[str]]) -> bool:
     """Return True if the Canvas-style file names in this folder really come from Canvas.
 
     A name that a student chose, such as ``lab_1_20270201_a.ipynb``, can match the same pattern by accident.
