@@ -105,7 +105,7 @@ def _recording_of_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
         return ""
     program = [cell.source for cell in work.order(milestone).as_checked(milestone) if is_in_program(cell)]
     recorder = '__import__("importlib").import_module("labkit.notebook.exercise").recorder'
-    # Omit the last cell, which is not student code: labkit appends it to mark the milestones as answered.
+    # Omit the last cell, which is not student code: labkit appends it to mark the classes as answers.
     return "".join(f"{recorder}.note({source!r}, None)\n" for source in program[:-1])
 
 
