@@ -8,10 +8,13 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from labkit.nodes.counterexample import Told
-from labkit.nodes.plain import words
+from labkit.nodes.plain import counted, words
 
 SHOWN, STORY_MAX = 12, 25
 """The number of steps shown by default, and the maximum number kept after condensing."""
+
+TAIL_MAX = 4
+"""The maximum number of steps kept after the last step that is relevant to the failure message."""
 
 _NAMES = re.compile(r"""'([^']+)'|"([^"]+)"|(\([^()]+\))|\b([a-z]+\d+[-./:]\w+)""")
 
@@ -31,13 +34,16 @@ def _text(told: Told) -> str:
 
 
 def condensed(steps: Sequence[Told], what: str) -> tuple[Told, ...]:
-    """Collapse repeated steps. If too many remain, keep the last ones and those relevant to `what`."""
+    """Collapse repeated steps. If too many remain, keep the last ones and those relevant to `what`.
+
+    A step is relevant if it mentions a name from the failure message `what`. The final step is always kept.
+    """
     if len(steps) <= SHOWN:
         return tuple(steps)
     names = naming(names_in(what))
     about = [place for place, told in enumerate(steps) if names.search(_text(told))]
-    steps = steps[: about[-1] + 1] if about else steps  # the run continued past the failure
-    kept = {*about[:2], len(steps) - 1}
+    steps = _with_short_tail(steps, about[-1]) if about else steps
+    kept = {*about[:2], *about[-1:], len(steps) - 1}
     rows = [_Row(told, (_form(told), place if place in kept else None)) for place, told in enumerate(steps)]
     for length in (1, 2, 3, 4):
         rows = _folded(rows, length)
@@ -46,6 +52,22 @@ def condensed(steps: Sequence[Told], what: str) -> tuple[Told, ...]:
         early = [one for one in told[:-SHOWN] if one.step.kind == "start" or names.search(_text(one))]
         told = early + told[-SHOWN:]
     return tuple(told[-STORY_MAX:])
+
+
+def _with_short_tail(steps: Sequence[Told], last_relevant: int) -> Sequence[Told]:
+    """Of the steps after index `last_relevant`, keep only the final ``TAIL_MAX``, and note the gap.
+
+    The bug may be at either end of the gap: some checks fail at once, and others only after a long run.
+    """
+    omitted = len(steps) - last_relevant - 1 - TAIL_MAX
+    if omitted <= 0:
+        return steps
+    noted = _with_note(steps[last_relevant], f"then {counted(omitted, 'step')} not shown")
+    return [*steps[:last_relevant], noted, *steps[-TAIL_MAX:]]
+
+
+def _with_note(told: Told, note: str) -> Told:
+    return replace(told, note="; ".join(filter(None, [told.note, note])))
 
 
 class _Row(NamedTuple):
@@ -76,7 +98,6 @@ def _folded(rows: list[_Row], length: int) -> list[_Row]:
         more = sum(row.times for row in rows[place + length : end])
         *first, last = rows[place : place + length]
         note = f"{more:,} more steps like {'this one' if length == 1 else f'these {length}'}"
-        told = replace(last.told, note="; ".join(filter(None, [last.told.note, note])))
-        found += [*first, _Row(told, last.form, last.times + more)]
+        found += [*first, _Row(_with_note(last.told, note), last.form, last.times + more)]
         place = end
     return found
