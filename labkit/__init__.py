@@ -178,7 +178,10 @@ sys.meta_path.insert(0, _Moved())
 
 
 class _Face(ModuleType):
-    """The package's module class. It stops ``import labkit.check`` from hiding the function ``check``."""
+    """The package's module class, which keeps submodules from hiding public functions.
+
+    Otherwise ``import labkit.check`` would replace the function ``labkit.check`` with the module.
+    """
 
     def __setattr__(self, name: str, value: Any) -> None:
         if not (name in _HOME and isinstance(value, ModuleType)):

@@ -50,7 +50,8 @@ class ThreadAlarm:
     def __init__(self, handler: Handler, period_s: float, should_wake: Callable[[FrameType], bool]) -> None:
         self._handler, self._period_s, self._should_wake = handler, period_s, should_wake
         self._next_s, self._is_stopped = period_s, False
-        self._changed = _thread.allocate_lock()  # not an Event, which a signal handler cannot safely set
+        # Releasing this lock wakes the thread. A signal handler could deadlock in ``threading.Event.set``.
+        self._changed = _thread.allocate_lock()
         self._changed.acquire()
         self._thread = threading.Thread(target=self._run, name="labkit alarm", daemon=True)
 

@@ -39,7 +39,7 @@ class ByHand:
         self.system = (id, *peers, *clients)
         self._place = role, tuple(peers), self.system
         self._handle = program.handle(role, id, tuple(peers), self.system, "by hand")
-        # the grader records attributes only when it reruns a check
+        # Attribute snapshots are only needed to explain a failure, so the grader's first run skips them.
         self._records_state = getattr(program, "records_state", True) and trial().explains
         self.storage: dict[str, Any] = dict(storage)
         self.timers: dict[Any, tuple[int, int]] = {}
@@ -118,7 +118,7 @@ class ByHand:
         return self._handle.attributes()
 
     def _continues(self) -> bool:
-        """Whether this node is a restart of the last one with its id, judging by their equal storage."""
+        """Whether to report this node as a restart: the last node with its id had equal, nonempty storage."""
         same = (taken.node for taken in reversed(trial().taken) if taken.node.id == self.id)
         before = next(same, None)
         return bool(self.storage) and before is not None and before.storage == self.storage
@@ -128,7 +128,7 @@ class ByHand:
         before, disk = self._seen, self.storage.copy()
         self.effects = handler()
         if self._records_state:
-            self._seen = self._handle.attributes()  # copy them now: the next step changes them
+            self._seen = self._handle.attributes()  # take a snapshot before the next step runs
         tell = partial(self._told, step, before, self._seen, disk, self.effects)
         record = HandStep(step, *self._place, self._life, self.now_us, disk, self._seen, self.effects)
         trial().taken.append(Taken(self, step.kind == "start" and step.data is not None, tell, record))
@@ -200,7 +200,10 @@ def by_hand(
 
 
 def _saved(fields: Mapping[str, Any], after: Mapping[str, Any], disk: Mapping[str, Any]) -> str:
-    """Describe what a save changed in storage. A field that equals its attribute is listed by name only."""
+    """Describe the changes that saving `fields` makes to the storage `disk`.
+
+    A value is omitted if the node's attribute of the same name (in `after`) already shows it.
+    """
     now = {name: view(value) for name, value in fields.items()}
     told = dict[str, None]()
     for change in changes({name: view(disk.get(name)) for name in fields}, now):

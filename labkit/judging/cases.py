@@ -1,4 +1,4 @@
-"""Split the recorded steps of a step check into test cases, so that a failure shows only the last case.
+"""Split the steps of a ``by_hand`` unit test into test cases, so that a failure shows only the last case.
 
 A new case begins when the check creates a node with an id that the current case already uses.
 """
@@ -17,7 +17,10 @@ STEPS_MAX = 2_000
 
 
 class HandStep(NamedTuple):
-    """A step of a step check, with the node's storage before it and its attributes after it."""
+    """One handler call, with the node's storage before the call and its attributes after the call.
+
+    ``role`` is the node's class name, and ``life`` is its incarnation number.
+    """
 
     step: Step
     role: str
@@ -31,7 +34,7 @@ class HandStep(NamedTuple):
 
 
 class Taken(NamedTuple):
-    """A recorded step of `node`, a ``ByHand``.
+    """A recorded handler call. ``node`` is the ``ByHand`` test harness that made the call.
 
     ``is_first`` marks the step that created the node. ``tell`` builds the step's description on demand.
     """
@@ -54,6 +57,7 @@ def last_case_steps(taken: Sequence[Taken]) -> list[HandStep]:
 
 
 def _case_start(taken: Sequence[Taken]) -> int:
+    """Return the index of the first step of the last test case."""
     begins, ids = 0, set[str]()
     case_of: dict[int, int] = {}
     for place, (node, is_first, *_) in enumerate(taken):
@@ -62,5 +66,5 @@ def _case_start(taken: Sequence[Taken]) -> int:
                 begins, ids = place, set()
             ids.add(node.id)
             case_of[id(node)] = begins
-        begins = min(begins, case_of.get(id(node), begins))  # a node of an earlier case is reused
+        begins = min(begins, case_of.get(id(node), begins))  # reusing an earlier node merges the cases
     return begins

@@ -1,6 +1,6 @@
-"""Classify an unexpected exception in a check: a bug in the check, or a malformed result from the answer.
+"""Decide whether an unexpected exception in a check is caused by the check or by the learner's answer.
 
-A bug in a check must not fail the learner's answer. "Fault" means blame here, not fault injection.
+A malformed result fails the answer, but a bug in the check must not.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ _CODE = (ModuleType, type, FunctionType, MethodType, BuiltinFunctionType)
 _MISFIT = re.compile(
     r"\(\) (takes |missing \d|got an unexpected|got multiple|got some positional)|invalid keyword argument"
 )
+"""Matches Python's messages for a call with wrong arguments. TypeError has no field that identifies these."""
 
 
 def own_fault(error: Exception) -> str:
@@ -41,9 +42,9 @@ def odd_form(error: Exception) -> str:
 
 
 def _lacks_code(error: Exception) -> bool:
-    """Whether the error is a missing attribute of something that cannot be an answer's result.
+    """Whether the error is an AttributeError on an object that the learner's code cannot have returned.
 
-    That is a module, a class, a function, or an object of the kit other than a message or an enum.
+    Such objects are modules, classes, functions, and labkit's objects other than messages and enums.
     """
     if not isinstance(error, AttributeError) or error.name is None:
         return False

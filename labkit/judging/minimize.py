@@ -1,12 +1,13 @@
 """Minimize a failing timed run: omit faults, clients and operations while it fails in the same way.
 
-This is delta debugging (Zeller and Hildebrandt 2002) over time intervals. Each attempt runs the check's
-whole scenario again. The budget counts events, so the result does not depend on the machine,
-unless the handlers are so slow that ``CPU_S_MAX`` ends the search first.
+This is delta debugging (Zeller and Hildebrandt 2002) over time intervals. Each attempt runs the check's whole
+scenario again. The budget counts events, so the result does not depend on the machine, unless the handlers
+are so slow that ``CPU_S_MAX`` ends the search first.
 
-A scenario's own assertions may depend on what it does: "a new leader is elected" fails for every program if
-the crash is omitted, and "the value can be read" if the read is. So operations are only omitted for a safety
-property. Faults are also omitted if the check is reducible, or if the run passes without any of them.
+An omission can make even a correct program fail: the assertion "a new leader is elected" fails if the old
+leader's crash is omitted. So operations are omitted only if a safety property is violated. Faults are omitted
+in that case too, or if the run passes without any faults, or if the check declares itself *reducible*: a
+correct program passes it with any subset of the faults.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from labkit.nodes.facts import Violation
 from labkit.runs.scripted import FAULTS, FOREVER, OPERATIONS, Injected, Omission, ScriptedSimulation
 
 EVENTS = {"public": 400_000, "small": 6_000, "hidden": 0, "soak": 0}
-"""The budget for one failure, in units of ``ScriptedSimulation.cost``, by the name of the check's budget."""
+"""For each check budget, the number of events (``ScriptedSimulation.cost``) to spend minimizing a failure."""
 
 CPU_S_MAX = 8.0
 """No attempt starts after this much CPU time. The event budget normally runs out in a third of that time."""
@@ -54,7 +55,7 @@ class Outcome(NamedTuple):
 
 
 class Minimizer:
-    """Holds the smallest failing run found so far.
+    """Searches for a smaller run that fails like `first`. ``best`` is the smallest one found so far.
 
     With `reducible`, the check has declared that its property does not depend on any fault.
     """
@@ -96,7 +97,10 @@ class Minimizer:
                 self._try(group, (kind, 0, FOREVER))
 
     def _omit_end(self, group: str) -> None:
-        """Omit as long a suffix of `group` as possible, by bisection: omissions never affect the past."""
+        """Omit as many of the last faults or operations (`group`) as possible.
+
+        Binary search works here, because an omission does not change the run before it.
+        """
         times = self._times(group)
         passes, fails = 0, len(times)
         while fails - passes > 1:
@@ -119,6 +123,7 @@ class Minimizer:
             size = min((size + 1) // 2, len(times) - 1) if size > 1 else 0
 
     def _try(self, group: str, omission: Omission) -> bool:
+        """Run with one more omission. Keep that run and return True if it is smaller and fails alike."""
         outcome = self._run([omission])
         if outcome is None or outcome.cause != self.best.cause:
             return False

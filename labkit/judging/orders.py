@@ -1,4 +1,4 @@
-"""Model checking for checks: explore every order of events of a small system, within bounds."""
+"""Bounded model checking: explore every order of events of a small system, and fail on a violation."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ def all_orders(
     stages: Sequence[Stage] = (),
     unreached: str | None = "",
 ) -> None:
-    """Model-check `system`: fail if any order of events within `bounds` gives a fact two values.
+    """Model-check `system`: fail if any order of events within `bounds` violates an invariant.
 
     The report lists the size of the search under the label `about`. With `stages`, the search proceeds
-    from one goal to the next. If a goal is unreachable, the report says `unreached`; with None, the check
-    fails. The search is skipped if the nodes run in other processes, as in grading, or if their states
-    cannot be compared, so other checks must cover the same property.
+    from one goal to the next. If a goal is unreachable, the report shows the text `unreached`, or the check
+    fails if that is None. The search is skipped if the nodes run in other processes, as in grading, or if
+    their states cannot be compared, so other checks must cover the same property.
     """
     if not isinstance(program, LocalProgram):
         return

@@ -1,8 +1,10 @@
 """Run checks in parallel by partitioning their seeds over Ray tasks.
 
-Each partition is a *share*: share k of n runs every n-th seed of each experiment. The merged verdict is the
-one that a single process would give, because the failure that comes first in sequential order is chosen.
-Programs are sent as source text and verdicts as plain data, so no object of the learner's is pickled.
+A check consists of numbered *experiments*, each a batch of seeded runs. A *share* is one task's part of the
+work: share k of n runs every n-th seed of each experiment, starting with seed k.
+
+The merged verdict reports the failure that a single process would have found first. Programs are sent as
+source text and verdicts as plain data, so the learner's objects are never pickled.
 """
 
 from __future__ import annotations
@@ -104,5 +106,5 @@ def _place(told: Mapping[str, Any]) -> tuple[int, int]:
     """Return a failure's position in sequential order, as (experiment number, seed number)."""
     raw = told["counterexample"]
     if raw is None or "experiment" not in raw["setup"]:
-        return 0, 0  # a step check gives the same verdict in every share
+        return 0, 0  # a failure outside an experiment, as in a unit test, is the same in every share
     return raw["setup"]["experiment"], int(str(raw["seed"]).rpartition("/")[2])

@@ -47,13 +47,13 @@ share: ContextVar[Share] = ContextVar("share", default=(0, 1, {}))
 """The partition that this process runs. By default it has all seeds."""
 
 EVENTS, SETUP = 800_000, 150
-"""The public budget of ``portfolio`` (about ten CPU seconds), and the cost of starting a run, in events."""
+"""The default event budget of ``portfolio`` (about ten CPU seconds), and a run's startup cost in events."""
 
 ROUNDS = (0.025, 0.1, 0.875)
-"""Each round's fraction of the budget. Methods take turns, because each finds different bugs quickly."""
+"""Each round's fraction of the budget. Short rounds come first, so that easy bugs are found quickly."""
 
 SEARCHED, WALKED, BY_PRIORITY, ON_LEADERS, SWARMED = 35, 10, 5, 20, 30
-"""Each method's percentage of the events: of the whole budget for model checking, otherwise of one round."""
+"""Each test method's percentage of a round's events. SEARCHED (model checking) is of the whole budget."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +61,7 @@ class Small:
     """A system that is small enough for random walks and model checking, with the limits for each.
 
     The model checker first explores everything within ``bounds``. If there are ``stages``, it then searches
-    from goal to goal within ``staged``, to reach deep states rather than to try faults.
+    for each stage's goal in turn, within the bounds ``staged``. This reaches deeper states.
     """
 
     system: System
@@ -111,7 +111,7 @@ def scenarios(
     for seed in _seeds(current, played := current.count(runs)):
         faults += play_one(current, experiment.seeded(seed), play, link, reducible=reducible).faults
     if current.replaying or share.get()[1] > 1:
-        needs = ()  # a replay or a single share need not include every fault
+        needs = ()  # a replay or a subset of the seeds need not include every fault
     while missing := [name for name in needs if not faults[name]]:
         if played >= 4 * runs:
             names = ", ".join(map(plural, missing))
@@ -217,7 +217,10 @@ def _walk(current: Trial, experiment: Experiment, limits: Walk, count: int) -> N
 
 
 def _search(current: Trial, experiment: Experiment, small: Small, states: int) -> None:
-    """Model-check without stages, then with them. Skip a search on incomparable states or a missed goal."""
+    """Model-check `small`, first exhaustively and then in stages.
+
+    A search is skipped if node states cannot be compared, or if a stage's goal is unreachable.
+    """
     number, shares, _ = share.get()
     if _skips(current, experiment) or current.experiments % shares != number:
         return
@@ -287,7 +290,7 @@ def _holds_with_time(violation: Violation, saved: Counterexample, world: World, 
     """Whether a violation from the untimed replay of a timed run shows that the check fails.
 
     A violation that differs from the saved one may be the same bug, reworded. It may also be a false
-    positive, because the replay has no clock and stops before the run that the judge expects is complete.
+    positive, because the replay has no clock and ends early, while `judge` expects a complete run.
     """
     if NO_TIME in violation.what:
         return False

@@ -1,6 +1,6 @@
 """Model-based testing: apply random sequences of actions to one node, and compare it with a model.
 
-A step check tests a fresh node once, so it misses state that outlives a call, an operation or a term: a flag
+A unit test on a fresh node misses bugs in state that outlives a call, an operation or a term, such as a flag
 that is never cleared, a timer that is set only once, a counter that is never reset. Random testing follows
 QuickCheck (Claessen and Hughes 2000). In this module, a *question* is one action.
 """
@@ -26,7 +26,8 @@ def questions(
 
     `model` is a class that creates a node with ``by_hand`` and tracks its expected state. Each public
     method is an action: it gets a random number generator, sends the node an event and ``expect``s the
-    right reaction, or does nothing if the action is not possible now. An alias doubles its frequency.
+    right reaction, or does nothing if the action is not possible now.
+    To make an action twice as likely, bind its method to a second name.
 
     A failing sequence is shrunk before it is reported. A sequence ends early if it needs a later
     exercise that is not written yet.

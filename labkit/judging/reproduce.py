@@ -32,7 +32,7 @@ class NotReproducible(ValueError):
 class FailingRun:
     """The run that a counterexample describes. If the code has been fixed, ``violation`` is None.
 
-    ``kind`` is "run" (timed), "schedule" (untimed) or "by hand" (a step check). A step check has
+    ``kind`` is "run" (timed), "schedule" (untimed) or "by hand" (a unit test). A unit test has
     ``hand_steps``, one for each handler in the trace, in place of ``experiment``, ``run`` and ``rerun``.
     ``rerun(program)`` repeats the run on another program. ``focus`` is the trace index to look at first.
     """
@@ -57,7 +57,8 @@ class FailingRun:
 def reproduce(check: Check | None, program: Program, example: Counterexample) -> FailingRun:
     """Repeat the run of `example` on `program`.
 
-    If `check` is None, as for a hidden check, only exceptions and the nodes' own facts are checked.
+    `check` is None if only the grader has it. The run then detects only exceptions and violations of the
+    invariants in ``Node.facts``.
     """
     if check is None:
         with watched():
@@ -85,6 +86,7 @@ def _failing_run(replayed: Replayed, verdict: Verdict | None, found: Counterexam
 
 
 def _from_file(program: Program, example: Counterexample) -> Replayed:
+    """Repeat a run from the schedule or script saved in `example`, without the check that found it."""
     setup = example.setup
     if "script" not in setup and setup.get("kind", "schedule") != "schedule":
         raise NotReproducible(
@@ -113,6 +115,7 @@ def _from_file(program: Program, example: Counterexample) -> Replayed:
 
 
 def _step_check(steps: Sequence[HandStep], verdict: Verdict) -> FailingRun:
+    """Build a trace and a history from the recorded steps of a ``by_hand`` unit test."""
     trace = Trace(dict.fromkeys(id for one in steps for id in one.system))
     history, rows, focus = History(), trace.rows, 0
     in_flight: dict[tuple[str, int], int] = {}

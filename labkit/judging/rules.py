@@ -34,7 +34,11 @@ def linearizable(
 
 
 def subjects_of(judgement: Judgement) -> tuple[Any, ...]:
-    """Return a violation's ``about``: up to three operations, the offending one first, and one value."""
+    """Choose the operations and the value that the report of a linearizability violation should focus on.
+
+    These are up to three operations, starting with the one that cannot be linearized, and at most one string
+    that they read or wrote.
+    """
     found = judgement.violation
     if found is None:
         return ()

@@ -36,7 +36,7 @@ def nothing_shared(program: Any) -> Iterator[None]:
     except Exception as error:  # shared state may be the cause, so report that first
         found = error
     name = _known[program].changed()
-    if name and program.nodes > nodes:  # without nodes, a function may cache its results
+    if name and program.nodes > nodes:  # a check that created no nodes may change globals, such as a cache
         raise ProgramError(
             f"a node modified {name}, which all simulated nodes share; "
             "real nodes share no memory, so keep this state in an attribute of self"
@@ -120,5 +120,5 @@ def _state(value: Any) -> Any:
 
 
 def _is_ours(thing: Any) -> bool:
-    """Whether `thing` is defined in the learner's program or in the lab's given code."""
+    """Whether `thing` is defined in the learner's program or in the code that the lab provides."""
     return str(thing.__module__).startswith("labkit_")

@@ -1,4 +1,8 @@
-"""Run one timed scenario of a check. If it fails, fail the check with a small counterexample."""
+"""Run one scenario of a check in the simulator, and turn a failure into a small counterexample.
+
+A failure's *cause* identifies the violated invariant or assertion, so that two runs can be compared. A check
+is *reducible* if a correct program passes it with any subset of its faults.
+"""
 
 from __future__ import annotations
 
@@ -36,15 +40,15 @@ from labkit.runs.times import pace_of
 from labkit.runs.watched import Watched, steps_of
 
 Play = Callable[[Simulation], None]
-"""A scenario: it advances time, injects faults, and may ``expect`` something."""
+"""A scenario: a function that advances a simulation, injects faults, and makes assertions with ``expect``."""
 
 WATCHED_MAX = 15_000
-"""The maximum number of events of a run whose node states are recorded for the report.
+"""Node states are recorded for the report only if the run has at most this many events.
 
-This applies to in-process runs with the public budget. For other runs, the limit is STEPS_MAX.
+This applies to in-process runs with the notebook's default budget. For other runs, the limit is STEPS_MAX.
 """
 CALLS_MAX = 5_000
-"""The maximum number of calls in a script that is saved with a counterexample."""
+"""A scenario's calls to the simulator are saved as a replayable *script* if there are at most this many."""
 
 
 class Played(NamedTuple):
@@ -96,7 +100,7 @@ class _Scenario:
             found = self.experiment.verdict(run)
             if not (found and (run.violation or found.safety)):
                 return None, None
-        except Exception as error:  # after a violation, whatever the scenario finds is irrelevant
+        except Exception as error:  # an earlier invariant violation takes precedence over this error
             if run.violation is None and not isinstance(error, Broken):
                 raise
             if run.violation is None and isinstance(error, Broken):
@@ -185,7 +189,7 @@ def _is_local(scenario: _Scenario) -> bool:
 
 
 def _fail_with(scenario: _Scenario, found: Counterexample, outcome: Outcome) -> NoReturn:
-    """Repeat the run once more to record its states, and fail with a description of it."""
+    """Repeat the run to record the node states, and raise Broken with the resulting counterexample."""
     current, program = scenario.current, scenario.experiment.program
     limit = WATCHED_MAX if current.budget == "public" and _is_local(scenario) else STEPS_MAX
     watched = Watched(program, with_states=outcome.run.events <= limit)  # type: ignore[arg-type]

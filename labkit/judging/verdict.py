@@ -40,7 +40,7 @@ processes, where a step costs twenty times as much; grading also uses secret see
 NO_LONGER_FAILS = "this counterexample no longer fails"
 
 EVIDENCE_MAX = 6
-"""The most items of evidence that a pass lists. This is as many as ``portfolio`` produces."""
+"""The maximum number of items in ``Verdict.evidence``. It is enough for one call of ``portfolio``."""
 
 
 class Broken(AssertionError):
@@ -70,9 +70,9 @@ class NoLongerBroken(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """A test of one property of an exercise ("9.1") or a part ("9.E"). See ``checks`` for the fields.
+    """A test of one property of an exercise ("9.1") or a group of them ("9.E"). ``checks`` creates it.
 
-    With ``runtime="cluster"``, the function gets the program's bundle to run as real processes
+    With ``runtime="cluster"``, the function gets the program's source code to run as real processes
     (``cluster.played``). The grader skips such checks, because its verdicts must not depend on timing.
     """
 
@@ -94,7 +94,7 @@ class Check:
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The result of a check. ``what`` explains why it did not pass; ``evidence`` lists what a pass tested.
+    """The result of a check. ``what`` says why it did not pass, and ``evidence`` lists the tests that ran.
 
     ``drawn`` is whether a passing check used its seed. If it did not, every seed gives this verdict.
     """
@@ -125,7 +125,7 @@ class Verdict:
 class Trial:
     """The state of one execution of a check: its seed, its budget and what it has run so far.
 
-    ``taken`` has the steps of ``by_hand`` nodes. ``replayed`` is the run that resulted from ``replaying``.
+    ``taken`` logs ``by_hand`` steps. ``replaying`` is a counterexample to replay; ``replayed`` is the result.
     """
 
     check: Check
@@ -170,7 +170,7 @@ def checks(
     """Decorator that turns a function into a check: ``@checks("9.1", "one vote per term", points=2)``.
 
     The function gets the program under test, and passes by returning. A failure shows `source` (where
-    the property comes from) and `look_at` (where the bug is likely to be); a pass shows `not_shown`.
+    the property comes from) and `look_at` (the likely bug). A pass shows `not_shown` (the check's limits).
     With `fixed_seed`, the grader uses the notebook's seed, so that a noisy measurement gets the same verdict.
     """
 
@@ -215,7 +215,7 @@ def run_check(
     replaying: Counterexample | None = None,
     minimize: bool = True,
 ) -> Verdict:
-    """Run a check, and `minimize` a timed failure. Errors in the program become verdicts, not exceptions."""
+    """Run a check and return its verdict, even if the program raises. `minimize` shrinks timed runs."""
     seed = base_seed_of(replaying) if seed == "public" else seed
     return run_trial(Trial(check, seed, budget, replaying, minimizes=minimize), program)
 

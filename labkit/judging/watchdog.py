@@ -26,6 +26,7 @@ CPU_S = 2.0
 """The CPU time limit for one call, in seconds. Correct answers take a few milliseconds."""
 
 LOOK_S, SOON_S = 0.5, 0.002
+"""The sampling period, and the delay before retrying an interrupt that was postponed, in seconds."""
 SLEEPS = 4
 """A blocked call uses no CPU time, so it is interrupted once this many samples have found it blocked."""
 
@@ -44,7 +45,7 @@ class NeverReturned(KeyboardInterrupt):
 class Stopped(KeyboardInterrupt):
     """The user interrupted the kernel. A notebook shows the program's frames and hides the kit's."""
 
-    def _render_traceback_(self) -> list[str]:  # IPython's InteractiveShell.showtraceback asks for it
+    def _render_traceback_(self) -> list[str]:  # IPython's hook for a custom traceback
         return [str(self)]
 
 
@@ -55,7 +56,7 @@ class StillRunning(ProgramError):
 
 
 class _Watch:
-    """The alarm's signal handler (``look``), which samples which call is running and for how long."""
+    """Samples the running call at every alarm, and interrupts it if it is stuck."""
 
     def __init__(self) -> None:
         self._call: FrameType | None = None
@@ -67,16 +68,21 @@ class _Watch:
         )
 
     def _is_stuck(self, frame: FrameType) -> bool:
-        """Count a sample of a wait in `frame`, for ``ThreadAlarm``. If True, the next ``look`` raises."""
+        """Record that the main thread is waiting in `frame`, and return whether it has waited too long.
+
+        If so, ``ThreadAlarm`` wakes the thread, and the next call of ``look`` raises NeverReturned.
+        """
         call = _call_of(frame)
         samples = self._blocked[1] + 1 if frame is self._blocked[0] else 1
         self._blocked = frame, samples
         if call is None or samples <= SLEEPS:
             return False
-        self._call, self._since, self._waits = call, math.inf, SLEEPS  # blocked, whatever its CPU time
+        # Make ``look`` treat the call as blocked, regardless of the CPU time that it has used.
+        self._call, self._since, self._waits = call, math.inf, SLEEPS
         return True
 
     def look(self, _signal: int, frame: FrameType | None) -> None:
+        """Handle an alarm: raise NeverReturned if the running call is blocked or over its CPU time limit."""
         call = _call_of(frame)
         now = time.thread_time()
         last, self._last = self._last, now
@@ -88,7 +94,7 @@ class _Watch:
             self._waits += sleeps or now - last < IDLE_S
             if self._waits < SLEEPS:
                 return
-        elif _is_library(frame):  # perhaps a callback, where Python would swallow the exception
+        elif _is_library(frame):  # retry soon: this may be a callback whose exceptions Python ignores
             self.alarm.ring_in(SOON_S)
             return
         if self._raised_in is call:

@@ -30,7 +30,7 @@ BLOCKED_CALL = f"{BlockingCall.__name__}: " + pattern_of(_MESSAGE, call=r"(\w+\(
 
 @contextmanager
 def forbidden() -> Iterator[None]:
-    """Make the guarded functions raise BlockingCall within the block."""
+    """Within the block, make the program's ``time.sleep`` and ``input`` raise BlockingCall."""
     token = _is_forbidden.set(True)
     try:
         yield

@@ -1,11 +1,11 @@
 """Bundles: a learner's program serialized as source code, and the loader that runs it.
 
-A bundle holds the lab's *given* (starter) code, the notebook cells that belong to the program, and the
-bundles of earlier labs that it builds on. The notebook, the grader, the sandbox, real clusters and replays
-all load the same bundle into a fresh module; learner code is never pickled. ``selection`` decides which
-top-level statements run, so that loading a program does not repeat a student's experiments.
+A bundle holds the code that the lab provides (*given* code), the learner's cells (*sections*), and the
+bundles of earlier labs that it builds on (*bases*). An *answer* is a definition marked ``@exercise``.
 
-If a cell raises, the error is recorded and loading continues with the next cell.
+The notebook, the grader, real clusters and replays all load the same bundle into a fresh module; learner code
+is never pickled. ``selection`` decides which top-level statements run, so that loading does not repeat the
+learner's simulations. If a cell raises, the error is recorded and the next cell is loaded.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from labkit.nodes.statements import parsed, reachable, statements, uses
 from labkit.nodes.undefined_names import undefined_names
 
 LATER_FILE = re.compile(r"^\f# (given_\w+\.py)\n", re.MULTILINE)
-"""Matches the separator before each additional given file in ``Bundle.given``. All load as one module."""
+"""Matches the separator between the files that are concatenated in ``Bundle.given``. Captures a file name."""
 
 REFERENCE = "reference solution"
 """The name prefix of sections whose source lines must never appear in a traceback."""
@@ -63,12 +63,12 @@ class Loaded:
     exercises: dict[str, str] = field(default_factory=dict)
     problems: list[str] = field(default_factory=list)
     left_out: dict[str, str] = field(default_factory=dict)
-    """Each name that was not defined, with the missing name it depends on (such as a skipped simulation)."""
+    """Maps the target of each skipped assignment to the undefined name that the assignment reads."""
     omissions: list[str] = field(default_factory=list)
     """A message for each statement that an answer needs, but that was left out."""
 
     def add(self, sections: Iterable[Section | types.CodeType], of: str = "") -> None:
-        """Run these sections, then add the given code's names. A section may be precompiled."""
+        """Run the sections, then copy in the given code's names. `of` is a suffix for section names."""
         sections = list(sections)
         selection, token = select(own_sources(sections)), _loading.set(self)
         try:
@@ -113,7 +113,7 @@ class Loaded:
     def missing_names(self) -> list[str]:
         """List the undefined global names that the answers use, each with the function or class using it.
 
-        The program's classes count as answers, and so does each function that an answer uses.
+        This also searches all classes of the program, and the helper functions that they or the answers use.
         """
         missing = undefined_names(self.namespace, " ".join(self.exercises.values()).split())
         return sorted(f"{name} (in {user}{self._origin_of(name)})" for name, user in missing)
@@ -136,8 +136,8 @@ class Bundle:
     def load(self, lab: str = "") -> Loaded:
         """Run the program in a fresh module. Errors in the learner's cells are recorded, not raised.
 
-        Pass `lab` when loading an earlier lab. It makes the file names unique, so that tracebacks do not
-        quote lines of the current lab.
+        Pass `lab` when loading an earlier lab. It is appended to the file names, so that tracebacks do not
+        confuse that lab's ``given.py`` with the current lab's.
         """
         of = f" of lab {lab}" if lab else ""
         loaded = self.load_given(of)
@@ -145,9 +145,9 @@ class Bundle:
         return loaded
 
     def load_given(self, of: str = "", *, given: types.ModuleType | None = None) -> Loaded:
-        """The first half of ``load``: run the given code and the bases, but none of the sections.
+        """Run the given code and the bases, but none of the sections.
 
-        A bundle without given code uses the module `given` instead.
+        `of` is a suffix for file names. A bundle without given code uses the module `given` instead.
         """
         loaded = Loaded(fresh_module("program").__dict__, given)
         if self.given:
@@ -174,12 +174,12 @@ class Bundle:
 
 
 def loading() -> Loaded | None:
-    """Return the bundle being loaded, if any. ``@exercise`` uses this to tell loading from a notebook run."""
+    """Return the program that is being loaded, or None, as when a learner runs a cell in the notebook."""
     return _loading.get()
 
 
 def is_in_file(problem: str) -> bool:
-    """Whether one of ``Loaded.problems`` is in a project's file, as opposed to a cell."""
+    """Whether an entry of ``Loaded.problems`` starts with the name of a ``.py`` file rather than a cell."""
     return bool(re.match(r"\w+\.py\b", problem))
 
 
@@ -212,7 +212,7 @@ def _compiled_cell(source: str, name: str) -> types.CodeType:
 
 
 def precompiled(sections: Sequence[Section]) -> list[Section | types.CodeType]:
-    """Prepare sections for ``Loaded.add``, and drop this process's copies of reference source code."""
+    """Replace reference solutions with code objects, and clear the caches that may hold their source."""
     result: list[Section | types.CodeType] = [
         _compiled_cell(one.source, one.name) if one.name.startswith(REFERENCE) else one for one in sections
     ]
@@ -226,13 +226,14 @@ def precompiled(sections: Sequence[Section]) -> list[Section | types.CodeType]:
 
 
 def own_sources(sections: Iterable[Section | types.CodeType]) -> tuple[str, ...]:
-    """The text of each section, but "" for a reference solution, whose text must stay out of caches."""
+    """Return each section's source, or "" for a reference solution, which learner code must not find."""
     return tuple(
         s.source if isinstance(s, Section) and not s.name.startswith(REFERENCE) else "" for s in sections
     )
 
 
 def _remember(source: str, name: str) -> None:
+    """Register `source` in ``linecache`` for tracebacks, unless it is a reference solution."""
     if not name.startswith(REFERENCE):
         linecache.cache[name] = (len(source), None, source.splitlines(keepends=True), name)
 

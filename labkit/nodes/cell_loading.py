@@ -1,4 +1,8 @@
-"""Run the selected statements of a cell one by one, and report those that are left out."""
+"""Load a notebook cell into a learner's program statement by statement, and report skipped statements.
+
+``selection`` chooses the statements. An *answer* is a definition marked ``@exercise``, and a name is *needed*
+if an answer depends on it.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +36,7 @@ _is_optional: ContextVar[bool] = ContextVar("is_optional", default=False)
 
 
 class _Experiment(BaseException):
-    """A statement started a simulation, cluster or check. A BaseException, to bypass ``except Exception``."""
+    """A statement started a simulation, cluster or check. ``except Exception`` does not catch this."""
 
 
 class _TooLong(BaseException):
@@ -40,9 +44,10 @@ class _TooLong(BaseException):
 
 
 def refuse_while_loading() -> None:
-    """Abort the statement being loaded, which is starting an experiment that static analysis missed.
+    """Abort the statement that ``_attempt`` is running, if there is one.
 
-    This does nothing unless ``_attempt`` is running a statement.
+    Simulations, clusters and checks call this when they start. They must not run while a program loads, and
+    static analysis cannot find every such call.
     """
     if _is_optional.get():
         raise _Experiment
@@ -63,7 +68,10 @@ def quoted(cell: str, source: str, line: int) -> str:
 def run_statements(
     name: str, source: str, choices: Mapping[int, Choice], needed: Set[str], namespace: dict[str, Any]
 ) -> Iterator[tuple[str, dict[str, str]]]:
-    """Run a cell. For each skipped statement, yield a message or "", and the names left undefined.
+    """Run a cell, and yield (message, undefined names) for the statements that are skipped.
+
+    The message is "" if no answer needs the statement. The dict maps each name that stays undefined to the
+    missing name that it depends on.
 
     An exception in an import, definition or assignment ends the cell. Any other statement that raises
     is undone and left out.
@@ -96,7 +104,7 @@ def _lacks(name: str | None) -> str:
 
 
 def _failed_import(use: Uses, needed: Set[str], namespace: Mapping[str, Any]) -> str:
-    """The reason why a needed name is missing after ``try: import ...``; "" if none is."""
+    """Return an explanation if a ``try: import ...`` statement left a needed name undefined, or else ""."""
     tried = use.statement.body if isinstance(use.statement, ast.Try) else ()
     aliases = (alias for one in tried if isinstance(one, IMPORTS) for alias in one.names)
     for name in (alias.asname or alias.name.partition(".")[0] for alias in aliases):
@@ -141,7 +149,8 @@ def _time_limit() -> Iterator[None]:
     try:
         if is_free := signal.getsignal(signal.SIGPROF) is signal.SIG_DFL:
             signal.signal(signal.SIGPROF, interrupt)
-            signal.setitimer(signal.ITIMER_PROF, CPU_S, 0.01)  # repeats, since a bare except can swallow it
+            # The timer repeats, because a bare ``except`` in the statement may swallow _TooLong.
+            signal.setitimer(signal.ITIMER_PROF, CPU_S, 0.01)
     except (AttributeError, ValueError, OSError):  # Windows, a browser, or not the main thread
         is_free = False
     try:

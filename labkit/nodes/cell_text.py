@@ -45,12 +45,16 @@ def as_python(source: str) -> tuple[str, ast.Module]:
 
 
 def lines_of(source: str) -> list[str]:
-    """The lines as Python counts them. ``str.splitlines`` also splits at form feeds."""
+    """Split `source` into lines as Python's parser does. ``str.splitlines`` also splits at form feeds."""
     return source.replace("\r\n", "\n").replace("\r", "\n").split("\n")
 
 
 def _dedented(lines: list[str]) -> list[str]:
-    """Remove a cell's indentation: the first line's, as old IPython does, and then any common remainder."""
+    """Unindent a cell whose first line of code is indented.
+
+    IPython versions differ in how they do this, so both methods are applied: remove the first line's
+    indentation from every line, then remove any indentation that all lines still have in common.
+    """
     first = next((line for line in lines if line.strip() and not line.lstrip().startswith("#")), "")
     margin = first[: len(first) - len(first.lstrip(" \t"))]
     if not margin:
@@ -59,6 +63,7 @@ def _dedented(lines: list[str]) -> list[str]:
 
 
 def _replace_magic(lines: list[str], number: int) -> None:
+    """Replace the magic at index `number` with Python, in place, and blank its continuation lines."""
     line = lines[number]
     lines[number] = line[: len(line) - len(line.lstrip())] + _timed_statement(line)
     while line.endswith("\\") and number + 1 < len(lines):
@@ -67,9 +72,10 @@ def _replace_magic(lines: list[str], number: int) -> None:
 
 
 def _timed_statement(line: str) -> str:
-    """Translate a magic line to Python: the statement after ``%time``, or otherwise ``pass``.
+    """Translate ``%time statement`` to that statement, and any other magic to ``pass``.
 
-    The statement is wrapped in ``if True:`` if possible, so that it is loaded only when an answer needs it.
+    A timed statement is often slow, so it is wrapped in ``if True:`` where the syntax allows. The program
+    loader runs every plain assignment, but runs an ``if`` only when an exercise's answer depends on it.
     """
     if timed := TIMED.fullmatch(line):
         statement = (timed[1] or "") + timed[2]

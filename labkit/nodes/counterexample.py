@@ -31,7 +31,10 @@ LINE_MAX, DETAILS_MAX = 100, 3
 @fast_init
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One handler call at `node`. If `cut` is set, the node crashes after that many of its effects."""
+    """One handler call at `node`.
+
+    If `cut` is set, the node crashes after that many of the handler's effects, such as sends and saves.
+    """
 
     kind: str
     node: NodeId
@@ -43,7 +46,7 @@ class Step:
         return self.text()
 
     def text(self, *, is_timed: bool = False) -> str:
-        """Describe the step. A crash and its restart are separate steps only in a timed run."""
+        """Describe the step. Unless the run has a clock (`is_timed`), a crashed node restarts at once."""
         restarts = "" if is_timed else " and restarts"
         crash = "" if self.cut is None else f", crashes after {counted(self.cut, 'effect')}{restarts}"
         if self.kind == "start" and is_timed:
@@ -71,7 +74,7 @@ class Told:
     note: str = ""
     at_ms: float | None = None
     printed: tuple[str, ...] = field(default=(), compare=False)
-    """The handler's output. It is not saved, so adding a ``print`` never renames a counterexample."""
+    """The handler's output. It is not serialized, so a ``print`` cannot change a counterexample's hash."""
     number: int | None = None
     """In an excerpt of a timed run, the step's position in the whole run."""
 
@@ -80,7 +83,7 @@ class Told:
 
     @property
     def when(self) -> str:
-        """The end of the step's line: its time and its position in the run, if known."""
+        """The step's time and position in the run, formatted as a suffix, or "" if the time is unknown."""
         position = "" if self.number is None else f" (step {self.number})"
         return "" if self.at_ms is None else f", at {self.at_ms:g} ms{position}"
 
@@ -94,7 +97,7 @@ class Told:
     def details(self) -> list[str]:
         """The step's results as text: state changes, sent messages and the note."""
         results, note = [*map(as_words, self.news), *self.sent], [self.note] if self.note else []
-        # in a timed excerpt the note describes faults, so it goes first, where it is not truncated
+        # In a timed run, the note describes faults. Put it first, because long text is truncated at the end.
         return results + note if self.number is None else note + results
 
 
@@ -171,7 +174,7 @@ class Counterexample:
         return "\n".join([self.steps_text(last), *rows])
 
     def steps_text(self, last: int | None = None, details: int = DETAILS_MAX) -> str:
-        """The numbered steps, or the `last` ones, each with its results in at most `details` more lines."""
+        """Format all steps, or the `last` ones. Each step's results take at most `details` extra lines."""
         heads = self.heads(last)
         width = min(40, max(map(len, heads), default=0))
         lines = [f"  {self.heading(last)}"]
@@ -181,7 +184,10 @@ class Counterexample:
         return "\n".join(lines)
 
     def heads(self, last: int | None = None) -> list[str]:
-        """The first line of each step. A long message is shown as a diff from the last one of its class."""
+        """Return the first line of each step's description.
+
+        A long message is shown as a diff against the previous long message of the same class.
+        """
         heads, latest = [], dict[type, tuple[int, Any]]()
         for number, told in self.numbered(last):
             head, message = str(told), told.step.data
@@ -197,7 +203,7 @@ class Counterexample:
 
     @property
     def summary(self) -> list[tuple[str, str]]:
-        """For a timed run, labelled texts: its faults, where progress stopped, and its final state."""
+        """A timed run's (label, text) rows: minimization, faults, last progress and final state."""
         known = self.setup.get("summary")
         if not isinstance(known, dict):
             return []

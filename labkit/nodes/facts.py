@@ -19,7 +19,8 @@ class Violation:
     """An invariant violation: ``rule`` names the invariant, and ``what`` describes how it was violated.
 
     ``at`` is the trace index of the violation, and ``earlier`` is that of the fact it contradicts. ``about``
-    and ``safety`` are as for ``expect``.
+    lists the nodes, operations and values involved. ``safety`` marks a safety property, which must hold
+    even if faults and operations are omitted from the run.
     """
 
     rule: str
@@ -78,6 +79,7 @@ class FactBook:
 
 
 def _words(key: Any) -> tuple[str, str]:
+    """Return the invariant's name and a readable form of the key, for a violation message."""
     if isinstance(key, tuple) and key and isinstance(key[0], str):
         about = " ".join(str(part) for part in key[1:])
         return f"there is one {key[0]}", f"{key[0]} {about}".strip()

@@ -20,13 +20,14 @@ def frozen_dataclass(cls: type) -> Any:
     """Like ``dataclass(frozen=True, slots=True)``, but the caller adds ``__init__`` and ``__repr__``."""
     if not _is_simple(cls):
         return dataclass(frozen=True, slots=True, repr=False)(cls)
-    doc, cls.__doc__ = cls.__doc__, cls.__name__  # without a docstring, dataclass derives one slowly
+    # Set a placeholder docstring. Otherwise ``dataclass`` generates one, which is slow.
+    doc, cls.__doc__ = cls.__doc__, cls.__name__
     made: Any = dataclass(slots=True, init=False, repr=False, eq=False)(cls)
     declared = fields(made)
     template = _template(tuple((field.name, field.default is not MISSING) for field in declared))
     for name in COPIED:
         method = vars(template)[name]
-        # Python specializes a code object for the class that it sees, so each class gets its own copy.
+        # Copy the code object: CPython's inline caches are faster if only one class uses the bytecode.
         setattr(made, name, FunctionType(method.__code__.replace(), method.__globals__))
     made.__setattr__, made.__delattr__ = _refuse_assignment, _refuse_deletion
     made.__dataclass_params__ = template.__dataclass_params__

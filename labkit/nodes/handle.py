@@ -39,7 +39,7 @@ _PYTHON = map(sysconfig.get_path, ("stdlib", "platstdlib", "purelib", "platlib")
 NOT_THEIRS = (*KIT, *_PYTHON, "<string>", "<frozen")
 """File name prefixes of traceback frames that are not in the learner's code."""
 GIVEN = "given.py"
-"""The file name of a lab's given code in tracebacks. Later notebooks add files such as ``given_b_log.py``."""
+"""The traceback file name of the code that a lab provides. Further files are named ``given_*.py``."""
 LINES_MAX = 3
 _FRAME = "(?m)^" + pattern_of(FRAME, file="(?P<file>.+)", line=r"(?P<line>\d+)", function="[^:]*")
 _ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=>)")
@@ -147,11 +147,11 @@ class LocalHandle:
 
 
 running: Node | None = None
-"""The node whose handler is running in this process, so that a ``print`` in it can be traced to it."""
+"""The node whose handler is running in this process, if any. Printed output is attributed to this node."""
 
 
 def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", **stream: Any) -> None:
-    """The ``print`` that learners' programs get: in a handler it becomes an effect, elsewhere it prints."""
+    """Replace ``print`` in learners' programs. In a handler, record the text as an effect instead."""
     if running is None or stream.get("file") is not None:
         print(*values, sep=sep, end=end, **stream)
         return
@@ -174,8 +174,8 @@ def hashed(seed: str) -> str:
 def explain(error: BaseException) -> str:
     """Format an exception in a learner's code, with a short traceback.
 
-    Frames in Python, libraries and the kit are omitted. Frames in the given code are shown only if there are
-    none in the learner's own code.
+    Frames in Python, libraries and labkit are omitted. Frames in the code that the lab provides are shown
+    only if there are none in the learner's code.
     """
     frames = [f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(NOT_THEIRS)]
     own = [f for f in frames if not is_given(f.filename.partition(".py")[0])] or frames
@@ -207,7 +207,7 @@ def traceback_files(text: str) -> list[str]:
 
 
 def view(value: Any, opened: set[int] | None = None) -> Any:
-    """`value` as plain data: lists become tuples, dicts sorted pairs, anything unknown its repr.
+    """Return an immutable snapshot: lists become tuples, dicts sorted pairs, and unknown objects strings.
 
     If `opened` is given, an object without its own ``__repr__`` is shown with its attributes. The set
     collects the ids of these objects, so that each is expanded only once.
@@ -233,7 +233,7 @@ def view(value: Any, opened: set[int] | None = None) -> Any:
 
 
 def _is_helper(value: Any) -> bool:
-    """Whether this is an object whose ``repr`` hides its content, other than a node or its storage."""
+    """Whether `value` has only the default ``repr``, and is neither a node nor a node's storage."""
     kind: type[object] = type(value)
     return kind.__repr__ is object.__repr__ and kind is not object and not issubclass(kind, (Node, Storage))
 

@@ -83,7 +83,7 @@ class History:
     _lives: dict[str, int] = field(default_factory=dict)
     _given_up: set[int] = field(default_factory=set)
     unwritten: str = field(default="", repr=False)
-    """The unwritten exercise at which the run stopped, if any. Checkers give no verdict then."""
+    """The unwritten exercise that stopped the run, if any. If set, consistency checkers give no verdict."""
 
     def invoke(
         self,

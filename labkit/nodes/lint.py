@@ -62,7 +62,7 @@ def findings_in(cls: type) -> list[Finding]:
 
 
 def _is_learners(owner: type) -> bool:
-    """Return whether the class was loaded from a bundle, into a module such as ``labkit_program_3``."""
+    """Whether the class is from a loaded program, whose modules have names like ``labkit_program_3``."""
     return owner.__module__.startswith("labkit_")
 
 

@@ -1,6 +1,6 @@
 """The ``@message`` decorator, and the canonical serialization of plain data.
 
-Only plain data (see ``plain``) may be sent, saved or asserted as a fact.
+Nodes may only send and save *plain data*: immutable values such as numbers, strings, tuples and messages.
 
 ``encode`` converts plain data to tagged JSON values, and ``decode`` converts them back. Traces, replays,
 storage, the grader and the network all use this format. ``decode`` only instantiates classes that the caller
@@ -69,7 +69,8 @@ def message(cls: type) -> type:
     made.__repr__ = _named_fields
 
     def __init__(self: Any, *given: Any, **named: Any) -> None:  # noqa: N807 - replaced on first use
-        made.__message_checks__ = _field_checks(made)  # all names that annotations use exist by now
+        # Annotations are resolved on first use, because they may name classes that are defined later.
+        made.__message_checks__ = _field_checks(made)
         made.__init__ = _compiled_init(made)
         made.__init__(self, *given, **named)
 
@@ -146,7 +147,8 @@ def _compiled_init(cls: Any) -> Any:
     lines = [*sets, f"if not ({' and '.join(tests) or True}): check_fields(self)"]
     exec(_compiled(f"def __init__({', '.join(heads)}):\n " + "\n ".join(lines)), scope)
     init = scope["__init__"]
-    init.__code__ = init.__code__.replace()  # a copy, which Python specializes for this class alone
+    # Copy the code object: CPython's inline caches are faster if only one class uses the bytecode.
+    init.__code__ = init.__code__.replace()
     return init
 
 

@@ -1,4 +1,4 @@
-"""The fresh modules that programs are loaded into, and their builtins."""
+"""Create the module that a learner's program is loaded into, with its own ``import`` and ``print``."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ def fresh_module(name: str) -> types.ModuleType:
 def program_builtins(known: Mapping[str, types.ModuleType]) -> dict[str, Any]:
     """Return builtins in which imports resolve to the `known` modules first, and ``print`` is captured.
 
-    ``import given_b_log`` returns the same module as ``import given``: a lab's given files are one module.
+    The files that a lab provides (``given.py`` and ``given_*.py``) are loaded into a single module, so
+    importing any of them returns ``known["given"]``.
     """
 
     def import_(name: str, *rest: Any, **more: Any) -> Any:

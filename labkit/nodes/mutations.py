@@ -1,4 +1,8 @@
-"""Approximate side-effect analysis: the globals that a top-level statement mutates, and what it calls."""
+"""Approximate side-effect analysis: the globals that a top-level statement mutates, and what it calls.
+
+``selection`` uses this to find the notebook statements that the learner's *answers* depend on. An answer is a
+function or class marked ``@exercise``.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ from typing import NamedTuple
 from labkit.nodes.statements import DEFINITIONS, FACE, IMPORTS, Uses, marked_exercise
 
 ANSWER = "@exercise"
-"""A pseudo-variable that each answer's definition mutates. Programs depend on it, so answers are kept."""
+"""A pseudo-variable that defining an answer mutates. It is always needed, so every answer is loaded."""
 ARGUMENT = "*argument"
 """A pseudo-name for any object that is passed to a function."""
 MUTATING_METHODS = frozenset({
@@ -42,7 +46,7 @@ class Effects(NamedTuple):
 
 
 class Mutations:
-    """The effects of the statements of one program, following calls into its own functions."""
+    """Side-effect analysis of a whole program. It follows calls into functions that the program defines."""
 
     def __init__(self, every: Iterable[Uses]) -> None:
         self.definitions: dict[str, Uses] = {}
@@ -51,7 +55,7 @@ class Mutations:
         self._aliases: dict[str, set[str]] = {}
         self._contents: dict[str, set[str]] = {}
         self._constructors: dict[str, str] = {}
-        self._objects: set[str] = set()  # variables that hold more than a literal string or number
+        self._objects: set[str] = set()  # variables that may hold a mutable object
         for use in every:
             statement = use.statement
             if isinstance(statement, DEFINITIONS):
@@ -102,7 +106,8 @@ class Mutations:
                     names |= self._changed_by_call(helper.statement, arguments)
         # Ignore mutations of imported modules, such as sys.path.append(...).
         names -= {name for name in names if self.imported.get(name) == name}
-        # Mutating a container may mutate its contents, except in experiments: ``runs[n] = simulate(...)``.
+        # Assume that mutating a container also mutates its contents, unless the statement calls the
+        # notebook API (FACE), as in ``runs[n] = simulate(...)``.
         aliases = self._aliases | ({} if use.needed & FACE else self._contents)
         while more := {root for name in names for root in aliases.get(name, ())} - names:
             names |= more
@@ -127,6 +132,7 @@ class Mutations:
         return list(found.values())
 
     def _own_calls(self, effects: Effects) -> Iterator[tuple[str, set[str]]]:
+        """Yield (name, argument names) for each function or class of the program that may be called."""
         yield from ((name, arguments) for name, arguments in effects.calls if name in self.definitions)
         classes = (self._constructors.get(name, "") for name in effects.receivers | effects.changed)
         yield from ((name, set()) for name in {*effects.receivers, *classes} & self.definitions.keys())
@@ -134,7 +140,7 @@ class Mutations:
 
 @lru_cache(maxsize=1024)
 def effects_of(statement: ast.stmt) -> Effects:
-    """The effects of a top-level statement itself. The result is shared: do not change it."""
+    """Return a statement's effects, without following calls. The result is cached, so do not mutate it."""
     return _effects(_executed(statement))
 
 
@@ -236,7 +242,7 @@ def _root(node: ast.AST) -> str:
 
 
 def _roots(*nodes: ast.AST | None) -> set[str]:
-    """The names whose objects these expressions may be or contain. ``f()`` stands for what ``f`` returns."""
+    """Return the variables that these expressions may alias or contain. "f()" denotes the result of ``f``."""
     found: set[str] = set()
     for start in map(_chain_start, filter(None, nodes)):
         match start:
@@ -264,7 +270,7 @@ def _names(node: ast.AST) -> set[str]:
 
 
 def _origins(statement: ast.Import | ast.ImportFrom) -> dict[str, str]:
-    """The dotted name behind each name that an import defines."""
+    """Map each name that an import defines to its source: "module.name", or the top-level package."""
     if isinstance(statement, ast.ImportFrom):
         return {one.asname or one.name: f"{statement.module}.{one.name}" for one in statement.names}
     packages = ((one.asname, one.name.partition(".")[0]) for one in statement.names)

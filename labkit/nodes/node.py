@@ -86,7 +86,10 @@ class Storage:
         return self._fields.get(name, default)
 
     def _is_log(self, name: str, value: tuple[Any, ...]) -> bool:
-        """Return whether `value` is a long tuple of messages, so plain data. Checks only appended entries."""
+        """Whether `value` is a long tuple of messages, which needs no further validation.
+
+        If it extends the last such tuple saved under `name`, only the new entries are checked.
+        """
         if len(value) < LOG_MIN:
             return False
         known = self._logs.get(name, ())
@@ -130,7 +133,7 @@ class Node:
         """Called at boot and after every restart. Initialize attributes here, from ``self.storage``."""
 
     def on_message(self, source: NodeId, message: Any) -> None:
-        """Called when `message` arrives from `source`. Raises by default: call it for unknown messages."""
+        """Called when `message` arrives from `source`. The default raises an unhandled-message error."""
         raise TypeError(
             f"{self.id} got {message} from {source}, but its on_message has no case for "
             f"{type(message).__name__}. Add one."
@@ -220,6 +223,7 @@ class Client(Node):
 
 
 def _ended(client: Client, operation: Any) -> int:
+    """Return the id of the operation that `client` is ending. Raise TypeError if it is not an Operation."""
     if not isinstance(operation, Operation):
         raise TypeError(
             f"{client.id} tried to end {operation!r}, which is not an operation. "

@@ -42,12 +42,12 @@ def is_message(value: object) -> bool:
 
 
 def plain(value: Any, what: str = "this value") -> Any:
-    """Return `value` if it is plain data. Otherwise raise NotPlainData, calling the value `what`."""
+    """Return `value` if it is plain data, or raise NotPlainData. `what` names the value in the error."""
     return value if surely_plain((value,)) else check_plain(value, what, 0)
 
 
 def surely_plain(values: Iterable[Any], depth: int = 0) -> bool:
-    """A quick test that all `values` are common kinds of plain data. If it fails, ``check_plain`` decides."""
+    """Quickly test whether all `values` are plain data. False is inconclusive: call ``check_plain`` then."""
     for value in values:
         kind = type(value)
         if kind in _LEAVES:
@@ -83,7 +83,7 @@ def counted(number: int, noun: str) -> str:
 
 
 def options_of(wanted: Any) -> tuple[Any, ...]:
-    """Return the members of a union type. Any other annotation is its own single member."""
+    """Return the members of a union type, or ``(wanted,)`` for any other annotation."""
     return typing.get_args(wanted) if typing.get_origin(wanted) in _UNIONS else (wanted,)
 
 
@@ -163,7 +163,7 @@ def _is_plain(value: Any) -> bool:
 
 
 def check_plain(value: Any, what: str, depth: int) -> Any:
-    """Like ``plain``, for a value nested `depth` levels deep."""
+    """Validate `value` recursively and return it, or raise NotPlainData. `depth` is its nesting level."""
     kind = type(value)
     if kind in _LEAVES:
         return value

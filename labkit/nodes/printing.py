@@ -33,13 +33,13 @@ def bounded(texts: Iterable[str]) -> tuple[str, ...]:
 
 
 def printed_by(effects: Iterable[tuple[Any, ...]]) -> tuple[str, ...]:
-    """The bounded output of the handler that had these effects."""
+    """Return the lines that a handler printed, extracted from its effects and truncated by ``bounded``."""
     return bounded(effect[1] for effect in effects if effect[0] == "print")
 
 
 @dataclass
 class Sample:
-    """The first handler calls of a check that printed, each as (step, texts)."""
+    """The output of the first few handler calls that printed during a check, as (description, texts)."""
 
     steps: list[tuple[str, list[str]]] = field(default_factory=list)
 
@@ -52,12 +52,12 @@ class Sample:
         self.steps[-1][1].append(text)
 
     def lines(self) -> tuple[tuple[str, tuple[str, ...]], ...]:
-        """Each step with its bounded output."""
+        """Return (step description, truncated output) for each recorded handler call."""
         return tuple((step, bounded(texts)) for step, texts in self.steps)
 
 
 sample: ContextVar[Sample | None] = ContextVar("sample", default=None)
-"""The sample of the check that is running."""
+"""The ``Sample`` that collects output for the running check, or None if output is not being collected."""
 
 
 def _describe(node: NodeId, arguments: tuple[Any, ...]) -> str:

@@ -77,7 +77,11 @@ class LocalProgram:
             raise ProgramError(explain(error)) from error
 
     def _stub(self, function: str) -> Any:
-        """Return a given class's stub for this function, or None. Used if no cell defines the function."""
+        """Return the placeholder method named `function` from any class in the program, or None.
+
+        A lab's classes have a placeholder for each method that the learner must write. Calling it raises
+        NotImplementedError, so the exercise is reported as unwritten instead of missing.
+        """
         members = (vars(cls).get(function) for cls in self.namespace.values() if inspect.isclass(cls))
         return next((member for member in members if getattr(member, "is_unwritten", False)), None)
 
@@ -97,5 +101,9 @@ class LocalProgram:
 
 
 def _given_beside(module: str) -> list[str]:
-    """If `module` is a given module, return all imported given modules, since they form one program."""
+    """Return the other modules to search for message classes, for a node class defined in `module`.
+
+    A lab may split the code that it provides over modules named ``given`` and ``given_*``. If `module` is one
+    of them, the result lists all that are imported. Otherwise it is empty.
+    """
     return [name for name in sys.modules if is_given(name)] if is_given(module) else []

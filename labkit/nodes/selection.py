@@ -1,8 +1,11 @@
-"""Decide which top-level statements of a student's cells run when the program is loaded.
+"""Program slicing: decide which top-level statements of a learner's cells run when the program is loaded.
 
-Besides imports, definitions and assignments, a statement runs if it defines an answer, or defines or
-changes a name that an answer needs. It never runs if it is an experiment or depends on the machine.
-docs/grading.md states the rule for instructors.
+An *answer* is a definition marked ``@exercise``, and a name is *needed* if an answer depends on it. An
+*experiment* is a statement that uses the notebook API, for example to start a simulation or a check.
+
+Imports, definitions and assignments run by default. Any other statement runs only if it defines an answer or
+affects a needed name, is not an experiment, and does not depend on the machine. docs/grading.md states the
+rule for instructors.
 """
 
 from __future__ import annotations
@@ -30,7 +33,7 @@ SPLIT = "Move the definitions that your answer needs out of it, and write comput
 
 
 class Choice(NamedTuple):
-    """How to handle a statement that needs more than the default rule of ``is_always_loaded``."""
+    """A decision to run or skip one statement, which overrides the default for its type of statement."""
 
     run: ast.stmt | None
     """The statement to run, with calls such as ``print`` removed, or None if it is skipped."""
@@ -42,7 +45,7 @@ class Choice(NamedTuple):
 
 
 class Selection(NamedTuple):
-    """The names that the answers need, and for each cell the choices by index in ``parsed(cell).every``."""
+    """The needed names and, for each cell, a map from a statement's index to its ``Choice``."""
 
     needed: frozenset[str]
     choices: Sequence[Mapping[int, Choice]]
@@ -72,7 +75,7 @@ def closure(every: Iterable[Uses], needed: set[str], matters: Callable[[Uses, se
 
 
 def defined_answers(every: Iterable[Uses]) -> set[str]:
-    """The names of answers that checks look up by name: those that are not put ``into`` a class."""
+    """Return the global names of the answers, except those that become methods (see ``is_method``)."""
     answers = (use for use in every if ANSWER in effects_of(use.statement).changed)
     return {name for use in answers if not is_method(use.statement) for name in use.made} - {"_marked"}
 
@@ -98,14 +101,14 @@ class _Program:
         return not (self._is_sweep(use) and self._obstacle(use.statement) and self._is_experiment(use))
 
     def choice(self, use: Uses, is_kept: bool) -> Choice | None:
-        """Decide how to load a statement. None means that its type alone decides (`is_kept`)."""
+        """Decide how to load a statement. Return None for the default, which is to run it if `is_kept`."""
         statement, affected = use.statement, self._affected[id(use)]
         if is_kept:
             is_unused = isinstance(statement, ASSIGNMENTS) and not affected & self.needed
             return Choice(None) if is_unused and self._experiment(use.needed) else None
         if not affected & self.needed:
             return None
-        if self._is_sweep(use):  # keep the arguments of its prints, which may start a simulation
+        if self._is_sweep(use):  # still evaluate print's arguments, to detect a simulation there
             run = _without_output(statement, OUTPUT - self._own, lambda _call: True)
             if not self._obstacle(run):
                 return Choice(run, frozenset(affected), is_sweep=True)
@@ -133,6 +136,7 @@ class _Program:
         return not names
 
     def _is_sweep(self, use: Uses) -> bool:
+        """Whether a loop is a parameter sweep: it may overwrite needed names, but builds no needed value."""
         if not isinstance(use.statement, ast.For | ast.While):
             return False
         others = (other.made for other in self._every if isinstance(other.statement, KEPT))
@@ -140,13 +144,13 @@ class _Program:
         return not (effects.filled | only_here | effects.changed & {ANSWER}) & self.needed
 
     def _is_experiment(self, sweep: Uses) -> bool:
-        """Whether a loop is an experiment: it runs simulations, or sets no needed name but its variable."""
+        """Whether a loop uses the notebook API, or changes no needed name other than its loop variable."""
         target = getattr(sweep.statement, "target", ast.Pass())
         variables = {node.id for node in ast.walk(target) if isinstance(node, ast.Name)}
         return bool(self._experiment(sweep.needed)) or self._affected[id(sweep)] & self.needed <= variables
 
     def _obstacle(self, statement: ast.stmt) -> str:
-        """Explain why a statement must not run when a node loads the program, and the fix; "" if it may."""
+        """Return the reason why a statement must not run during loading, with advice, or "" if it may run."""
         nodes = list(_evaluated(statement))
         names = {node.id for node in nodes if isinstance(node, ast.Name)}
         remedy = COPY_THE_RESULT if isinstance(statement, ASSIGNMENTS) else SPLIT

@@ -1,4 +1,4 @@
-"""The top-level statements of a cell, and the names that each one defines and reads.
+"""Def-use analysis of a notebook cell: the names that each top-level statement defines and reads.
 
 Imports, definitions and assignments are always part of a program, unless they call the notebook API
 or need a name that the program does not have. ``selection`` decides about all other statements.
@@ -36,7 +36,7 @@ Located = TypeVar("Located", bound=ast.stmt | ast.expr)
 class Uses(NamedTuple):
     """A statement with the global names that it defines (``made``) and reads (``read``).
 
-    ``needed`` is the subset of ``read`` that excludes the bodies of functions it only defines.
+    ``read`` includes names in function bodies. ``needed`` has only those read when the statement itself runs.
     """
 
     statement: ast.stmt
@@ -63,7 +63,7 @@ def statements(source: str) -> ast.Module:
 
 @lru_cache(maxsize=1024)
 def parsed(source: str) -> Parsed:
-    """The statements of a cell; none if it is not valid Python."""
+    """Parse and analyze a cell. The result has no statements if the cell is not valid Python."""
     try:
         text, tree = as_python(source)
         is_lazy = any(map(_postpones_annotations, tree.body))
@@ -79,7 +79,7 @@ def uses(source: str) -> tuple[Uses, ...]:
 
 
 def is_always_loaded(statement: ast.stmt) -> bool:
-    """Whether `statement` is an import, a definition, or an assignment that uses no ``await`` or ``FACE``."""
+    """Whether this is an import, a definition, or an assignment without ``await`` or notebook API calls."""
     if not isinstance(statement, ASSIGNMENTS):
         return isinstance(statement, KEPT)
     return not any(
@@ -89,7 +89,7 @@ def is_always_loaded(statement: ast.stmt) -> bool:
 
 
 def reachable(source: str, names: Container[str]) -> tuple[str, dict[str, str]]:
-    """Return a cell's text without the assignments that read a name defined neither in it nor in `names`.
+    """Return a cell's text without the assignments that would raise NameError, given the globals `names`.
 
     Also returns the names that stay undefined, each with the missing name that it depends on.
     """
@@ -112,7 +112,7 @@ def missing_input(use: Uses, names: Container[str], more: Container[str] = ()) -
 
 
 def global_names(code: types.CodeType, *, later: bool = True) -> Iterator[str]:
-    """Yield the global names that a code object reads. Without `later`, skip functions it only defines."""
+    """Yield the global names that `code` reads. If `later` is true, include those in nested functions."""
     yield from (i.argval for i in dis.get_instructions(code) if i.opname in ("LOAD_GLOBAL", "LOAD_NAME"))
     for inner in (constant for constant in code.co_consts if isinstance(constant, types.CodeType)):
         if later or inner.co_name in COMPREHENSIONS or not inner.co_flags & inspect.CO_OPTIMIZED:
@@ -120,7 +120,7 @@ def global_names(code: types.CodeType, *, later: bool = True) -> Iterator[str]:
 
 
 def rewritten(source: str, replacements: Mapping[Located, str]) -> str:
-    """Replace statements, which must not overlap, with one-line texts. All others keep their line numbers."""
+    """Replace non-overlapping syntax nodes in `source` with one-line strings, preserving line numbers."""
     if not replacements:
         return source
     lines = [line.encode() for line in parsed(source).text.split("\n")]
@@ -148,7 +148,7 @@ def marked_exercise(definition: ast.AST) -> str:
 
 
 def answers_within(use: Uses) -> list[ast.FunctionDef | ast.ClassDef]:
-    """The definitions under ``@exercise`` in a statement, also nested ones, except under ``if False``."""
+    """Return the definitions marked ``@exercise`` anywhere in a statement, except under ``if False``."""
     return _answers_of(use.statement)
 
 
@@ -177,7 +177,7 @@ def _postpones_annotations(statement: ast.stmt) -> bool:
 def _uses_of(statement: ast.stmt, postpones_annotations: bool = False) -> Uses | None:
     try:
         flags = 0 if is_always_loaded(statement) else ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
-        if postpones_annotations and isinstance(statement, ast.AnnAssign):  # its type may be undefined
+        if postpones_annotations and isinstance(statement, ast.AnnAssign):  # do not evaluate the annotation
             flags |= __future__.annotations.compiler_flag
         code = compile(ast.Module([statement], []), "a cell", "exec", flags, dont_inherit=True)
     except SyntaxError:  # such as a stray ``return``, which must not stop the rest of the cell loading
@@ -191,7 +191,7 @@ def _uses_of(statement: ast.stmt, postpones_annotations: bool = False) -> Uses |
     elif not isinstance(statement, KEPT):
         made |= {"*" for node in ast.walk(statement) if isinstance(node, ast.alias) and node.name == "*"}
     needed, own = frozenset(global_names(code, later=False)), _temporaries(statement, steps)
-    own.add("__annotations__")  # an annotated assignment creates it before reading it
+    own.add("__annotations__")  # Python creates this name implicitly, so it is not a dependency
     return Uses(statement, frozenset(made), frozenset(global_names(code)) - own, needed - own)
 
 

@@ -34,7 +34,7 @@ def take() -> list[str]:
 
 @contextmanager
 def ignored() -> Iterator[None]:
-    """Do not report runs in this block: the caller handles an unwritten exercise itself."""
+    """Discard the exercises recorded within the block, for callers that report them in another way."""
     before = dict(_exercises)
     try:
         yield

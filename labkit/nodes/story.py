@@ -79,6 +79,7 @@ class _Row(NamedTuple):
 
 
 def _form(told: Told) -> tuple[Any, ...]:
+    """Return a key that is equal for similar steps: same node, message types and changed attributes."""
     kinds = (found[0] for text in told.sent if (found := re.search(r"\w+(?=\()", text)))
     changed = frozenset(name.partition("[")[0] for name, _, _ in told.changes)
     return told.step.kind, told.step.node, type(told.step.data), changed, tuple(kinds)

@@ -34,7 +34,7 @@ def brief(value: Any, limit: int = VALUE_MAX) -> str:
 
 
 def _within(value: Any, limit: int) -> str:
-    """Format a value in `limit` characters. A message's short fields stay whole; long ones share the rest."""
+    """Format a value in at most `limit` characters. In a message, truncate the longest fields first."""
     text = _words(value)
     if len(text) <= limit or not is_message(value) or short_form_of(value):
         return cut(text, limit)
@@ -132,7 +132,7 @@ def changes(
 
 
 def as_words(change: Change) -> str:
-    """Format a change as ``term 1→2``, or with only the new value if the old is None or they are too long."""
+    """Format a change as ``term 1→2``, or as ``term = 2`` if the old value is None or the text is long."""
     name, before, after = change
     if not before:
         return f"{name} {after}"
