@@ -158,26 +158,32 @@ class _Moved:
     """An import hook (finder and loader) that redirects the old paths in ``_MOVED`` to the new ones."""
 
     def __init__(self) -> None:
-        self._now = {old: f"labkit.{room}.{old}" for room, names in _MOVED.items() for old in names.split()}
-        self._now["history_formats"] = "labkit.consistency.formats"
+        self._new_paths = {
+            old: f"labkit.{package}.{old}" for package, names in _MOVED.items() for old in names.split()
+        }
+        self._new_paths["history_formats"] = "labkit.consistency.formats"
 
     def find_spec(self, name: str, _path: Any = None, _target: Any = None) -> ModuleSpec | None:
         package, _, rest = name.partition(".")
         loader: Any = self  # duck-typed, because importing importlib.abc is slow
-        return ModuleSpec(name, loader) if package == "labkit" and rest.split(".")[0] in self._now else None
+        return (
+            ModuleSpec(name, loader)
+            if package == "labkit" and rest.split(".")[0] in self._new_paths
+            else None
+        )
 
     def create_module(self, _spec: ModuleSpec) -> None:
         """Use default module creation. ``exec_module`` replaces the entry in ``sys.modules`` anyway."""
 
     def exec_module(self, module: ModuleType) -> None:
         old, _, inner = module.__name__.removeprefix("labkit.").partition(".")
-        sys.modules[module.__name__] = import_module(".".join(filter(None, [self._now[old], inner])))
+        sys.modules[module.__name__] = import_module(".".join(filter(None, [self._new_paths[old], inner])))
 
 
 sys.meta_path.insert(0, _Moved())
 
 
-class _Face(ModuleType):
+class _Package(ModuleType):
     """The package's module class, which keeps submodules from hiding public functions.
 
     Otherwise ``import labkit.check`` would replace the function ``labkit.check`` with the module.
@@ -188,7 +194,7 @@ class _Face(ModuleType):
             super().__setattr__(name, value)
 
 
-sys.modules[__name__].__class__ = _Face
+sys.modules[__name__].__class__ = _Package
 
 
 def __getattr__(name: str) -> Any:

@@ -28,29 +28,29 @@ def main(argv: Sequence[str] | None = None) -> int:
         return 2
 
 
-def _run(given: argparse.Namespace) -> int:
-    if given.command == "check":
+def _run(arguments: argparse.Namespace) -> int:
+    if arguments.command == "check":
         from labkit.command.saved import check_notebook
 
-        return check_notebook(given.notebook, given.budget)
-    if given.command == "hand-in":
+        return check_notebook(arguments.notebook, arguments.budget)
+    if arguments.command == "hand-in":
         from labkit.command.hand_in import write_and_check
 
-        return write_and_check(given.what, given.to, given.budget)
-    if given.command == "progress":
+        return write_and_check(arguments.what, arguments.to, arguments.budget)
+    if arguments.command == "progress":
         from labkit.notebook.help import progress
 
         if course_around(Path.cwd()) is None:
             renamed_course(Path.cwd())  # raises if this folder holds several copies of the course
         print(progress())
         return 0
-    if given.command == "doctor":
+    if arguments.command == "doctor":
         from labkit.command.doctor import main as doctor
 
         return doctor()
     from labkit.notebook.demo import main as demo
 
-    return demo(given.launcher)
+    return demo(arguments.launcher)
 
 
 def _parser() -> argparse.ArgumentParser:

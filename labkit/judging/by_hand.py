@@ -49,13 +49,13 @@ class ByHand:
         self.now_us = 0
         self._life, self._calls = 0, 0
         self._seen: dict[str, Any] = {}
-        self._asked: dict[int, Operation] = {}
-        self._boot(Step("start", id, None, None if self._continues() else tuple(sorted(storage.items()))))
+        self._operations: dict[int, Operation] = {}
+        self._boot(Step("start", id, None, None if self._is_restart() else tuple(sorted(storage.items()))))
 
     def deliver(self, source: NodeId, message: Any) -> list[Any]:
         """Deliver `message` from `source`. Return the messages that the node sends, in order."""
         step = Step("deliver", self.id, source, message)
-        return self._tell(step, lambda: self._handle.deliver(source, message, self.now_us))
+        return self._run_step(step, lambda: self._handle.deliver(source, message, self.now_us))
 
     def fire(self, timer: Any = None) -> list[Any]:
         """Fire `timer`, by default the only pending one. Return the messages that the node sends."""
@@ -68,15 +68,15 @@ class ByHand:
             )
         del self.timers[timer]
         step = Step("timer", self.id, None, timer)
-        return self._tell(step, lambda: self._handle.fire(timer, self.now_us))
+        return self._run_step(step, lambda: self._handle.fire(timer, self.now_us))
 
     def invoke(self, f: str, key: Any = None, value: Any = None) -> Operation:
         """Invoke an operation on a client node. Pass the result to ``outcome`` to see how it ended."""
         operation = Operation(self._calls, self.id, self.id, f, key, value)
         self._calls += 1
-        self._asked[operation.id] = operation
+        self._operations[operation.id] = operation
         step = Step("invoke", self.id, None, (f, key, value))
-        self._tell(step, lambda: self._handle.invoke(operation, self.now_us))
+        self._run_step(step, lambda: self._handle.invoke(operation, self.now_us))
         return operation
 
     def restart(self) -> list[Any]:
@@ -86,7 +86,7 @@ class ByHand:
     def _boot(self, step: Step) -> list[Any]:
         self._life += 1
         self.timers = {}
-        return self._tell(step, lambda: self._handle.start(dict(self.storage), self._life, self.now_us))
+        return self._run_step(step, lambda: self._handle.start(dict(self.storage), self._life, self.now_us))
 
     def pass_ms(self, time_ms: float) -> None:
         """Advance the node's clock, without firing any timer."""
@@ -117,19 +117,19 @@ class ByHand:
         """All the node's attributes, private ones too."""
         return self._handle.attributes()
 
-    def _continues(self) -> bool:
+    def _is_restart(self) -> bool:
         """Whether to report this node as a restart: the last node with its id had equal, nonempty storage."""
         same = (taken.node for taken in reversed(trial().taken) if taken.node.id == self.id)
         before = next(same, None)
         return bool(self.storage) and before is not None and before.storage == self.storage
 
-    def _tell(self, step: Step, handler: Any) -> list[Any]:
+    def _run_step(self, step: Step, handler: Any) -> list[Any]:
         """Run one handler, record the step and apply its effects. Return the messages that it sent."""
         before, disk = self._seen, self.storage.copy()
         self.effects = handler()
         if self._records_state:
             self._seen = self._handle.attributes()  # take a snapshot before the next step runs
-        tell = partial(self._told, step, before, self._seen, disk, self.effects)
+        tell = partial(self._describe, step, before, self._seen, disk, self.effects)
         record = HandStep(step, *self._place, self._life, self.now_us, disk, self._seen, self.effects)
         trial().taken.append(Taken(self, step.kind == "start" and step.data is not None, tell, record))
         for effect in self.effects:
@@ -153,7 +153,7 @@ class ByHand:
             case "error", text:
                 raise Broken(f"{self.id} raised {text}")
 
-    def _told(
+    def _describe(
         self, step: Step, before: dict[str, Any], after: dict[str, Any], disk: dict[str, Any],
         effects: list[Effect],
     ) -> Told:  # fmt: skip
@@ -171,7 +171,7 @@ class ByHand:
         ends = {"ok": "completes", "fail": "fails", "info": "gives up on"}
         if effect[0] not in ends:
             return ""
-        asked = self._asked.get(effect[1])
+        asked = self._operations.get(effect[1])
         what = call_text(asked) if asked else f"operation {effect[1]}"
         return f"{ends[effect[0]]} {what}" + (f" with {brief(effect[2])}" if effect[0] == "ok" else "")
 

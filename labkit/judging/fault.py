@@ -18,7 +18,7 @@ ODD_FORM = "your code produced a value that this check cannot interpret"
 
 _KIT = str(Path(__file__).parents[1])
 _CODE = (ModuleType, type, FunctionType, MethodType, BuiltinFunctionType)
-_MISFIT = re.compile(
+_BAD_ARGUMENTS = re.compile(
     r"\(\) (takes |missing \d|got an unexpected|got multiple|got some positional)|invalid keyword argument"
 )
 """Matches Python's messages for a call with wrong arguments. TypeError has no field that identifies these."""
@@ -29,19 +29,21 @@ def own_fault(error: Exception) -> str:
     frames = list(traceback.walk_tb(error.__traceback__))
     if any(frame.f_globals.get("__name__", "").startswith("labkit_program_") for frame, _ in frames):
         return ""
-    if not (isinstance(error, NameError | ImportError) or _lacks_code(error) or _calls_wrongly(error)):
+    if not (
+        isinstance(error, NameError | ImportError) or _is_missing_api(error) or _has_bad_arguments(error)
+    ):
         return ""
-    return f"the check itself crashed in {_place(error)}: {_named(error)}; this is not a bug in your code"
+    return f"the check itself crashed in {_location(error)}: {_named(error)}; this is not a bug in your code"
 
 
 def odd_form(error: Exception) -> str:
     """Return the failure message for an answer whose result has an unexpected type or shape."""
     if isinstance(error, AttributeError) and error.name:
         return f"{ODD_FORM}: got {brief(error.obj)}, expected an object with the attribute {error.name!r}"
-    return f"{ODD_FORM}: {_named(error)} ({_place(error)})"
+    return f"{ODD_FORM}: {_named(error)} ({_location(error)})"
 
 
-def _lacks_code(error: Exception) -> bool:
+def _is_missing_api(error: Exception) -> bool:
     """Whether the error is an AttributeError on an object that the learner's code cannot have returned.
 
     Such objects are modules, classes, functions, and labkit's objects other than messages and enums.
@@ -52,17 +54,17 @@ def _lacks_code(error: Exception) -> bool:
     return isinstance(error.obj, _CODE) or (type(error.obj).__module__.startswith("labkit.") and not is_data)
 
 
-def _calls_wrongly(error: Exception) -> bool:
+def _has_bad_arguments(error: Exception) -> bool:
     """Whether the error is a call with the wrong arguments.
 
     A call with ``*`` unpacking does not count, because its arguments may come from the learner's code.
     """
-    if not isinstance(error, TypeError) or not _MISFIT.search(str(error)):
+    if not isinstance(error, TypeError) or not _BAD_ARGUMENTS.search(str(error)):
         return False
     return not re.search(r"[(,]\s*\*", _frame(error).line or "")
 
 
-def _place(error: Exception) -> str:
+def _location(error: Exception) -> str:
     return f"{Path(_frame(error).filename).name}, line {_frame(error).lineno}"
 
 

@@ -44,15 +44,15 @@ def in_shares(
     if on == "ray":
         from labkit.cluster.tasks import on_ray
 
-        played = on_ray(_play, tasks, shares, "shares", address)
+        results = on_ray(_run_share, tasks, shares, "shares", address)
     else:
-        played = enumerate(_play(*task) for task in tasks)
-    for number, verdicts in played:
+        results = enumerate(_run_share(*task) for task in tasks)
+    for number, verdicts in results:
         told[number] = verdicts
     return [_merged(check, [one[place] for one in told], classes) for place, check in enumerate(checks)]
 
 
-def _play(judge: RunChecks, given: Sequence[Any], part: Share) -> list[dict[str, Any]]:
+def _run_share(judge: RunChecks, given: Sequence[Any], part: Share) -> list[dict[str, Any]]:
     """Run one share in the current process, and return its encoded verdicts."""
     context = copy_context()
     context.run(share.set, part)
@@ -62,7 +62,7 @@ def _play(judge: RunChecks, given: Sequence[Any], part: Share) -> list[dict[str,
 def _failing(told: Iterable[list[dict[str, Any]]]) -> dict[str, int]:
     """Map the name of each check that has failed so far to its first failing experiment."""
     failed = [one for verdicts in told for one in verdicts if one["status"] == "failed"]
-    return {one["name"]: _place(one)[0] for one in sorted(failed, key=_place, reverse=True)}
+    return {one["name"]: _position(one)[0] for one in sorted(failed, key=_position, reverse=True)}
 
 
 def encoded(verdict: Verdict) -> dict[str, Any]:
@@ -97,12 +97,12 @@ def _merged(check: Check, told: list[dict[str, Any]], classes: Mapping[str, type
     """Merge the shares' verdicts on one check: the earliest failure, or else a pass if any share passed."""
     failed = [one for one in told if one["status"] == "failed"]
     passed = [one for one in told if one["status"] == "passed"]
-    first = min(failed, key=_place) if failed else (passed or told)[0]
+    first = min(failed, key=_position) if failed else (passed or told)[0]
     evidence = f"{first['evidence']}; split over {len(told)} tasks" if first["evidence"] else ""
     return decoded(check, {**first, "evidence": evidence}, classes)
 
 
-def _place(told: Mapping[str, Any]) -> tuple[int, int]:
+def _position(told: Mapping[str, Any]) -> tuple[int, int]:
     """Return a failure's position in sequential order, as (experiment number, seed number)."""
     raw = told["counterexample"]
     if raw is None or "experiment" not in raw["setup"]:

@@ -186,15 +186,15 @@ def portfolio(
             _walk(current, untimed, small.walk, played * WALKED // 100 // steps + 1)
             by_priority = replace(small.walk, demotions=2)
             _walk(current, untimed, by_priority, played * BY_PRIORITY // 100 // steps + 1)
-        _play_share(current, timed, under(on_leaders), "targeting leaders", played * ON_LEADERS // 100)
+        _timed_runs(current, timed, under(on_leaders), "targeting leaders", played * ON_LEADERS // 100)
         mixed = under(partial(swarm, kinds=kinds))
-        _play_share(current, timed, mixed, "with mixed faults", played * SWARMED // 100)
+        _timed_runs(current, timed, mixed, "with mixed faults", played * SWARMED // 100)
 
 
 def _expect_recovery(run: Simulation, liveness: Liveness) -> None:
-    chance = Stream(run.seed, "who stays down")
+    rng = Stream(run.seed, "who stays down")
     nodes = run.system.node_ids
-    down = chance.some(nodes)[: chance.below(liveness.down + 1)] if liveness.down else []
+    down = rng.some(nodes)[: rng.below(liveness.down + 1)] if liveness.down else []
     only: list[NodeId] = [id for id in nodes if id not in down]
     met = recovers(run, lambda: liveness.goal(run), liveness.within_ms, only=only)
     named = f"{', '.join(down)} stayed down" if down else "all nodes were back up"
@@ -224,9 +224,9 @@ def _search(current: Trial, experiment: Experiment, small: Small, states: int) -
     number, shares, _ = share.get()
     if _skips(current, experiment) or current.experiments % shares != number:
         return
-    hunts = [(small.bounds, ())] + ([(small.staged, small.stages)] if small.stages else [])
-    for bounds, stages in hunts:
-        bounded = replace(bounds, states_max=min(bounds.states_max, states // len(hunts)))
+    phases = [(small.bounds, ())] + ([(small.staged, small.stages)] if small.stages else [])
+    for bounds, stages in phases:
+        bounded = replace(bounds, states_max=min(bounds.states_max, states // len(phases)))
         try:
             found = search(experiment, bounded, stages)
         except (NotComparable, LookupError) as reason:
@@ -237,7 +237,7 @@ def _search(current: Trial, experiment: Experiment, small: Small, states: int) -
         current.evidence.append(str(found))
 
 
-def _play_share(current: Trial, experiment: Experiment, play: Play, name: str, events: int) -> None:
+def _timed_runs(current: Trial, experiment: Experiment, play: Play, name: str, events: int) -> None:
     """Run timed simulations for about `events` events. The first run's length determines their number."""
     if _skips(current, experiment, is_timed=True):
         return

@@ -36,18 +36,18 @@ def questions(
     names = [name for name in dir(model) if not name.startswith("_") and callable(getattr(model, name))]
     known = len(current.taken)
 
-    def first_wrong(story: Story) -> int:
-        """Run `story` on a new node. Return the number of actions up to the first failure, or 0."""
+    def first_failure(actions: Story) -> int:
+        """Run `actions` on a new node. Return the number of actions up to the first failure, or 0."""
         del current.taken[known:]
-        asked = 0
+        applied = 0
         try:
-            beside, chance = model(program), random.Random(0)
-            for asked, (name, seed) in enumerate(story, 1):  # noqa: B007
-                chance.seed(seed)
-                getattr(beside, name)(chance)
+            instance, rng = model(program), random.Random(0)
+            for applied, (name, seed) in enumerate(actions, 1):  # noqa: B007
+                rng.seed(seed)
+                getattr(instance, name)(rng)
         except Broken as wrong:
             found.append(wrong)
-            return max(asked, 1)
+            return max(applied, 1)
         except Unwritten as missing:
             if not _comes_later(str(missing), current.check.exercise):
                 raise
@@ -56,21 +56,21 @@ def questions(
     found: list[Broken] = []
     count = current.count(nodes)
     for number in range(1, count + 1):
-        story = [(draw.choice(names), draw.getrandbits(32)) for _ in range(longest * number // count)]
-        if first_wrong(story):
-            first_wrong(_shortest(story, first_wrong))
+        actions = [(draw.choice(names), draw.getrandbits(32)) for _ in range(longest * number // count)]
+        if first_failure(actions):
+            first_failure(_shortest(actions, first_failure))
             raise found[-1]
     del current.taken[known:]
 
 
-def _shortest(story: Story, first_wrong: Callable[[Story], int]) -> Story:
+def _shortest(actions: Story, first_failure: Callable[[Story], int]) -> Story:
     """Shrink a failing sequence by removing, one at a time, the actions that the failure does not need."""
-    story = story[: first_wrong(story)]
-    for place in reversed(range(len(story) - 1)):
-        shorter = [*story[:place], *story[place + 1 :]]
-        if asked := first_wrong(shorter):
-            story = shorter[:asked]
-    return story
+    actions = actions[: first_failure(actions)]
+    for place in reversed(range(len(actions) - 1)):
+        shorter = [*actions[:place], *actions[place + 1 :]]
+        if applied := first_failure(shorter):
+            actions = shorter[:applied]
+    return actions
 
 
 def _comes_later(missing: str, exercise: str) -> bool:

@@ -16,7 +16,7 @@ from weakref import WeakKeyDictionary
 from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
 
 _FIXED = frozenset({type(None), bool, int, float, str, bytes, type, property, ModuleType})
-_TELLING = ("builtins", "collections", "itertools")
+_FULL_REPR_MODULES = ("builtins", "collections", "itertools")
 """Modules whose types have a ``repr`` that shows their whole content."""
 
 
@@ -54,7 +54,7 @@ class _Shareable:
         holders = [
             (f"{name}.", vars(value))
             for name, value in names.items()
-            if (type(value) is type and _is_ours(value) and id(value) not in fixed)
+            if (type(value) is type and _is_in_program(value) and id(value) not in fixed)
             or (isinstance(value, FunctionType) and value.__module__ == own)
         ]
         self._named = [("", names), *holders]
@@ -85,16 +85,16 @@ def _parts(prefix: str, names: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
     for name, value in names.items():
         if type(value) is FunctionType:
             if value.__defaults__ or value.__kwdefaults__ or value.__closure__:
-                yield from _around(prefix + name, value, set())
+                yield from _captured(prefix + name, value, set())
         elif type(value) not in _FIXED and not name.startswith("__"):
             yield prefix + name, value
 
 
-def _around(name: str, function: FunctionType, seen: set[int]) -> Iterator[tuple[str, Any]]:
+def _captured(name: str, function: FunctionType, seen: set[int]) -> Iterator[tuple[str, Any]]:
     """Yield the values that a function keeps between calls: default arguments and closure variables."""
     code, defaults = function.__code__, function.__defaults__ or ()
     needs_super_only = code.co_freevars == ("__class__",) and not (defaults or function.__kwdefaults__)
-    if needs_super_only or id(function) in seen or not _is_ours(function):
+    if needs_super_only or id(function) in seen or not _is_in_program(function):
         return
     seen.add(id(function))
     arguments = code.co_varnames[code.co_argcount - len(defaults) : code.co_argcount]
@@ -104,7 +104,7 @@ def _around(name: str, function: FunctionType, seen: set[int]) -> Iterator[tuple
     kept += [(f"the closure variable {variable} of {name}", cell.cell_contents) for variable, cell in cells]
     for inner, value in kept:
         if isinstance(value, FunctionType):
-            yield from _around(inner, value, seen)
+            yield from _captured(inner, value, seen)
         elif type(value) not in _FIXED:
             yield inner, value
 
@@ -114,11 +114,15 @@ def _state(value: Any) -> Any:
     kind = type(value)
     if kind is GeneratorType:
         return repr(value.gi_frame and value.gi_frame.f_locals)
-    if kind.__module__ in _TELLING:
+    if kind.__module__ in _FULL_REPR_MODULES:
         return repr(value.__reduce__() if hasattr(value, "__length_hint__") else value)
-    return repr(getattr(value, "__dict__", None)) if _is_ours(kind) and not isinstance(value, type) else None
+    return (
+        repr(getattr(value, "__dict__", None))
+        if _is_in_program(kind) and not isinstance(value, type)
+        else None
+    )
 
 
-def _is_ours(thing: Any) -> bool:
+def _is_in_program(thing: Any) -> bool:
     """Whether `thing` is defined in the learner's program or in the code that the lab provides."""
     return str(thing.__module__).startswith("labkit_")

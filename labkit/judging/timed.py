@@ -130,7 +130,7 @@ def play_one(
         if saved.setup.get("omitted"):
             _replay_minimized(scenario, saved, cause)
     if violation:
-        _fail_by(scenario, run, violation, cause)
+        _shrink_and_fail(scenario, run, violation, cause)
     current.goals.update(run.goals)
     if not run.events:
         raise NotExercised("the scenario ran no events: advance time with run.run(until_ms)")
@@ -149,7 +149,7 @@ def _replay_minimized(scenario: _Scenario, saved: Counterexample, cause: Any) ->
     if outcome.violation and outcome.cause and (outcome.is_unsafe or is_valid or outcome.cause == cause):
         if outcome.violation.is_unwritten:
             raise Unwritten(outcome.violation.what)
-        _fail_with(scenario, saved, outcome)
+        _record_and_fail(scenario, saved, outcome)
     if cause is None:
         _keep_replayed(scenario, outcome._replace(violation=None))
 
@@ -161,7 +161,7 @@ def _keep_replayed(scenario: _Scenario, outcome: Outcome) -> None:
     scenario.current.replayed = Replayed(scenario.experiment, outcome.run, outcome.violation, rerun)
 
 
-def _fail_by(scenario: _Scenario, run: Simulation, violation: Violation, cause: Any) -> NoReturn:
+def _shrink_and_fail(scenario: _Scenario, run: Simulation, violation: Violation, cause: Any) -> NoReturn:
     """Fail with a short untimed schedule or, if the failure depends on time, a minimized timed run."""
     current, experiment, schedule = scenario.current, scenario.experiment, schedule_of(run.trace)
     pace, duplicates = pace_of(run.trace, run.network.channels), duplicates_of(run.trace)
@@ -180,7 +180,7 @@ def _fail_by(scenario: _Scenario, run: Simulation, violation: Violation, cause: 
         outcome = first if is_same else minimizer.minimize()
         original = {group: len(first.run.injected_of(group)) for group in (FAULTS, OPERATIONS)}
         found = replace(found, setup={**found.setup, "omitted": [], "original": original})
-    _fail_with(scenario, found, outcome)
+    _record_and_fail(scenario, found, outcome)
 
 
 def _is_local(scenario: _Scenario) -> bool:
@@ -188,7 +188,7 @@ def _is_local(scenario: _Scenario) -> bool:
     return isinstance(scenario.current.program or scenario.experiment.program, LocalProgram)
 
 
-def _fail_with(scenario: _Scenario, found: Counterexample, outcome: Outcome) -> NoReturn:
+def _record_and_fail(scenario: _Scenario, found: Counterexample, outcome: Outcome) -> NoReturn:
     """Repeat the run to record the node states, and raise Broken with the resulting counterexample."""
     current, program = scenario.current, scenario.experiment.program
     limit = WATCHED_MAX if current.budget == "public" and _is_local(scenario) else STEPS_MAX

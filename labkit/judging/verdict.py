@@ -234,7 +234,7 @@ def run_trial(current: Trial, program: Program) -> Verdict:
 
 def _verdict(trial: Trial, program: Program) -> Verdict:
     check = trial.check
-    with _under(trial):
+    with _activated(trial):
         try:
             with nothing_shared(program), watched():
                 check.function(program)
@@ -264,7 +264,7 @@ def _verdict(trial: Trial, program: Program) -> Verdict:
 
 
 @contextmanager
-def _under(trial: Trial) -> Iterator[Trial]:
+def _activated(trial: Trial) -> Iterator[Trial]:
     """Make `trial` current, and seed ``random`` so that a program that wrongly uses it is repeatable."""
     token, dice = _trial.set(trial), random.getstate()
     random.seed(f"{trial.base_seed}/{trial.check.name}")

@@ -133,26 +133,26 @@ def _is_library(frame: FrameType | None) -> bool:
 def watched() -> Iterator[None]:
     """Raise StillRunning if a call of the program does not return, and Stopped for an interrupt."""
     alarm = _Watch().alarm
-    is_mine = alarm.start()
+    is_started = alarm.start()
     try:
         with blocking.forbidden():
             yield
     except NeverReturned as stuck:
-        name, lines = _place(stuck)
+        name, lines = _location(stuck)
         why = (
             WAITS if handle.running else f"it loops forever or blocks, or needs over {CPU_S:g} s of CPU time"
         )
         raise StillRunning(f"{name} does not return: {why}\n{lines}") from None
     except KeyboardInterrupt as stop:
-        name, lines = _place(stop)
+        name, lines = _location(stop)
         raise Stopped(f"stopped while {name} was running\n{lines}" if name else "stopped") from None
     finally:
         handle.running = None
-        if is_mine:
+        if is_started:
             alarm.stop()
 
 
-def _place(interrupt: KeyboardInterrupt) -> tuple[str, str]:
+def _location(interrupt: KeyboardInterrupt) -> tuple[str, str]:
     """Return the name of the interrupted call, such as "n1's on_message", and the learner's traceback."""
     trace = interrupt.__traceback__
     while trace is not None and trace.tb_frame.f_code not in CALLS:

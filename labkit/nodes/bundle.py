@@ -195,7 +195,7 @@ def base_module(bundle: Bundle, lab: str = "") -> types.ModuleType:
 
 def run_text(source: str, name: str, namespace: dict[str, Any]) -> None:
     """Execute `source` in `namespace` so that tracebacks find its lines under `name`."""
-    _remember(source, name)
+    _register_source(source, name)
     exec(_compiled(source, name), namespace)
 
 
@@ -232,7 +232,7 @@ def own_sources(sections: Iterable[Section | types.CodeType]) -> tuple[str, ...]
     )
 
 
-def _remember(source: str, name: str) -> None:
+def _register_source(source: str, name: str) -> None:
     """Register `source` in ``linecache`` for tracebacks, unless it is a reference solution."""
     if not name.startswith(REFERENCE):
         linecache.cache[name] = (len(source), None, source.splitlines(keepends=True), name)
@@ -250,7 +250,7 @@ def _load_section(
         if not isinstance(section, Section):
             exec(section, loaded.namespace)
             return
-        _remember(section.source, name)
+        _register_source(section.source, name)
         if not choices and reachable(section.source, loaded.namespace)[0] == section.source:
             exec(_compiled_cell(section.source, name), loaded.namespace)
             return

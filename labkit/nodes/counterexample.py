@@ -90,8 +90,8 @@ class Told:
     @property
     def news(self) -> list[Change]:
         """The state changes, except those that repeat a message or operation already shown for this step."""
-        said = " ".join([str(self.step), *self.sent])
-        return [change for change in self.changes if not _is_said(change[2], said)]
+        shown = " ".join([str(self.step), *self.sent])
+        return [change for change in self.changes if not _is_repeated(change[2], shown)]
 
     @property
     def details(self) -> list[str]:
@@ -101,9 +101,9 @@ class Told:
         return results + note if self.number is None else note + results
 
 
-def _is_said(value: str, said: str) -> bool:
-    """Return whether `value` is a message or operation that already appears in the text `said`."""
-    return bool(re.match(r"(\w+: )?\w+\(", value)) and value.split(": ", 1)[-1] in said
+def _is_repeated(value: str, shown: str) -> bool:
+    """Return whether `value` is a message or operation that already appears in the text `shown`."""
+    return bool(re.match(r"(\w+: )?\w+\(", value)) and value.split(": ", 1)[-1] in shown
 
 
 @dataclass(frozen=True, slots=True)

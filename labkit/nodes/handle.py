@@ -225,14 +225,14 @@ def view(value: Any, opened: set[int] | None = None) -> Any:
         return f"{value.process}: {call_text(value)}" if value.outcome == "info" else str(value)
     if isinstance(value, type):
         return value.__name__  # the repr includes the module name, which changes on every load
-    if opened is not None and id(value) not in opened and _is_helper(value):
+    if opened is not None and id(value) not in opened and _has_default_repr(value):
         opened.add(id(value))
         shown = (f"{name}={_field_text(item, opened)}" for name, item in _fields_of(value))
         return f"{type(value).__name__}({', '.join(shown)})"
     return _ADDRESS.sub("", repr(value))
 
 
-def _is_helper(value: Any) -> bool:
+def _has_default_repr(value: Any) -> bool:
     """Whether `value` has only the default ``repr``, and is neither a node nor a node's storage."""
     kind: type[object] = type(value)
     return kind.__repr__ is object.__repr__ and kind is not object and not issubclass(kind, (Node, Storage))

@@ -168,7 +168,7 @@ class History:
             if op.returned is not None:
                 yield (
                     op.returned,
-                    {**common, "type": op.outcome, "value": _answer(op), "time": op.returned_us},
+                    {**common, "type": op.outcome, "value": _response_value(op), "time": op.returned_us},
                 )
 
     def _respond(self, id: int, outcome: Outcome, result: Any, time_us: int | None) -> None:
@@ -191,7 +191,7 @@ class History:
         return self._position
 
 
-def _answer(operation: Operation) -> Any:
+def _response_value(operation: Operation) -> Any:
     """The ``value`` of an exported response: the result if it is ok, otherwise the argument.
 
     A compare-and-set always exports its arguments, followed by False if the comparison failed.

@@ -88,10 +88,10 @@ def _changes(cls: type) -> Iterator[tuple[str, int]]:
         tree, first = _parsed(function)
         for node in ast.walk(tree):
             by_call = isinstance(node, ast.Attribute) and node.attr in CHANGING
-            by_place = isinstance(node, ast.Subscript) and not isinstance(node.ctx, ast.Load)
-            whose = getattr(node, "value", None) if by_call or by_place else None
-            if isinstance(whose, ast.Attribute):
-                yield whose.attr, first + whose.lineno - 1
+            by_index = isinstance(node, ast.Subscript) and not isinstance(node.ctx, ast.Load)
+            target = getattr(node, "value", None) if by_call or by_index else None
+            if isinstance(target, ast.Attribute):
+                yield target.attr, first + target.lineno - 1
 
 
 def advice_on(function: types.FunctionType) -> list[Finding]:

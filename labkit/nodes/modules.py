@@ -29,9 +29,9 @@ def program_builtins(known: Mapping[str, types.ModuleType]) -> dict[str, Any]:
     """
 
     def import_(name: str, *rest: Any, **more: Any) -> Any:
-        name_of_first = "given" if is_given(name) else name
-        if name_of_first in known:
-            return known[name_of_first]
+        resolved = "given" if is_given(name) else name
+        if resolved in known:
+            return known[resolved]
         return builtins.__import__(name, *rest, **more)
 
     return {**vars(builtins), "__import__": import_, "print": capture_print}

@@ -180,7 +180,7 @@ class Node:
         try:
             least_us, most_us = _limits_us(after_ms, or_up_to_ms)
         except (TypeError, ValueError):
-            raise ValueError(_refused_limits(self.id, name, after_ms, or_up_to_ms)) from None
+            raise ValueError(_delay_error(self.id, name, after_ms, or_up_to_ms)) from None
         if type(name) is not str:
             plain(name, "a timer's name")
         self._effects.append(("set_timer", name, least_us, most_us))
@@ -210,19 +210,19 @@ class Client(Node):
 
     def complete(self, operation: Operation, result: Any = None) -> None:
         """Report that `operation` took effect and returned `result`."""
-        id = _ended(self, operation)
+        id = _operation_id(self, operation)
         self._effects.append(("ok", id, plain(result, f"the result of {operation.f}")))
 
     def fail(self, operation: Operation) -> None:
         """Report that `operation` did not take effect and never will."""
-        self._effects.append(("fail", _ended(self, operation)))
+        self._effects.append(("fail", _operation_id(self, operation)))
 
     def give_up(self, operation: Operation) -> None:
         """Report that the outcome of `operation` is unknown, as it is after a timeout."""
-        self._effects.append(("info", _ended(self, operation)))
+        self._effects.append(("info", _operation_id(self, operation)))
 
 
-def _ended(client: Client, operation: Any) -> int:
+def _operation_id(client: Client, operation: Any) -> int:
     """Return the id of the operation that `client` is ending. Raise TypeError if it is not an Operation."""
     if not isinstance(operation, Operation):
         raise TypeError(
@@ -282,7 +282,7 @@ def _limits_us(after_ms: float, or_up_to_ms: float | None) -> tuple[int, int]:
     return round(after_ms * 1000), round(most_ms * 1000)
 
 
-def _refused_limits(id: NodeId, name: Any, after_ms: Any, or_up_to_ms: Any) -> str:
+def _delay_error(id: NodeId, name: Any, after_ms: Any, or_up_to_ms: Any) -> str:
     """Return the error message for an invalid timer delay."""
     for limit in (after_ms, after_ms if or_up_to_ms is None else or_up_to_ms):
         if not isinstance(limit, (int, float)) or not 0 <= limit <= TIMER_MS_MAX:

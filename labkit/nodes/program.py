@@ -54,7 +54,7 @@ class LocalProgram:
         """Build a program from these node classes and the messages defined in their modules."""
         namespace: dict[str, Any] = {}
         for role in roles:
-            for module in (*_given_beside(role.__module__), role.__module__):
+            for module in (*_sibling_modules(role.__module__), role.__module__):
                 namespace |= vars(sys.modules[module]) if module in sys.modules else {}
         namespace |= {role.__name__: role for role in roles}
         return cls(namespace)
@@ -100,7 +100,7 @@ class LocalProgram:
         return [finding for name in sorted(set(roles)) for finding in findings_in(self.role(name))]
 
 
-def _given_beside(module: str) -> list[str]:
+def _sibling_modules(module: str) -> list[str]:
     """Return the other modules to search for message classes, for a node class defined in `module`.
 
     A lab may split the code that it provides over modules named ``given`` and ``given_*``. If `module` is one

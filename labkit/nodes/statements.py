@@ -93,14 +93,14 @@ def reachable(source: str, names: Container[str]) -> tuple[str, dict[str, str]]:
 
     Also returns the names that stay undefined, each with the missing name that it depends on.
     """
-    defined, beyond, missed = set[str](), list[ast.stmt](), dict[str, str]()
+    defined, skipped, missed = set[str](), list[ast.stmt](), dict[str, str]()
     for use in uses(source):
         if (missing := missing_input(use, names, defined)) and "*" not in defined:
-            beyond.append(use.statement)
+            skipped.append(use.statement)
             missed |= dict.fromkeys(use.made, missing)
         else:
             defined |= use.made
-    return rewritten(source, dict.fromkeys(beyond, "pass")), missed
+    return rewritten(source, dict.fromkeys(skipped, "pass")), missed
 
 
 def missing_input(use: Uses, names: Container[str], more: Container[str] = ()) -> str:

@@ -38,7 +38,7 @@ def _within(value: Any, limit: int) -> str:
     text = _words(value)
     if len(text) <= limit or not is_message(value) or short_form_of(value):
         return cut(text, limit)
-    name, parts = type(value).__name__, _given_fields(value)
+    name, parts = type(value).__name__, _shown_fields(value)
     lengths = sorted(len(_words(part)) for part in parts)
     room = limit - len(name) - 2 * len(parts)
     while len(lengths) > 1 and lengths[0] * len(lengths) <= room:
@@ -88,10 +88,10 @@ def _words(value: Any) -> str:
         return f"({', '.join(map(_words, value))}{',' * (len(value) == 1)})"
     if not is_message(value):
         return words(value)
-    return short_form_of(value) or f"{type(value).__name__}({', '.join(map(_words, _given_fields(value)))})"
+    return short_form_of(value) or f"{type(value).__name__}({', '.join(map(_words, _shown_fields(value)))})"
 
 
-def _given_fields(message: Any) -> list[Any]:
+def _shown_fields(message: Any) -> list[Any]:
     given = [(getattr(message, f.name), f.default) for f in fields(message)]
     while given and given[-1][0] == given[-1][1]:
         given.pop()  # omit trailing fields that have their default values
@@ -165,13 +165,13 @@ def _differences(name: str, before: Any, after: Any, limit: int) -> Iterator[Cha
     elif _are_short(before, after):
         yield whole()
     elif isinstance(before, frozenset) and isinstance(after, frozenset):
-        went, came = (tuple(sorted(some, key=words)) for some in (before - after, after - before))
-        yield from _came_and_went(name, went, came, limit)
+        removed, added = (tuple(sorted(some, key=words)) for some in (before - after, after - before))
+        yield from _added_and_removed(name, removed, added, limit)
     elif isinstance(before, tuple) and isinstance(after, tuple):
-        first = _alike(before, after)
-        last = min(_alike(before[::-1], after[::-1]), len(before) - first, len(after) - first)
-        went, came = before[first : len(before) - last], after[first : len(after) - last]
-        yield from _came_and_went(name, went, came, limit)
+        first = _common_prefix(before, after)
+        last = min(_common_prefix(before[::-1], after[::-1]), len(before) - first, len(after) - first)
+        removed, added = before[first : len(before) - last], after[first : len(after) - last]
+        yield from _added_and_removed(name, removed, added, limit)
     else:
         yield whole()
 
@@ -182,13 +182,15 @@ def _are_short(*values: Any) -> bool:
     return items <= 2 * SHORT_MAX and sum(len(_words(value)) for value in values) <= 2 * SHORT_MAX
 
 
-def _came_and_went(name: str, went: tuple[Any, ...], came: tuple[Any, ...], limit: int) -> Iterator[Change]:
-    for sign, items in (("-", went), ("+", came)):
+def _added_and_removed(
+    name: str, removed: tuple[Any, ...], added: tuple[Any, ...], limit: int
+) -> Iterator[Change]:
+    for sign, items in (("-", removed), ("+", added)):
         if items:
             yield name, "", f"{sign} {cut(', '.join(map(_words, items)), limit)}"
 
 
-def _alike(one: tuple[Any, ...], other: tuple[Any, ...]) -> int:
+def _common_prefix(one: tuple[Any, ...], other: tuple[Any, ...]) -> int:
     """Return the length of the common prefix."""
     pairs = enumerate(zip(one, other, strict=False))
     return next((place for place, (a, b) in pairs if a != b), min(len(one), len(other)))
