@@ -214,7 +214,7 @@ def _decode_float(body: Any, _classes: Mapping[str, type], _depth: int) -> float
 
 def _decode_int(body: Any, _classes: Mapping[str, type], _depth: int) -> int:
     if len(body) > INT_BITS_MAX // 4 + 3:
-        raise ValueError("an int that is too long")
+        raise ValueError(f"an encoded int exceeds the limit of {INT_BITS_MAX} bits")
     return int(body, 16)
 
 

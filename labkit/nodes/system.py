@@ -74,7 +74,7 @@ class System:
             raise ValueError(f"{what}; give each node and client a unique id")
         roles: list[object] = [role for _, role in self.members]
         if classes := [role for role in roles if isinstance(role, type)]:
-            raise TypeError(f'a system names its classes: pass "{classes[0].__name__}", in quotes')
+            raise TypeError(f'System takes class names: pass "{classes[0].__name__}", in quotes')
         if not self.nodes:
             raise ValueError("a system needs at least one node; pass nodes=1 or more")
 
