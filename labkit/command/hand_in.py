@@ -128,13 +128,15 @@ def _lab_and_notebooks(what: Sequence[Argument], current: Path | None) -> tuple[
 def _refuse_unsaved_edits(
     lab: Lab, copies: Sequence[Copy], current: Path | None, is_chosen_by_name: bool
 ) -> None:
-    """Refuse to hand in if the saved answers are older than those that ran in the kernel."""
+    """Raise CourseError if the kernel has run an edited answer that is not in the saved notebook yet."""
     executed = recorder.executed()
     if lab_in(ran.cell for ran in executed) != lab.id:
         return
     if current is not None and is_chosen_by_name and current.resolve() not in [copy.path for copy in copies]:
         return
-    if code := current_code(lab):  # a project: the last cell is generated, and marks the answer classes
+    # In a project lab, a generated last cell marks the required classes as answers. Treat that cell as
+    # executed, so that `unsaved` detects edits to those classes.
+    if code := current_code(lab):
         executed = [] if code.file_text else [*executed, *(Ran(cell, None) for cell in code.cells[-1:])]
     files = [current] if current else [copy.path for copy in copies]
     if edit := unsaved(executed, files):
@@ -165,7 +167,10 @@ def _write(lab: Lab, copies: Iterable[Copy], to: Path | None) -> Path:
 
 
 def _check(lab: Lab, copies: Sequence[Copy], copy: Copy, questions: Sequence[str], budget: str) -> int:
-    """Check each exercise and part of a notebook, print the results, and return how many pass."""
+    """Run the public checks of `copy`, print the results, and return how many `questions` pass.
+
+    A question is an exercise ("9.1") or a group of checks on the whole system ("9.E").
+    """
     print(copy.name, flush=True)
     local = {} if copy.program else local_imports(copy.cells, copy.path.parent)
     imports = {statement for statements in local.values() for statement in statements}
@@ -197,11 +202,12 @@ def _failure(report: Report) -> str:
 
 
 def _with_earlier_answers(lab: Lab, earlier: Sequence[Cell], cells: Sequence[Cell]) -> list[Cell]:
-    """Return `cells` plus the earlier answers that they load with ``use_answers``.
+    """Return `cells` plus the answers from earlier notebooks that they load with ``use_answers``.
 
-    A saved helper is removed if `cells` need it but no submitted notebook defines it, because the grader will
-    not have it. If an answer is missing from the saved ones but is written in `earlier` (the cells of the
-    preceding notebooks), those cells are prepended.
+    The kit stores each answer that passes, together with its helper functions. The grader sees only the
+    submitted notebooks, so two corrections make the result match the grader's. First, a stored helper that
+    `cells` need is removed if no submitted notebook defines it. Second, if an answer was never stored but
+    appears in `earlier` (the cells of the preceding notebooks), those cells are prepended.
     """
     program = list(filter(is_in_program, cells))
     every = (use for cell in (*earlier, *program) for use in parsed(cell.source).every)
@@ -220,6 +226,7 @@ def _defining(cell: Cell, names: frozenset[str]) -> list[ast.stmt]:
 
 
 def _without(cell: Cell, statements: Collection[ast.stmt]) -> Cell:
+    """Return `cell` with each of `statements` replaced by ``pass``."""
     nodes = (
         (node for use in parsed(cell.source).every for node in ast.walk(use.statement)) if statements else ()
     )

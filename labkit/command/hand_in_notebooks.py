@@ -36,7 +36,7 @@ class Copy:
     program: Code | None = None
     """The project's code, if the lab is a project. Code from a separate file is embedded in `data`."""
     classes: str = ""
-    """The text of the cells that define a project's classes."""
+    """The text of the cells that define the node classes that a project lab requires."""
 
     @property
     def answers(self) -> dict[str, str]:
@@ -72,7 +72,7 @@ class LabNotebooks:
             ]
             for name, one in sorted(history.items())
         }
-        """The exercises and parts of each notebook, by its released name."""
+        """The ids that each notebook checks, such as "9.1" or "9.E", by its original file name."""
 
     def choose(self, named: Sequence[Path], current: Path | None) -> list[Copy]:
         """Choose one file for each of the lab's notebooks.
@@ -121,7 +121,7 @@ class LabNotebooks:
                     self.warnings.append(f"Not included: {error}")
 
     def _read(self, path: Path) -> Copy:
-        while True:  # Jupyter may save the file between two reads
+        while True:  # retry if Jupyter saves the file while it is being read
             data = path.read_bytes() if path.is_file() else b""
             cells = [self._with_released_id(cell) for cell in read_notebook(path)]
             if data == path.read_bytes():
@@ -141,7 +141,7 @@ class LabNotebooks:
         return copy
 
     def _with_released_id(self, cell: Cell) -> Cell:
-        """Restore an id that an editor has replaced, by matching the cell's text, as the grader does."""
+        """Return `cell` with its original id, if an editor replaced it. Like the grader, match by text."""
         return (
             replace(cell, id=self._ids.get(cell_digest(cell.source), cell.id))
             if kind_of(cell.id) == OWN

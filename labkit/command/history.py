@@ -1,4 +1,8 @@
-"""``labkit check-history``: add ``--picture`` to the history checker, which may not import ``figures``."""
+"""``labkit check-history``: check a recorded history for consistency, and optionally draw it.
+
+``labkit.consistency.formats`` implements the command. This module supplies the drawing function for
+``--picture``, because that package is not allowed to import ``labkit.figures``.
+"""
 
 from __future__ import annotations
 

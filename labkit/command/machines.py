@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 
 class Machine(NamedTuple):
-    """A platform, how clusters run on it, and its test status (`seen`)."""
+    """A platform, its Python versions and how it runs clusters. `seen` says how far it has been tested."""
 
     name: str
     python: str

@@ -1,7 +1,8 @@
-"""The nbval collector for course notebooks. It always runs the released check cells, in strict mode.
+"""Collect a course notebook's cells as pytest items, by extending the nbval plugin.
 
-Plain nbval runs whatever the file contains. A check cell that was edited, deleted or tagged
-``raises-exception`` would then count as passed. The grader's plugin builds on these classes.
+Plain nbval runs whatever the file contains, so a check cell that was edited, deleted or tagged
+``raises-exception`` would count as passed. These classes run the original check cells instead, in strict
+mode, where a failed check raises an exception. The grader's plugin builds on them.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ class CourseCell(IPyNbCell):
 
 
 class CourseCheck(CourseCell):
-    """The pytest item that runs the check cell of one exercise or part."""
+    """The pytest item that runs one ``check(...)`` cell."""
 
     def repr_failure(self, excinfo: Any) -> str:
         """Return the check's report as the student would see it, or else nbval's failure message."""
@@ -64,9 +65,9 @@ class CourseNotebook(IPyNbFile):
     cells: Sequence[Cell]
     """The notebook's cells, in order. A final extra entry may hold a project's file, and is not executed."""
     checks: Mapping[str, str]
-    """The released check cells, by id."""
+    """The original source of each check cell, by cell id."""
     first: Sequence[Cell] = ()
-    """Cells to run before the notebook's own."""
+    """Extra cells to run before the notebook's first cell."""
 
     def collect(self) -> Iterator[pytest.Item]:
         """Yield a test item per code cell. Check cells that the student deleted are run at the end."""
@@ -83,7 +84,7 @@ class CourseNotebook(IPyNbFile):
         yield from (self._check(len(self.cells) + 1, id, source) for id, source in waiting.items())
 
     def setup(self) -> None:
-        """Start a kernel of the current environment, whichever kernel the notebook asks for."""
+        """Start a kernel of the current environment, ignoring the kernel that the notebook names."""
         self._ran: list[str] = []
         self.kernel = self._new_kernel()
         self.setup_sanitize_files()

@@ -35,7 +35,7 @@ def _ours(path: Path, parent: pytest.Collector) -> CourseNotebook | None:
     try:
         cells = read_notebook(path)
     except ValueError:
-        return None  # nbval reports it
+        return None  # nbval's collector will report the unreadable file
     if not (checks := _released_checks(cells)):
         return None
     if parent.config.option.nbval_cell_timeout == NBVAL_TIMEOUT_S:
@@ -57,7 +57,7 @@ def _released_checks(cells: list[Cell]) -> dict[str, str]:
 
 
 def _marks(cells: list[Cell]) -> set[str]:
-    """Return the features that identify a notebook: released cell ids, check calls and exercise ids."""
+    """Return the features that identify a notebook: original cell ids, check calls and exercise ids."""
     checks = [cell.source.strip() for cell in cells if cell.source.startswith("check(")]
     answers = [id for cell in cells for id in answered_in(cell.source)]
     return {*(cell.id for cell in cells if kind_of(cell.id) != "own"), *checks, *answers}

@@ -25,7 +25,9 @@ def main(argv: Sequence[str]) -> int:
     given, rest = _parser().parse_known_args(argv)
     named, options = _split(rest)
     folder, source = _folder(named, given.fresh), course_source(given.source)
-    if folder == source != _source() and not named:  # do not work inside a handout: a download replaces it
+    # The course folder that was found is the instructor's handout itself. Use a separate folder, because
+    # downloading the next handout would overwrite the learner's work.
+    if folder == source != _source() and not named:
         folder = (source.parent if Path.cwd().is_relative_to(source) else Path.cwd()) / COURSE
     if (folder / "grading" / "__main__.py").exists():  # a clone is updated with git
         if given.fresh:
@@ -48,7 +50,7 @@ def course_source(named: Path | None = None) -> Path:
     chosen = named or os.environ.get("LABKIT_SOURCE")
     source = Path(chosen or _source()).resolve()
     labs = [lab for lab in lab_folders(source) if not chosen or uses_labkit(lab)]
-    if not labs:  # updating from an empty source would delete the learner's given code
+    if not labs:  # updating from an empty source would delete the labs' code from the learner's folder
         raise CourseError(
             f"{source} has no labs that you can read, so nothing was changed. "
             "The source (--from or LABKIT_SOURCE) must be the folder that contains the course's labs/."
@@ -112,7 +114,10 @@ def _takes_value(option: str) -> bool:
 
 
 def _folder(named: str, fresh: Path | None) -> Path:
-    """The named folder, else the course near the notebook or the current directory, else a new one."""
+    """Choose the course folder: `named`, or else an existing copy, or else a new folder.
+
+    An existing copy is searched for around the notebook `fresh`, and then around the current directory.
+    """
     if named:
         return Path(named).resolve()
     found = course_around(*([fresh.parent] if fresh else []), Path.cwd()) or renamed_course(Path.cwd())

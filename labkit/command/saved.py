@@ -40,10 +40,11 @@ class SavedNotebook:
         self._order = RunOrder(cells, given, project.milestones if project else ())
 
     def report(self, question: str, budget: str) -> Report:
-        """Check an exercise or part, and return the report.
+        """Run the checks of `question`, such as "9.1" or "9.E", and return the report.
 
-        First use the program as it stands at the check cell. If that fails, include the changes in later
-        cells, and finally try without scratch code. A fallback that is used adds a warning.
+        Up to three versions of the program are tried: without the changes that cells below the check cell
+        make, with those changes, and without the student's top-level experiments. If the report comes from
+        the second or third version, it includes a warning.
         """
         if self._code and (report := self._code.report(question)):
             return report
@@ -67,7 +68,7 @@ class SavedNotebook:
 
 
 def check_notebook(path: Path, budget: str) -> int:
-    """Print a report on each exercise and part in a saved notebook; exit status 0 if all passed."""
+    """Print a report for each check in a saved notebook. Return 0 if all of them pass, or else 1."""
     cells, lab = [] if path.suffix == ".py" else read_notebook(path), _lab_of(path)
     project = project_of(lab)
     if not cells and not (project and path.name == project.file and path.exists()):
@@ -96,7 +97,7 @@ def check_notebook(path: Path, budget: str) -> int:
 
 
 def asked_in(cells: Iterable[Cell]) -> dict[str, bool]:
-    """Map each exercise and part of a notebook, in order, to whether its check has ``should="fail"``.
+    """Map each id in a ``check`` or ``@exercise`` call to whether its check has ``should="fail"``.
 
     >>> asked_in([Cell("", '@exercise("1.3")'), Cell("", 'check("0.C", should="fail")')])
     {'1.3': False, '0.C': True}

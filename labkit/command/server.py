@@ -22,7 +22,7 @@ ALIASES = {"--notebook-dir": ROOT_DIR}
 
 
 def start(labs: Path, options: Sequence[str]) -> int:
-    """Run JupyterLab until it is shut down. On a hub, say which page to open instead."""
+    """Run JupyterLab until it is shut down. On JupyterHub, print which page to open instead."""
     if "JUPYTERHUB_API_URL" in os.environ:
         print(f"JupyterLab is already running on this hub: open {labs / FIRST_PAGE} in its file browser.")
         print("If it opens as plain text, right-click it and choose Open With > Markdown Preview.")

@@ -47,7 +47,7 @@ def main() -> int:
     from jupyter_core.paths import SYSTEM_CONFIG_PATH
     from jupyterhub.singleuser import main as serve
 
-    SYSTEM_CONFIG_PATH.append(str(SETTINGS))  # the lowest priority, as in labkit lab
+    SYSTEM_CONFIG_PATH.append(str(SETTINGS))  # last on the path, so that the user's settings override ours
     # Use a non-login shell in terminals. A login shell reads /etc/profile, which resets PATH.
     shell = f"--ServerApp.terminado_settings=shell_command={os.environ.get('SHELL') or '/bin/sh'}"
     has_own = any(word.startswith("--ServerApp.terminado_settings") for word in sys.argv)
@@ -88,7 +88,9 @@ def prepare(folder: Path) -> Path:
             if notices:
                 files.write(labs / UPDATES_PAGE, _page(notices, has_course=True))
             return labs / (FIRST_PAGE if all(notice.routine for notice in notices) else UPDATES_PAGE)
-        if os.path.isfile(labs / FIRST_PAGE):  # the student can still read their work and open a terminal
+        # The updates page could not be written. Open the course anyway, so that the student can read their
+        # work and use a terminal.
+        if os.path.isfile(labs / FIRST_PAGE):
             return labs / FIRST_PAGE
     page = Path(tempfile.mkdtemp(prefix="labkit-"), UPDATES_PAGE)
     page.write_bytes(_page(notices, has_course=False))

@@ -1,4 +1,7 @@
-"""The debugger's what-if actions: list those that are possible after a step, and execute them on a branch."""
+"""List and execute the debugger's what-if actions, such as dropping a message or crashing a node.
+
+An action starts or extends a *branch*: an alternative continuation of the recorded run.
+"""
 
 from __future__ import annotations
 

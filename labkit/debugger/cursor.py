@@ -126,7 +126,10 @@ class Cursor:
         return self.move(self.stops(to), -1, self.name_of(to))
 
     def move(self, stops: Sequence[int], direction: int, name: str) -> Self:
-        """Go to the next (`direction` > 0) or previous index in sorted `stops`. Errors call them `name`."""
+        """Go to the next (`direction` > 0) or previous step among `stops`, a sorted list of step indexes.
+
+        If there is none, raise DebuggerError. Its message describes the wanted step as `name`.
+        """
         at = bisect_right(stops, self.position) if direction > 0 else bisect_left(stops, self.position) - 1
         if not 0 <= at < len(stops):
             side = "after" if direction > 0 else "before"
@@ -166,7 +169,7 @@ class Cursor:
     def _changes(self, node: NodeId, path: tuple[Any, ...], storage: bool) -> list[int]:
         found = self.timeline.changes_of(node, path, storage=storage)
         if not found and not self.timeline.changes_of(node, path[:1], storage=storage):
-            # unlike state(), this also works while the node is down
+            # Read the attributes from the timeline, because self.state() is empty for a crashed node.
             last_seen = self.timeline.state(node, self.position).attributes
             known = self.storage(node) if storage else last_seen or self.state(node)
             kind = "saved value" if storage else "attribute"

@@ -22,7 +22,7 @@ from labkit.nodes.telling import cut
 from labkit.runs.disk import Damage
 
 Reload = Callable[[Setup, tuple[type[Node], ...]], tuple[Setup, str]]
-"""A function that updates a setup to the current code or the given classes, and adds a note for the user."""
+"""A callback for ``rerun``. It returns a ``Setup`` that uses the edited code, and a note for the user."""
 
 
 class Debugger(Cursor):
@@ -59,7 +59,10 @@ class Debugger(Cursor):
         return Lines(possible_actions(self.timeline, self.position))
 
     def deliver(self, message: int) -> Self:
-        """Deliver the message with this number. On non-FIFO links, even a lost or delivered one works."""
+        """Deliver the message with this number.
+
+        Unless links are FIFO, you can also deliver a message that was lost or has already been delivered.
+        """
         return self.act(Action("deliver", (message,)))
 
     def drop(self, message: int) -> Self:

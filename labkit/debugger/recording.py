@@ -129,13 +129,16 @@ def stepper_at(timeline: Timeline, setup: Setup, index: int) -> Stepper:
 
 
 def timeline_of(stepper: Stepper, steps: list[Step], prefix: Timeline | None = None) -> Timeline:
-    """Build a timeline from the `steps` that `stepper` has executed, and apply the end-of-run test."""
+    """Build a timeline from the `steps` that `stepper` has executed.
+
+    If no invariant was violated, also run the check's assertions on the final state (``setup.judge``).
+    """
     violation, note = stepper.violation, ""
     failed_at = len(steps) - 1 if violation else None
     if violation is None and stepper.setup.judge:
         try:
             violation = stepper.setup.judge(stepper)
-        except Exception as error:  # the end-of-run test may assume a complete run of its scenario
+        except Exception as error:  # the assertions may crash on a run that is incomplete
             note = f"The check's final test could not be applied here ({type(error).__name__}: {error})."
     history = replace(stepper.history, operations=list(stepper.history.operations))
     return Timeline(stepper.trace.nodes, steps, history, stepper.setup, violation, failed_at, note, prefix)

@@ -23,7 +23,10 @@ AS_PAIRS = " Dicts are shown as (key, value) pairs."
 def record_step_check(
     program: Program, trace: Trace, history: History, taken: Sequence[Any], violation: Violation | None
 ) -> Timeline:
-    """Build the timeline of a step check's `trace`. `taken` has one ``HandStep`` per handler call."""
+    """Build the timeline of a step check's `trace`.
+
+    `taken` has one ``HandStep`` per handler call, which records the event and the node's resulting state.
+    """
     snapshots = _snapshots(program, taken)
     handlers = zip(taken, snapshots or [one.attributes for one in taken], strict=True)
     steps, numbering = with_logged_states(split(trace, {})[0], {}), Numbering()
@@ -57,7 +60,7 @@ def _snapshots(program: Program, taken: Sequence[Any]) -> list[dict[str, Any]] |
                 return None
             invoked[id] *= one.life > 1
             handles[id].start(dict(one.storage), one.life, one.now_us)
-        elif id not in handles:  # the node's start step was truncated from a long test case
+        elif id not in handles:  # a long test case records only its last steps, so the boot is missing
             return None
         elif step.kind == "deliver":
             handles[id].deliver(step.source, step.data, one.now_us)

@@ -32,7 +32,7 @@ class Setup:
 
     ``calls`` has each client's operations, each with the earliest time at which it is invoked. ``unchecked``
     is a warning that a branch or a rerun cannot apply some of the original check's assertions. ``is_hidden``
-    marks a run from a hidden check, for which the warning also applies to the original run.
+    marks a run from a check that only the grader has. The warning then applies to the original run too.
     """
 
     program: Program
@@ -66,7 +66,7 @@ class Stepper(Runtime):
         self.in_flight: dict[int, Event] = {}
         self.messages: dict[int, Event] = {}
         self.states = {id: NodeState() for id in self._members}
-        self._time_us = 0  # also kept in untimed runs, to order pending events
+        self._time_us = 0  # orders the pending events, even if the nodes have no clock
         self._arrivals: dict[int, int] = {}
         self._free_at: dict[NodeId, int] = {}
         self._cuts: frozenset[Ends] = frozenset()
@@ -201,7 +201,7 @@ class Stepper(Runtime):
     def _step(self, detail: Any) -> Iterator[None]:
         """Build a ``Step`` from the events logged inside the block, and store it in ``_taken``."""
         first = len(self._rows)
-        with redirect_stdout(io.StringIO()) as output:  # catch prints that do not go through capture_print
+        with redirect_stdout(io.StringIO()) as output:  # catch output that was not logged as an event
             yield
         event, *effects = map(event_of, self._rows[first:])
         effects += [
@@ -257,7 +257,7 @@ class Stepper(Runtime):
         else:
             if event.data not in member.calls[member.waiting :]:
                 member.calls = (*member.calls[: member.waiting], event.data, *member.calls[member.waiting :])
-            # a rerun on edited code may have skipped earlier operations
+            # Jump to this operation, since a rerun on edited code may have skipped earlier ones.
             member.waiting = member.calls.index(event.data, member.waiting)
             self._invoke(member)
 
@@ -284,7 +284,7 @@ class Stepper(Runtime):
         self._free_at[member.id] = self._time_us + (0 if first else round(self.system.gap_ms * 1000))
 
     def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
-        if not self._is_following:  # a recorded step lists its own losses
+        if not self._is_following:  # during a replay, follow() drops the messages that were lost
             for number, sent in list(self.in_flight.items()):
                 if is_lost((sent.node, sent.peer or "")):
                     self._drop(number)

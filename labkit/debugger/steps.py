@@ -49,7 +49,7 @@ class Step:
     event: Event
     effects: list[Event] = field(default_factory=list)
     detail: Any = None
-    """The event's entry in ``Runtime.fault_details``."""
+    """Data for replaying a fault: a crash's disk damage, or the cut links and the clock settings."""
     row: int = 0
     """The event's index in the original trace."""
     before: NodeState = NodeState()  # noqa: RUF009 - immutable
@@ -190,7 +190,7 @@ def split(trace: Trace, details: Mapping[int, Any]) -> tuple[list[Step], list[in
     """Split `trace` into steps without node states. Also return the step index of each trace event."""
     steps: list[Step] = []
     owners: list[int] = []
-    latest: dict[NodeId, int] = {}  # in a real cluster, the events of different nodes interleave
+    latest: dict[NodeId, int] = {}  # each node's latest step; a real cluster interleaves nodes' events
     for row, event in enumerate(trace):
         owner = _owner(event, steps, latest)
         if owner is None:

@@ -79,7 +79,7 @@ class Timeline:
         return max(0, bisect_right(self.steps, row, key=lambda step: step.row) - 1)
 
     def cuts(self, index: int) -> frozenset[Ends]:
-        """The links that are cut after a step, as far as the run has recorded them."""
+        """Return the links cut after step `index`, or an empty set if the run did not record them."""
         count = bisect_right(self._by_node[""], index)
         conditions = self.steps[self._by_node[""][count - 1]].detail if count else None
         return conditions[0] if conditions else frozenset()
@@ -87,7 +87,7 @@ class Timeline:
     def nodes_near(self, steps: Iterable[Step], limit: int) -> list[NodeId]:
         """Choose the nodes to display for `steps`: all of them, if there are at most `limit`.
 
-        Otherwise choose the nodes involved in `steps`, plus the servers if those number at most `limit`.
+        Otherwise choose the nodes involved in `steps`, and add all servers if there are at most `limit`.
         """
         servers = self.setup.system.node_ids if self.setup else ()
         wanted = {id for step in steps for event in step.events for id in (event.node, event.peer)}

@@ -44,7 +44,7 @@ def snapshot(value: Any, previous: Any = MISSING, parents: tuple[int, ...] = ())
     """A deep copy of `value` that shares its unchanged parts with the `previous` snapshot."""
     if type(value) in _SCALARS or is_message(value) or isinstance(value, _IMMUTABLE):
         return value
-    # top level: skip the whole-dict comparison, which would compare each attribute twice
+    # Handle the top-level dict item by item. Comparing it as a whole first would compare each item twice.
     if not parents and type(value) is type(previous) is dict:
         fields = _snapshot_items(value, previous, (id(value),))
         is_same = list(fields) == list(previous) and all(map(is_, fields.values(), previous.values()))
@@ -68,7 +68,7 @@ def snapshot(value: Any, previous: Any = MISSING, parents: tuple[int, ...] = ())
 def _equal(one: Any, other: Any) -> bool:
     try:
         return (one == other) is True
-    except Exception:  # such as an array, or a student's __eq__ that expects its own class
+    except Exception:  # == may raise for an array, or in a student's __eq__ that expects one class
         return False
 
 

@@ -210,7 +210,10 @@ class View:
             yield from self._rows(node, is_storage, (*path, part), subscript(value, part), item, changed)
 
     def _options(self) -> list[Any]:
-        """Return the what-if buttons by subject. If there are too many, omit those of the oldest messages."""
+        """Return the what-if buttons, grouped by the message, timer or node that they act on.
+
+        If there are too many, the buttons for the oldest messages are omitted.
+        """
 
         def button(action: Action) -> tuple[str, int]:
             return action.method.capitalize(), self._link(self.debugger.act, action)

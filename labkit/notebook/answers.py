@@ -73,7 +73,9 @@ def remember(lab: Lab, what: str, name: str, value: Any) -> None:
 
 
 def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
-    """Save an answer that passed, for later notebooks. If `exercise` is a part, save every answer.
+    """Save the answer to `exercise`, which has passed its checks, for use in later notebooks.
+
+    An id such as "9.E" checks all answers together, so all of them are saved.
 
     The cells that the learner added are saved with each answer, because it may call helpers defined there.
     """
@@ -123,25 +125,25 @@ def course_sources(lab: Lab) -> list[str]:
 
 
 def _solution_folders(lab: Lab) -> list[Path]:
-    package = find_spec(SOLUTIONS.name)  # wherever Python finds it, such as after pip install --user
+    package = find_spec(SOLUTIONS.name)  # it may be installed elsewhere, as with pip install --user
     installed = map(Path, package.submodule_search_locations or ()) if package else ()
     return [place / lab.folder.name for place in (lab.root / "grading", *installed, SOLUTIONS)]
 
 
 def program(lab: Lab) -> Bundle:
-    """Bundle a lab's whole program for later labs to build on, with the answers that ``find`` selects."""
+    """Bundle a lab's provided code with the answers that ``find`` selects, for later labs to build on."""
     cells = [cell for id in lab.questions() if id[-1].isdigit() for cell in find(lab, id)[1]]
     sections = program_cells([Cell(f"setup-{lab.id}-0", SETUP), *cells])
     return Bundle(lab.given_source, tuple(sections), bases(lab.given_source, lab.root))
 
 
 def bases(given: str, root: Path) -> tuple[tuple[str, Bundle], ...]:
-    """Return the programs of the earlier labs that the source `given` loads, as in ``earlier_lab("09")``."""
+    """Return (lab id, program) for each ``earlier_lab("09")`` call in `given`, a lab's provided source."""
     return tuple((id, program(load_lab(id, root))) for id in earlier_labs(given))
 
 
 def earlier_labs(given: str) -> list[str]:
-    """Return the ids of the labs that the source `given` loads with ``earlier_lab``.
+    """Return the lab ids in the ``earlier_lab`` calls in `given`, the source code that a lab provides.
 
     >>> earlier_labs('raft = earlier_lab("09")'), earlier_labs('raft = earlier_lab("09", quiet=True)')
     (['09'], ['09'])
@@ -155,7 +157,9 @@ def earlier_labs(given: str) -> list[str]:
 def _read(lab: Lab) -> dict[str, Any]:
     """Read a lab's record. A corrupt file is renamed to ``.damaged`` and treated as empty."""
     path, in_course = _path(lab), lab.root / ".labkit" / "answers" / f"{lab.id}.json"
-    if not os.path.exists(path) and os.access(in_course, os.R_OK):  # the course may now be read-only
+    # If the course folder has become read-only, `path` is under ~/.labkit. Fall back on the answers that were
+    # saved in the course folder before that.
+    if not os.path.exists(path) and os.access(in_course, os.R_OK):
         path = in_course
     if is_marked() or not os.path.exists(path):
         return dict(EMPTY)

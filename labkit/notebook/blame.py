@@ -1,8 +1,8 @@
-"""Fault localization: find the exercise that makes a part's check fail.
+"""Fault localization: find the exercise that makes a check of the whole system fail.
 
-An answer may pass its own checks and still break a part. If the reference solutions are available, each one
-replaces the learner's answer in turn, and the first that makes the check pass identifies the exercise.
-Nothing is reported if no single replacement is enough, or if the solutions are not available.
+An answer may pass its exercise's checks and still break the system. Each of the learner's answers is replaced
+in turn by its reference solution, and the first replacement that makes the check pass identifies the
+exercise. Nothing is reported if no single replacement is enough, or if the solutions are not available.
 """
 
 from __future__ import annotations

@@ -1,9 +1,12 @@
-"""Read notebooks, and select the cells that form the learner's program. The grader uses the same rule.
+"""Read notebooks, and select the cells that form the learner's program, for both the kit and the grader.
 
-A released cell's id has the form ``<kind>-<lab>-<rest>``: ``ex-01-3`` holds exercise 1.3, and ``check-09-E``
-the check of part 9.E. The program consists of the setup, given and exercise cells and every cell that the
-learner added, in order. Checks, hints, predictions, runs and charts are excluded. A cell that contains
-``@exercise`` is an answer whatever its id, because some front ends replace ids with new ones or with URIs.
+A *released* cell is one that came with the notebook. Its id has the form ``<kind>-<lab>-<rest>``: ``ex-01-3``
+holds exercise 1.3, and ``check-09-E`` checks *part* 9.E, the system that several answers form together. Cells
+of the kind ``given`` hold code that the lab provides.
+
+The program consists of the setup, given and exercise cells and every cell that the learner added, in order.
+Checks, hints, predictions, runs and charts are excluded. A cell that contains ``@exercise`` is an answer
+whatever its id, because some front ends replace ids with new ones or with URIs.
 
 Notebooks are parsed as plain JSON, so nbformat is not needed. They are never executed, repaired or written.
 """
@@ -26,7 +29,7 @@ OWN = "own"
 PROGRAM_KINDS = ("setup", "given", "ex", OWN)
 RELEASED_ID = re.compile(r"(setup|given|ex|check|hint|predict|run|cluster|chart|text)-(\d\d)-(\w+)")
 OUTCOME_SUFFIX = "_outcome"
-"""The id of an outcome cell is the id of the experiment above it, with this suffix."""
+"""A cell that reveals an experiment's outcome has the id of the experiment's cell, plus this suffix."""
 ANSWER = re.compile(
     r"""^[ \t]*(?:>>> |In \[\d+\]: )?@exercise\(\s*["'](\d{1,2}\.\d{1,2})["']""", re.MULTILINE
 )

@@ -1,5 +1,8 @@
 """``check`` and ``replay``: run an exercise's checks on the learner's program, and report the result.
 
+A *bundle* is the source code of that program. A *part*, such as "9.E", is a group of checks on the system
+that several answers form together. A *milestone* is a graded stage of a project lab.
+
 Errors in the learner's code are reported, never raised, and nothing is written to stderr. In strict mode
 (LABKIT_STRICT=1, nbval or nbgrader), a check that does not pass shows its report and raises CheckFailed.
 """
@@ -53,7 +56,7 @@ def check(
     Whatever your handlers ``print`` appears under the step that printed it, up to five lines per step.
     If no step of a counterexample printed, the report shows the first steps of the check that did.
 
-    ``should="fail"`` is for a given system that is wrong on purpose: the check is expected to fail.
+    ``should="fail"`` is for a provided example that is wrong on purpose: the check is expected to fail.
     ``on="ray"`` spreads the runs over all cores, or over the Ray cluster at `address`, and gives the
     same verdict.
     """
@@ -130,7 +133,7 @@ def check_bundle(
     for number, one in enumerate(found, 1):
         if ticker:
             ticker.running(number, len(found), one.title)
-        is_first = not any(verdict.counterexample for verdict in verdicts)  # minimize only the first
+        is_first = not any(verdict.counterexample for verdict in verdicts)  # only one gets minimized
         subject = judged[one.runtime]
         verdicts += (run_check(one, subject, budget=budget, replaying=replaying, minimize=is_first),)
     for verdict in verdicts:
@@ -167,7 +170,8 @@ def _blamed(lab: Lab, bundle: Bundle, report: Report, budget: str) -> Iterator[s
     """Yield a message that names the exercise that makes a part fail, if one can be identified."""
     failed = report.verdicts[-1]
     if failed.counterexample is None or failed.passed or failed.check.runtime != "simulation":
-        return  # this includes code that killed a worker process: rerunning it here would kill the kernel
+        # This also skips code that killed its worker process, which would kill the kernel if run here.
+        return
 
     def passes(changed: Bundle) -> bool:
         found, judge = _judge(lab, changed, report.exercise, budget)
@@ -189,7 +193,8 @@ def check_in_shares(
     given = (str(lab.root), lab.id, bundle.encoded(), exercise, budget)
     verdicts = in_shares(share_of, given, found, program.classes, address=address)
     for place, verdict in [pair for pair in enumerate(verdicts) if pair[1].counterexample][:1]:
-        if verdict.counterexample and verdict.counterexample.setup.get("kind") == "run":  # minimize it here
+        # The Ray tasks do not minimize counterexamples, so replay the first one here to minimize it.
+        if verdict.counterexample and verdict.counterexample.setup.get("kind") == "run":
             again = run_check(found[place], program, budget=budget, replaying=verdict.counterexample)
             verdicts[place] = again if again.status == "failed" else verdict
     for verdict in verdicts:

@@ -10,7 +10,10 @@ from pathlib import Path
 RECORD = Path(".labkit", "course.json")
 """The file that tracks the copied course files. ``labkit lab`` creates it before it copies anything."""
 LEGACY_RECORD = Path(".labkit", "laid.json")
-"""The predecessor of ``RECORD``. It is never modified, so an older labkit does not revert newer updates."""
+"""The file that older versions of labkit use instead of ``RECORD``.
+
+It is never modified, so that running an older labkit does not revert newer updates.
+"""
 HANDOUT = Path("labs", ".handout")
 """A marker file in an instructor's handout, and in every folder that was copied or updated from one."""
 IMPORTS_LABKIT = re.compile(rb"(?m)^(from|import) labkit\b")
@@ -35,7 +38,7 @@ def lab_folders(folder: Path) -> list[Path]:
 
 
 def uses_labkit(lab: Path) -> bool:
-    """Whether the lab's given code or checks import labkit."""
+    """Whether the lab's ``given.py`` or ``checks.py`` imports labkit."""
     for name in ("checks.py", "given.py"):
         with suppress(OSError):
             if IMPORTS_LABKIT.search((lab / name).read_bytes()):

@@ -46,9 +46,10 @@ def dataset_path(name: str) -> Path:
 
 
 def one_way_ms(places: Mapping[str, str]) -> dict[tuple[str, str], float]:
-    """Return one-way link delays, given each member's region: half of the measured round-trip time.
+    """Return the one-way delay between each pair of nodes. `places` maps node ids to cloud regions.
 
-    The data has no separate measurement for each direction. Two members in the same region have no entry.
+    The delay is half the measured round-trip time, since the data has no one-way measurements. Pairs in the
+    same region are omitted.
     """
     with dataset_path("region_round_trips").open(encoding="utf-8", newline="") as file:
         rows = list(csv.DictReader(file))

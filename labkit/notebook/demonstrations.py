@@ -46,7 +46,7 @@ def your_code() -> Iterator[None]:
         yield
     except (NotImplementedError, Unwritten) as error:
         stops.report(str(error))
-    except NotAnOption:  # from reveal(), if a wrong answer produces an outcome that is not listed
+    except NotAnOption:  # reveal() raises this if buggy code produces an outcome that is not an option
         print("Your code produced a result that is not among the options. Pass the check above first.")
 
 

@@ -48,7 +48,8 @@ def doubts(executed: Iterable[Ran], file: Path | None, classes: Iterable[str] = 
     used |= {*classes, *(name for part in nested for name in part.read)}
     given = {name for key, module in list(sys.modules.items()) if is_given(key) for name in vars(module)}
     yield from RunOrder([ran.cell for ran in executed], given).misplaced()
-    known = [ran for ran in program if ran.when is not None]  # without an id, an edited cell appears twice
+    # Ignore cells that ran without an id: two versions of one such cell would look like two cells.
+    known = [ran for ran in program if ran.when is not None]
     for name in sorted(_defined_twice(known) & used):
         yield f"{name} is defined in two cells, and only the last one counts. Remove or rename one."
     for name in local_imports([ran.cell for ran in program], Path()):
@@ -122,7 +123,8 @@ def _defined_twice(program: Iterable[Ran]) -> set[str]:
     for ran in program:
         parts = [part for part in uses(ran.cell.source) if not isinstance(part.statement, IMPORTS)]
         last = {name: p for p in parts if not is_method(p.statement) for name in p.made - p.needed}
-        for name, part in last.items():  # ``n += 1`` and ``f = cache(f)`` build on the first definition
+        # `last` omits statements such as ``n += 1`` or ``f = cache(f)``, which only update a definition.
+        for name, part in last.items():
             texts.setdefault(name, set()).add(ast.unparse(part.statement))
     return {name for name, different in texts.items() if len(different) > 1}
 

@@ -42,7 +42,7 @@ def use_answers(*exercises: str) -> None:
 
 
 def earlier_lab(id: str, *, quiet: bool = False) -> types.ModuleType:
-    """Load an earlier lab's program, for a ``given.py`` that builds on it: ``raft = earlier_lab("09")``.
+    """Load an earlier lab's program, so that another lab can build on it: ``raft = earlier_lab("09")``.
 
     During a check, this returns the copy that is bundled with the program under test. Otherwise it prints
     that lab's unsolved exercises. With `quiet` it prints nothing, and the calling lab must report them.

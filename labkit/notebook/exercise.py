@@ -1,9 +1,11 @@
 """The ``@exercise`` decorator, and the record of the cells that the kernel has executed.
 
-``@exercise("9.1", into=Raft)`` makes a function a method of a given class; without ``into``, it stays a plain
-function. In a notebook it patches the notebook's class, so that other cells can use the method. While a
-bundle loads, it patches the bundle's copy of the class. If an exercise leaves the design to the learner,
-``@exercise`` decorates a whole node class.
+``@exercise("9.1", into=Raft)`` adds a function as a method to a class that the lab provides; without
+``into``, it stays a plain function. If an exercise leaves the design to the learner, ``@exercise`` decorates
+a whole node class.
+
+A check collects the source of the executed cells in a *bundle*, and loads it into a fresh namespace. The
+decorator therefore runs in both places: it patches the notebook's class, and later the bundle's copy of it.
 """
 
 from __future__ import annotations
@@ -76,7 +78,7 @@ def exercise(id: str, into: type | None = None) -> Callable[[F], F]:
 
 
 def unwritten(id: str) -> Any:
-    """A placeholder for the method of exercise `id` in a given class. It raises NotImplementedError."""
+    """Return a placeholder for the method that exercise `id` asks for. It raises NotImplementedError."""
 
     def stub(*_: Any, **__: Any) -> Any:
         raise NotImplementedError(f"Exercise {id}: not written yet")
@@ -111,7 +113,7 @@ def _listing(owner: str, things: Iterable[Any]) -> str:
 def _uses_bare_super(function: Any) -> bool:
     """Whether `function` calls ``super()`` without arguments, which only works inside a class body."""
     if "super" not in function.__code__.co_names:
-        return False  # fast path: every check reloads all answers
+        return False  # avoid disassembly, since this runs for every answer on every check
     steps = [step for step in dis.get_instructions(function) if step.opname not in ("PRECALL", "PUSH_NULL")]
     bare = any(one.argval == "super" and (two.opname, two.arg) == ("CALL", 0) for one, two in pairwise(steps))
     return bare and "__class__" not in function.__code__.co_freevars
@@ -147,7 +149,7 @@ class Recorder:
         return tuple(program_cells(self.cells()))
 
     def cells(self) -> list[Cell]:
-        """Return all cells in execution order, but with setup and given cells always first."""
+        """Return the cells in execution order, except that the lab's setup and provided code come first."""
         ran = [ran.cell for ran in self._cells.values()]
         return sorted(ran, key=lambda cell: kind_of(cell.id) not in ("setup", "given"))
 
@@ -161,7 +163,7 @@ class Recorder:
         return tuple(doubts(self._cells.values(), notebook_file(shell) if shell else None, classes))
 
     def _released_id(self, source: str) -> str | None:
-        """Return the id of the released cell with exactly this source, if there is one."""
+        """Return the id of the course cell with this source, from the notebooks in the working directory."""
         if not self._released:
             for path in Path.cwd().glob("*.ipynb"):
                 self._released |= _released_cells(path)
@@ -169,7 +171,7 @@ class Recorder:
 
 
 def _answer_id(source: str) -> str:
-    """Return the released cell id of the exercise that `source` answers, or "" if it answers none."""
+    """Return the cell id, such as ``ex-01-3``, of the exercise that `source` answers, or "" if none."""
     lab, _, number = (answered_in(source) or [""])[0].partition(".")
     return f"ex-{int(lab):02d}-{number}" if lab else ""
 
@@ -197,7 +199,7 @@ def current_bundle(lab: Lab) -> Bundle:
 
 
 def current_code(lab: Lab) -> Code | None:
-    """Return a project's code, from its source file or the executed cells; None if `lab` is no project."""
+    """Return a project lab's code, from the learner's file or the executed cells; None for other labs."""
     if (project := project_of(lab)) is None:
         return None
     shell, saved = notebook_shell(), []
@@ -217,7 +219,8 @@ def record_cells() -> None:
         return
     shell._labkit_records = True
     sys.meta_path.append(GivenFinder())
-    for source in shell.history_manager.input_hist_raw[1:-1]:  # raw input, because In has magics translated
+    # Use the raw history, because IPython's ``In`` list has magics already translated to Python.
+    for source in shell.history_manager.input_hist_raw[1:-1]:
         recorder.note(source, None)
     pending = Pending(_is_not_run)
     # A widget callback may reach an unwritten exercise between cells. Do not blame the next cell for it.
@@ -229,7 +232,7 @@ def _is_not_run(id: str) -> bool:
     try:
         code = current_code(lab := lab_of(id))
         return code.unwritten == NOT_RUN_ADVICE if code else id in not_run(lab, recorder.sections())
-    except CourseError:  # a stub outside the course
+    except CourseError:  # the exercise does not belong to any lab of this course
         return False
 
 

@@ -1,4 +1,8 @@
-"""Save, find and load counterexamples, and identify the check that produced each one."""
+"""Save, find and load counterexamples, and identify the check that produced each one.
+
+Learners have only the *public* checks. A counterexample in the grader's feedback may come from a *hidden*
+check, which only the grader has.
+"""
 
 from __future__ import annotations
 
@@ -75,7 +79,10 @@ def _of_exercise(path: Path, exercise: str) -> Path:
 
 
 def _newest(lab: Lab, exercise: str) -> Path:
-    """Find the exercise's newest counterexample by file time. Older releases did not record the latest."""
+    """Return the exercise's newest counterexample file, by modification time.
+
+    This is the fallback for failures saved by older versions of labkit, which did not record the latest one.
+    """
     for path in sorted(folder(lab).glob("*.json"), key=lambda path: path.stat().st_mtime_ns, reverse=True):
         with suppress(OSError, ValueError, KeyError, TypeError):
             if json.loads(path.read_text(encoding="utf-8"))["check"] == exercise:
@@ -107,7 +114,7 @@ def _find_check(checks: list[Check], program: LocalProgram, example: Counterexam
 
 
 def checks_of(lab: Lab, loaded: Loaded, exercise: str) -> list[Check]:
-    """The public checks of an exercise or part."""
+    """Return the public checks with this id, such as "9.1" or "9.E". Raises CourseError if there are none."""
     found = [check for check in lab.load_checks(loaded.given) if check.exercise == exercise]
     if not found:
         raise CourseError(

@@ -71,6 +71,9 @@ def notebooks_in(path: Path) -> dict[str, bytes]:
 
 
 def _read(archive: zipfile.ZipFile, name: str) -> bytes:
-    """Read a member, up to one byte over the size limit, so that the notebook reader rejects a large one."""
+    """Read a file from the archive, truncated to one byte more than the notebook size limit.
+
+    The extra byte lets ``read_notebook`` detect and reject a file that is too large.
+    """
     with archive.open(name) as file:
         return file.read(NOTEBOOK_BYTES_MAX + 1)

@@ -56,8 +56,8 @@ def advice_when_stuck(lab: Lab, exercise: str) -> str:
 
 def _available(lab: Lab, exercise: str) -> tuple[list[str], str]:
     """Return the hints that the learner may see, and a notice if any hints are withheld."""
-    # nbgrader puts a handout outside the course folder, so `lab` refers to the installed copy.
-    # Prefer the handout in the working directory if it withholds hints.
+    # nbgrader puts an assignment outside the course folder, so `lab` is the installed copy with all hints.
+    # Use the assignment's hints file, in the working directory, if the instructor withholds hints there.
     beside = Lab(lab.id, Path.cwd())
     with suppress(CourseError, OSError):  # an unrelated file may have the hint file's name
         if beside.withheld_hints() and exercise in beside.hints():
@@ -107,7 +107,8 @@ def progress() -> Any:
     """Show which exercises you have passed in each lab, and suggest the next step along the prerequisites."""
     labs: dict[str, Lab] = {}
     for folder in sorted((course_root() / "labs").glob("[0-9][0-9]_*/")):
-        labs.setdefault(folder.name[:2], Lab(folder.name[:2], folder))  # a copy sorts after its original
+        # If the learner duplicated a lab's folder, use the original, whose name sorts first.
+        labs.setdefault(folder.name[:2], Lab(folder.name[:2], folder))
     if not labs:
         return Text("No labs found.")
     places = {id: _places(lab) for id, lab in labs.items()}
@@ -129,7 +130,7 @@ def progress() -> Any:
 
 def _progress_in(lab: Lab, listing: Listing, places: dict[str, tuple[str, int]]) -> LabProgress:
     def position(question: str) -> tuple[float, str, int]:
-        """Return a sort key. Notebooks sort by their lowest exercise number, since they may be renamed."""
+        """Return a sort key. Order notebooks by their first exercise, since file names may have changed."""
         notebook, offset = places[question]
         numbers = [id.partition(".")[2] for id, (name, _) in places.items() if name == notebook]
         return min((int(n) for n in numbers if n.isdigit()), default=float("inf")), notebook, offset
@@ -147,7 +148,7 @@ def _places(lab: Lab) -> dict[str, tuple[str, int]]:
     paths += sorted(set(lab.folder.glob("*.ipynb")) - set(paths))  # renamed by the learner
     texts = {}
     for path in paths:
-        with suppress(OSError):  # such as an editor's lock file, which is a dangling link
+        with suppress(OSError):  # skip unreadable files, such as an editor's dangling lock symlink
             texts[path.name] = path.read_text(encoding="utf-8", errors="replace")
     places = {}
     for id in lab.questions():

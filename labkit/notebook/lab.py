@@ -1,7 +1,8 @@
-"""Locate the course and its labs on disk, and load a lab's given code, checks and hints.
+"""Locate the course and its labs on disk, and load a lab's provided code, checks and hints.
 
-Files are loaded by path under unique module names. In a lab's checks, ``from given import ...`` resolves to
-the same module object that the program under test uses.
+The code that a lab provides to learners is called *given* code, after its file ``given.py``. Files are loaded
+by path under unique module names. In a lab's checks, ``from given import ...`` resolves to the same module
+object that the program under test uses.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ SOLUTIONS = PACKED.parents[1] / "labkit_solutions"
 """The reference solutions, if a self-study learner has installed them (grading/pyproject.toml)."""
 HINTS_FILE = "hints.json"
 WITHHELD_KEY = "withheld"
-"""In a handout's hints file, the entry that lists the numbers of the withheld hints."""
+"""The key in the hints file that lists the numbers of the hints that an instructor has withheld."""
 
 
 class CourseError(Exception):
@@ -88,7 +89,7 @@ class Lab:
         return files_of(self.folder, name)
 
     def questions(self) -> list[str]:
-        """Return the ids of the exercises and parts that have public checks, by parsing the check files."""
+        """Return the ids that have public checks, such as "9.1" and "9.E", by parsing the check files."""
         named = [name for path in self.files("checks") for name in _judged_in(path.read_bytes())]
         return list(dict.fromkeys(named))
 
@@ -147,7 +148,7 @@ def load_lab(id: str | int, root: Path | None = None) -> Lab:
 
 
 def lab_of(exercise: str, root: Path | None = None) -> Lab:
-    """The lab that exercise "9.1" (or part "9.E") belongs to."""
+    """Return the lab that an id such as "9.1" or "9.E" belongs to."""
     found = re.fullmatch(r"(\d{1,2})\.\w+", exercise) if isinstance(exercise, str) else None
     if not found:
         raise CourseError(f'{exercise!r} is not an exercise number; pass a string such as "1.3"')

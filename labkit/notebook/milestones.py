@@ -1,4 +1,7 @@
-"""``load_project`` and ``check_project``: import a project's code, and check all of its milestones."""
+"""``load_project`` and ``check_project``: import a project's code, and check all of its milestones.
+
+A *project* is a lab in which the learner writes one whole program. It is graded in stages, the *milestones*.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ def load_project() -> types.ModuleType:
     current code. If you have not started, the result is the starter code.
     """
     lab, project = _current()
-    given = types.ModuleType("given")  # reuse the given classes that the notebook has already imported
+    given = types.ModuleType("given")  # reuse the lab's classes that the notebook has already imported
     for path in lab.files("given"):
         vars(given).update({n: v for n, v in vars(import_module(path.stem)).items() if n[:2] != "__"})
     loaded = Bundle().load_given(given=given)
@@ -30,7 +33,7 @@ def load_project() -> types.ModuleType:
         raise ProjectError("\n".join(loaded.problems))
     for warning in (*loaded.omissions, *loaded.problems):
         print(f"! {warning}")
-    loaded.namespace["__reload__"] = load_project  # for the debugger's rerun()
+    loaded.namespace["__reload__"] = load_project  # the debugger's rerun() calls this to load edited code
     return import_module(loaded.namespace["__name__"])
 
 

@@ -10,7 +10,11 @@ from labkit.notebook.prerequisites import GROUPS, Listing, ancestors
 
 @dataclass(frozen=True)
 class LabProgress:
-    """One lab's questions in order, the ones that have passed, and when its answers were last saved."""
+    """A learner's progress in one lab.
+
+    `questions` lists the ids that the lab checks, such as "9.1", in order. `passed` holds those that have
+    passed, and `saved_at` is the Unix time at which the lab's progress was last saved.
+    """
 
     listing: Listing
     questions: Sequence[str]
@@ -40,7 +44,7 @@ def suggested_labs(labs: Mapping[str, LabProgress]) -> list[str]:
     """Return the unfinished labs that the learner is ready for, with the best suggestion first.
 
     The most recently used lab comes first, followed by core labs, projects and electives. A prerequisite
-    counts as done if the learner has started a lab that requires it, or if the handout omits it. Skipped
+    counts as done if the learner has started a lab that requires it, or if the course omits it. Skipped
     work is suggested only when nothing else is left.
     """
     listings = {id: lab.listing for id, lab in labs.items()}

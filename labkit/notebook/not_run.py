@@ -54,7 +54,8 @@ def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:
         for v in report.verdicts
     )
     warnings = report.warnings
-    if pending and any(UNDEFINED.search(v.what) for v in verdicts):  # the answer may be undefined
+    # An undefined name may come from one of the cells that have not been run.
+    if pending and any(UNDEFINED.search(v.what) for v in verdicts):
         warnings += (f"Written but {NOT_RUN}: {', '.join(pending)}. Run those cells first.",)
     return replace(report, verdicts=verdicts, warnings=warnings)
 

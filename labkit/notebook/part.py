@@ -1,4 +1,6 @@
-"""Run a part's checks in two worker processes, and stream the verdicts up to the first failure.
+"""Run a group of checks in two worker processes, and stream the verdicts up to the first failure.
+
+This is used for slow checks of a whole system, such as "9.E", which the course calls a *part*.
 
 Each worker loads the program from source and runs one check at a time; the kernel only dispatches and
 displays. Forking would be faster, but would copy a kernel whose other threads may hold locks. Verdicts are
@@ -38,9 +40,11 @@ def verdicts(
 ) -> Iterator[tuple[Verdict, str]]:
     """Yield each check's verdict and printed output, in order, up to and including the first failure.
 
-    Each worker loads the program with ``check.judge_of(*given)``. No workers are used on Windows, in a
-    browser, or if a check needs a real cluster, which this process must own. In those cases, `judge` runs
-    the checks in this process.
+    `given` holds the arguments for ``labkit.notebook.check.judge_of``, which each worker calls to load the
+    program. `classes` holds the message classes for decoding the workers' counterexamples.
+
+    On Windows, in a browser, or if a check needs a real cluster (which this process must manage), no workers
+    are started. Instead, `judge` runs each check in this process.
     """
     with ExitStack() as stack:
         alone = sys.platform in ("win32", "emscripten") or any(c.runtime != "simulation" for c in checks)

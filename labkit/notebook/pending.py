@@ -2,7 +2,7 @@
 
 A run stops when it reaches an unwritten exercise, so any chart, table or verdict computed from it is wrong. A
 cell is affected if one of its runs stopped, or if it reads a variable that an affected cell computed. Only
-the output of released cells is replaced, never that of cells that the learner added.
+cells that came with the notebook have their output replaced, never cells that the learner added.
 """
 
 from __future__ import annotations

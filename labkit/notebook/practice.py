@@ -50,7 +50,11 @@ def practice(lab: str | int, number: int | None = None, *, answer: Any = None) -
 
 @dataclass(frozen=True, order=True, slots=True)
 class _Seen:
-    """A question's history, as a sort key: new ones come first, then skipped, then least recently seen."""
+    """A student's history with one question.
+
+    The sort order puts unseen questions first, then skipped ones, then answered ones. Within each group, the
+    least recently seen comes first.
+    """
 
     answered: bool = False
     turn: int = 0
@@ -123,7 +127,7 @@ class Practice:
         return widget_state(self)
 
     def _history(self) -> list[_Seen]:
-        """Return each question's history. Strict mode ignores saved history, so tests are reproducible."""
+        """Return each question's history. Automated runs ignore the saved history, to be reproducible."""
         saved = {} if is_strict() else answers.kept(self.lab).get("practice", {})
         for key in self._keys:
             match saved.get(key):

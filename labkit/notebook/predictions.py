@@ -95,7 +95,7 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
     """
     asked = _asked.get(key)
     if asked is None:
-        if is_strict():  # every cell above has run, so the key is wrong
+        if is_strict():  # an automated run executes all cells in order, so the key must be wrong
             raise CourseError(f"no question above has key={key!r}; known keys: {', '.join(_asked) or 'none'}")
         return Text(f"Run the cell with the question ({key}) first, then run this cell again.")
     outcome, guess = asked.option(outcome), asked.guess()

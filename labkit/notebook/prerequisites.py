@@ -1,4 +1,4 @@
-"""A lab's group and prerequisites, read from the ``lab.toml`` in its folder."""
+"""Read a lab's group (core, project or elective) and its prerequisites from its ``lab.toml``."""
 
 from __future__ import annotations
 
@@ -50,7 +50,10 @@ def read_listing(folder: Path) -> Listing:
 
 
 def read_listings(folders: Mapping[str, Path]) -> dict[str, Listing]:
-    """Read the listings by lab id. If none exist (an old handout), each lab requires the previous one."""
+    """Read the listings by lab id.
+
+    Old copies of the course have no ``lab.toml`` files. In those, each lab requires the previous one.
+    """
     listings = {id: read_listing(folder) for id, folder in folders.items()}
     if not any((folder / LISTING_FILE).exists() for folder in folders.values()):
         listings |= {id: replace(listings[id], requires=[before]) for before, id in pairwise(sorted(folders))}

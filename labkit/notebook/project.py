@@ -1,7 +1,8 @@
-"""Projects: one program, written in notebook cells or in one file, which every milestone checks.
+"""Find and prepare a student's program in a project lab.
 
-``Project.code`` selects that program. The notebook, the command line and the grader all use it, and then
-treat the result like the cells of any other lab.
+In a *project*, the student writes one whole program, either in notebook cells or in one Python file. It is
+graded in stages, the *milestones*. The notebook, the command line and the grader all select the program with
+``Project.code``, and then treat the result like the cells of any other lab.
 """
 
 from __future__ import annotations
@@ -52,13 +53,13 @@ class Code:
     """If the student has not started, the message that says so. `cells` then holds the starter code."""
 
     def bundle(self, given: str, bases: tuple[tuple[str, Bundle], ...] = ()) -> Bundle:
-        """Bundle the program with the source of the given code. Raises ProjectError if it cannot be run."""
+        """Bundle the program with `given`, the lab's provided code. Raises ProjectError if it cannot run."""
         if self.problem:
             raise ProjectError(self.problem)
         return Bundle(given, tuple(program_cells(self.cells)), bases)
 
     def ordered(self, given: Collection[str]) -> Sequence[Cell]:
-        """Return the cells in dependency order. `given` holds the names that the given code defines.
+        """Return the cells in dependency order. `given` holds the names that the lab provides.
 
         Students can run cells in any order, so a cell may depend on one below it. The generated cell that
         marks the answers stays last.
@@ -118,7 +119,7 @@ class Project:
         ]
 
     def redefined(self, cells: Iterable[Cell]) -> list[str]:
-        """The required classes that have different definitions in the cells."""
+        """Return the names of required classes that the cells define more than once, with different code."""
         found = {(one.name, ast.dump(one)) for one in self._replacing(cells)}
         return [name for name in self.classes if sum(name == one for one, _ in found) > 1]
 

@@ -1,4 +1,4 @@
-"""The student's file in a project: find it, read it, and embed it in a notebook for handing in."""
+"""Find and read a student's Python file for a project lab, and embed it in the notebook for submission."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def programs_in(project: Project, folder: Path) -> Iterator[Path]:
 
 
 def may_be_program(name: str) -> bool:
-    """Whether this is the name of a Python file other than a lab's given code and checks.
+    """Whether this is the name of a Python file other than a lab's provided code and checks.
 
     >>> [may_be_program(name) for name in ("raft (1).py", "raft.py.txt", "given.py", "checks_b_log.py")]
     [True, True, False, False]

@@ -28,7 +28,7 @@ BEFORE_STEPS, AFTER_STEPS = (MINIMIZED, FAULTS), (LAST_PROGRESS, FINAL_STATE)
 WHAT_MAX = 600
 """The maximum length of a failure message, which can be very long if it compares two node states."""
 PRINTING_STEPS = 5
-"""Outside a counterexample, ``check`` shows printed output for this many steps; ``replay`` shows more."""
+"""The number of steps whose ``print`` output ``check`` lists if no counterexample shows such output."""
 LINES_MAX, PASSED_MAX = 60, 110
 """A report longer than LINES_MAX lines omits details and steps.
 
@@ -40,10 +40,10 @@ LONG_FROM = 160
 
 @dataclass(frozen=True)
 class Report:
-    """The verdicts on one exercise or part. It displays as text, or as HTML with a diagram.
+    """The verdicts from one ``check(...)`` call. It displays as text, or as HTML with a diagram.
 
-    ``left`` counts a part's checks that are still to run, or were skipped after a failure. A ``whole`` report
-    shows every step.
+    ``left`` counts the checks that are still to run, or were skipped after a failure. If ``whole`` is true,
+    the report shows every step of the counterexample instead of only the last ones.
     """
 
     exercise: str

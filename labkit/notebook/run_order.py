@@ -2,6 +2,8 @@
 
 A cell below a check cannot change the names that the check has already used. A saved notebook is therefore
 graded without such changes first, and with them only if that fails.
+
+A *question* is the id that a check cell passes to ``check``, such as "9.1" or "9.E".
 """
 
 from __future__ import annotations
@@ -56,7 +58,7 @@ def without_scratch_code(bundle: Bundle) -> tuple[Bundle, str] | None:
     for section, source, choices in zip(bundle.sections, sources, selection.choices, strict=True):
         cell = parsed(source)
         dropped = [cell.every[n] for n, one in choices.items() if one.run and ANSWER not in one.changed]
-        for use in cell.kept:  # such as ``last = table.pop()``
+        for use in cell.kept:  # also drop unused assignments with side effects: ``last = table.pop()``
             is_unused = isinstance(use.statement, ast.Assign) and use.made and not use.made & selection.needed
             dropped += [use] if is_unused and mutations.changed(use) & selection.needed else []
         quotes += [quoted(section.name, source, use.statement.lineno) for use in dropped]
@@ -72,8 +74,8 @@ def without_scratch_code(bundle: Bundle) -> tuple[Bundle, str] | None:
 class RunOrder:
     """Static analysis of how a notebook's cell order affects its checks.
 
-    `given` holds the names that the given code defines. A project's `milestones` all grade the same program,
-    so they all use the position of the last milestone's check cell.
+    `given` holds the names that the lab's provided code defines. `milestones` lists the questions of a
+    project lab. They all grade the same program, so they all use the position of the last one's check cell.
     """
 
     def __init__(self, cells: Sequence[Cell], given: Collection[str], milestones: Sequence[str] = ()) -> None:
@@ -82,7 +84,7 @@ class RunOrder:
         self._changes: dict[str, list[Change]] = {}
 
     def last_question(self) -> str:
-        """The exercise or part of the last check cell; "" if there is none."""
+        """Return the question of the last check cell, or "" if there is none."""
         checks = (exercise_of(cell.id) for cell in reversed(self.cells) if kind_of(cell.id) == "check")
         return next(filter(None, checks), "")
 

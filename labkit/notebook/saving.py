@@ -30,7 +30,7 @@ def drop_dead_widgets(model: dict[str, Any], **_: Any) -> None:
 
 
 def _is_course(notebook: dict[str, Any]) -> bool:
-    """Whether any cell has a released id, either as its own id or in nbgrader's metadata."""
+    """Whether any cell has a course id such as ``ex-01-3``, in its ``id`` field or nbgrader's metadata."""
     for cell in notebook.get("cells", []):
         nbgrader = cell.get("metadata", {}).get("nbgrader")
         ids = cell.get("id"), nbgrader.get("grade_id") if isinstance(nbgrader, dict) else None

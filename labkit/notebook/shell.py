@@ -1,6 +1,6 @@
 """Information about the running notebook: its IPython shell, current cell, file and lab folder.
 
-Executed cells are recorded in ``exercise``, not here.
+Executed cells are recorded by ``labkit.notebook.exercise``.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class GivenFinder:
     """The last finder on ``sys.meta_path``. If ``import given`` fails, it explains where ``given.py`` is."""
 
     def find_spec(self, name: str, *_: Any) -> None:
-        """Raise a helpful ModuleNotFoundError for a module of given code, and ignore all others."""
+        """Raise a helpful ModuleNotFoundError for a lab's ``given`` modules, and ignore all others."""
         if is_given(name):
             raise ModuleNotFoundError(_where_given_is(name), name=name)
 

@@ -1,7 +1,7 @@
 """``start_cluster(...)``: run the notebook's current program as real processes, with a single call.
 
 Where processes are not available (in a browser, or with LABKIT_CLUSTER=recorded), the cell shows a
-recording that was made with the lab, and says so.
+recorded run that ships with the lab, and prints a notice.
 """
 
 from __future__ import annotations
@@ -97,7 +97,10 @@ def _save_at_end(cluster: Any, path: Path) -> None:
 
 
 def _as_given(bundle: dict[str, Any]) -> dict[str, Any]:
-    """Strip all answers, including those of earlier labs, because every learner gets the recordings."""
+    """Return an encoded program without any answers, including the answers to earlier labs.
+
+    Recordings are distributed to learners, so they must not contain solutions.
+    """
     bases = [[id, _as_given(base)] for id, base in bundle.get("bases", ())]
     return {**bundle, "sections": []} | ({"bases": bases} if bases else {})
 
@@ -119,7 +122,7 @@ class Recorded:
     def __init__(self, recording: Any) -> None:
         self._recording, self.system, self.trace = recording, recording.system, recording.trace
         self.history, self.violation, self.finished = recording.history, recording.violation, True
-        self.now_ms, self.network = 0.0, Network("recorded")  # for the panel: no link is cut
+        self.now_ms, self.network = 0.0, Network("recorded")  # the control panel reads these
         self.lag_ms, self.is_closed = 0.0, True
 
     @waiting
@@ -141,7 +144,7 @@ class Recorded:
         return self._recording.observations.get(id, {})
 
     def observations(self, *ids: str) -> dict[str, dict[str, Any]]:
-        """Return the final observable states of these members, or of all members."""
+        """Return the final observable states of these nodes or clients; by default, of all."""
         return {id: self.observe(id) for id in ids or self._recording.observations}
 
     def recording(self) -> Any:

@@ -14,7 +14,10 @@ from labkit.notebook.report import Steps
 
 
 class _NotWritten(AssertionError, Unwritten):
-    """Raised if a check reaches an unwritten exercise. A test fails; ``your_code`` shows a notice instead."""
+    """Raised if a check reaches an unwritten exercise.
+
+    pytest treats it as a failed assertion. In a notebook, ``with your_code():`` turns it into a notice.
+    """
 
 
 def verify(check: Callable[[Program], object], *classes: type[Node], seed: object = 0) -> str:
@@ -53,10 +56,14 @@ def verify(check: Callable[[Program], object], *classes: type[Node], seed: objec
 
 
 def _require_exploration() -> None:
-    """Fail if model checking explored nothing. Unlike a lab, a test has no other checks to rely on."""
+    """Raise if the check ran nothing, or if its model checking was skipped.
+
+    A lab tolerates skipped model checking because its other checks still run. ``verify`` runs only one check.
+    """
     current = trial()
     for evidence in current.evidence:
         if evidence.startswith(SEARCH_SKIPPED):
             raise Undecided(evidence)
-    if not (current.evidence or current.taken or current.drawn):  # questions() only sets `drawn`
+    # A check that only calls ``questions()`` records no evidence or steps, but it uses the seed (`drawn`).
+    if not (current.evidence or current.taken or current.drawn):
         raise NotExercised("the check ran nothing; call walks, scenarios, all_orders or by_hand in it")

@@ -1,6 +1,7 @@
-"""Copy the learner's files, ``labs/`` and ``datasets/``, to a folder, or update them there.
+"""Copy the course's ``labs/`` and ``datasets/`` to a learner's folder, or update them there.
 
-Every step is atomic and idempotent, so running an interrupted update again completes it.
+The source is the installed course or a *handout*: a copy that an instructor has prepared for a class, which
+may omit some labs. Every step is atomic and idempotent, so running an interrupted update again completes it.
 """
 
 from __future__ import annotations
@@ -40,10 +41,11 @@ def learners_files(course: Path) -> dict[str, Path]:
     """
     unwanted = UNWANTED - {"answers.json"} if (course / HANDOUT).exists() else UNWANTED
     found = [path for tree in TREES for path in sorted((course / tree).rglob("*"))]
-    found = [path for path in found if not path.match("lab??-hand-in.zip")]  # these contain answers
+    # Never distribute someone's answers: skip submission archives and solutions to project labs.
+    found = [path for path in found if not path.match("lab??-hand-in.zip")]
     labs = (Lab(folder.name[:2], folder) for folder in lab_folders(course))
     programs = {lab.folder / project.file for lab in labs if (project := project_of(lab))}
-    found = [path for path in found if path not in programs]  # a project's file also has answers
+    found = [path for path in found if path not in programs]
     inside = {path.relative_to(course): path for path in found if path.is_file()}
     wanted = {name.as_posix(): path for name, path in inside.items() if not unwanted.intersection(name.parts)}
     return {name: path for name, path in wanted.items() if not SYSTEM_FILES.search(name)}
@@ -121,7 +123,10 @@ def _follows_handout(course: Path, folder: Path) -> bool:
 
 
 def _sources(course: Path, folder: Path) -> dict[str, Path]:
-    """Return the files to copy, by relative path, including repairs to labs that a handout omits."""
+    """Return the files to copy, by relative path.
+
+    If `folder` has an incomplete lab that the handout omits, that lab's files come from the installed course.
+    """
     if _follows_handout(course, folder):
         delivered = {lab_of(name) for name in read_record(folder).delivered}
         return repairs(learners_files(course), folder, apart_from=delivered)
@@ -180,7 +185,7 @@ class _Update:
         record.save(self.folder)
 
     def _obsolete(self) -> list[str]:
-        """The files that were delivered earlier and have been removed from the course since."""
+        """Return the files that an earlier update copied, but that the course no longer contains."""
         if _follows_handout(self.course, self.folder):
             return []
         absent = sorted(self.record.known.keys() - self.sources.keys())
@@ -229,7 +234,7 @@ class _Update:
             yield Notice(f"{name} is no longer part of the course. It was kept; delete it when you like.")
         elif target.is_file():
             target.unlink()
-            with suppress(OSError):  # only if it is empty
+            with suppress(OSError):  # rmdir fails unless the folder is now empty
                 target.parent.rmdir()
         del self.record.known[name]
         self.record.delivered.pop(name, None)

@@ -1,5 +1,7 @@
 """The three-way merge of a learner's notebook with a new release of it.
 
+A *released* cell is one that came with the course, as opposed to one that the learner added.
+
 - A released cell that the learner has not edited is updated or removed to match the release.
 - Cells that the learner edited or added are always kept.
 - A released cell that the learner deleted is not restored.
@@ -34,9 +36,9 @@ class Merged:
     """Conflicts: cells that both the release and the learner changed. The learner's version was kept."""
     removed: list[str] = field(default_factory=list)
     orphaned: list[str] = field(default_factory=list)
-    """Edited by the learner and removed by the release. They are now the learner's own cells."""
+    """Cells that the learner edited and the release removed. They are kept as if the learner added them."""
     own: list[str] = field(default_factory=list)
-    """All cells that are not part of the release."""
+    """Cells that the learner added, including the orphaned ones."""
 
 
 def merge(
@@ -99,7 +101,10 @@ def _successor(old: Known, origin: Origin, new: Known, merged: Merged) -> dict[s
 
 
 def _as_own(cell: Known, taken: set[str]) -> dict[str, Any]:
-    """Return a learner-owned cell's JSON, with a unique id and no release metadata that would lock it."""
+    """Return the JSON for a cell that the learner added, with an id that is not yet in `taken`.
+
+    A copy of a released cell loses the course's metadata, which could prevent editing or deleting it.
+    """
     id = cell.id
     while id in taken or not VALID_ID.fullmatch(id):
         id = mark(f"{id} {cell.mark}")[:8]

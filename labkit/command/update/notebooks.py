@@ -1,4 +1,9 @@
-"""Update one notebook in a learner's folder: merge it, back it up, write it and report the result."""
+"""Update one notebook in a learner's folder: merge it, back it up, write it and report the result.
+
+The *stamp* in a notebook's metadata records the release that the notebook is based on. A cell is *outdated*
+if both the learner and a release have changed it. The learner's version stays in the notebook, and the new
+text goes to the *changes page*, a Markdown file next to the notebook.
+"""
 
 from __future__ import annotations
 
@@ -103,7 +108,10 @@ def _assumed_base(mine: Sequence[Known], history: CellHistory) -> dict[str, str]
 
 
 def _has_changes(mine: Sequence[Known], stamp: Stamp, release: ReleasedNotebook, merged: Merged) -> bool:
-    """Whether the release has anything new. A needless rewrite would undo the learner's cell reordering."""
+    """Whether the release changes this notebook.
+
+    If it does not, the notebook must not be rewritten, because that would undo any reordering of its cells.
+    """
     if merged.corrected or merged.added or merged.removed or merged.orphaned:
         return True
     points = {cell.id: cell.nbgrader.get("points") for cell in release.cells}
@@ -142,7 +150,7 @@ def _refusal(
 def write_changes(
     target: Path, backups: Path, outdated: Sequence[Known], changes: Mapping[str, Change] | None = None
 ) -> None:
-    """Write or remove the page that shows the current text of the outdated cells, after a backup."""
+    """Write the changes page of `target`, or delete it if no cell is outdated. Back up the old page first."""
     page = changes_path(target)
     content = changes_text(target.name, {cell.id: cell.source for cell in outdated}, changes).encode()
     old = page.read_bytes() if page.is_file() else None

@@ -13,7 +13,7 @@ class Notice(NamedTuple):
     text: str
     routine: bool = False
     backed_up: bool = False
-    """The message is about a notebook that was backed up and then changed."""
+    """Whether the message is about a notebook that was backed up and then changed."""
 
 
 def fresh_command(notebook: Path) -> str:

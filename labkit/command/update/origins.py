@@ -39,7 +39,11 @@ def is_stripped(cells: Sequence[Known]) -> bool:
 def find_origins(
     mine: Sequence[Known], new: Sequence[Known], base: Mapping[str, str], history: Digests
 ) -> list[Origin]:
-    """The origins of all released cells in `mine`, followed by the cells of `base` that are missing."""
+    """Return an ``Origin`` for each released cell in `mine`, and then for each that the learner deleted.
+
+    `mine` is the learner's notebook, `new` is the new release, and `base` has the cell digests of their
+    common ancestor, by id.
+    """
     current = {cell.id: cell.mark for cell in new}
     known = combined(
         {id: [digest] for id, digest in current.items()},
@@ -58,7 +62,9 @@ def find_origins(
         origins.append(Origin(id, next(by_checksum, base.get(id) or only_text), index, edited=True))
     present = set(ids.values())
     deleted = [Origin(id, digest) for id, digest in base.items() if id not in present]
-    if is_stripped(mine):  # without ids, an edited cell looks deleted, so add its new version if any
+    # Without ids, an edited cell cannot be distinguished from a deleted one. Treat a missing cell as deleted
+    # only if the release has not changed it, so that the learner receives all new text.
+    if is_stripped(mine):
         deleted = [origin for origin in deleted if origin.digest == current.get(origin.id)]
     return origins + deleted
 

@@ -19,7 +19,7 @@ from labkit.notebook.project import project_of
 
 @dataclass
 class Outdated:
-    """The cells of one notebook that belong on its changes page. All mappings are by cell id."""
+    """A notebook's outdated cells, to be listed in ``NOTEBOOK-changes.md``. All mappings are by cell id."""
 
     cells: list[Known] = field(default_factory=list)
     """The released version of each outdated cell."""
@@ -32,7 +32,10 @@ class Outdated:
 
 
 def find_outdated(lab_folder: Path, release: Sequence[Known], merged: Merged, stamp: Stamp) -> Outdated:
-    """Return the cells of `release`, a notebook in `lab_folder`, that the learner has an old version of."""
+    """Find the cells that the learner edited in an older version than the one in `release`.
+
+    `release` holds the cells of the new notebook, and `lab_folder` is its folder in the new course.
+    """
     kept = {raw["id"]: Known(raw["id"], "", raw).source for raw in merged.cells}
     candidates = [cell for cell in release if cell.id in stamp.outdated or cell.id in merged.left]
     found, revisions = Outdated(), read_revisions(lab_folder) if candidates else {}
@@ -58,9 +61,10 @@ def find_outdated(lab_folder: Path, release: Sequence[Known], merged: Merged, st
 def answered_elsewhere(
     lab_folder: Path, learners_folder: Path, release: Sequence[Known], mine: Sequence[Known], merged: Merged
 ) -> list[str]:
-    """Return the ids of replaced stubs with changed requirements, if the learner has an answer elsewhere.
+    """Return the cell ids of exercises whose requirements changed, and that were answered outside the stub.
 
-    "Elsewhere" means in a cell that the learner added, or in a project's file.
+    Such an answer is in a cell that the learner added, or in a project's Python file. The merge replaces the
+    unedited stub without a conflict, so the learner needs a separate notice.
     """
     replaced = [cell for cell in release if cell.id in merged.corrected and kind_of(cell.id) == "ex"]
     if not replaced:

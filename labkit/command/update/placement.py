@@ -1,4 +1,4 @@
-"""Decide where the learner's own cells go among the cells of a new release.
+"""Decide where the cells that a learner added go among the cells of a new release.
 
 Setup, exercise, check and hint cells are *anchors*. A cell that the learner added stays between the same two
 anchors and, where possible, next to the same released cell.
@@ -20,7 +20,8 @@ def place(
     """For each position in `new`, the indexes of the learner's cells that go in front of it.
 
     The learner's notebook has `count` cells. `own` holds the indexes of the cells that the learner added, and
-    `positions` maps the indexes of released cells to positions in `new`. The release removed all others.
+    `positions` maps the indexes of released cells to positions in `new`. The remaining indexes are
+    cells that the new release has removed.
     """
     anchors = sorted(p for p in positions.values() if kind_of(new[p].id) in ANCHOR_KINDS)
     released = [index for index in range(count) if index not in own]

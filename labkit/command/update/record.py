@@ -20,7 +20,7 @@ TREES = ("labs", "datasets")
 WHOLE_FILE = ""
 """The key of a whole file's digest. Notebooks have one key per cell instead."""
 EARLY_RELEASES = Path(__file__).with_name("early_releases.json")
-"""File digests of commits 8140140 and 622ba01, for folders that have no record."""
+"""File digests of the first two releases (commits 8140140 and 622ba01), for folders without a record."""
 
 
 @dataclass

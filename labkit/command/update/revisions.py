@@ -25,9 +25,12 @@ class Revision:
     cell: str
     """The digest of the whole text."""
     definitions: str
-    """The digest of each definition's name, parameters and docstring, which an answer usually keeps."""
+    """One digest per function or class, of its name, parameters and docstring, separated by spaces.
+
+    Learners rarely edit these, so they reveal which revision an answer started from.
+    """
     kind: str = CHANGED
-    """How it differs from the previous revision."""
+    """How the requirements differ from the previous revision: "reworded", "relaxed" or "changed"."""
     note: str = ""
     """A note that tells the learner which requirement changed."""
 

@@ -1,7 +1,7 @@
-"""The release stamp in a notebook's metadata: the common ancestor for the next merge.
+"""The release stamp: notebook metadata that identifies the common ancestor for the next three-way merge.
 
-It is saved together with the cells, so the two agree even after an interrupted update or after an
-old browser tab overwrites the file.
+The stamp is in the same file as the cells, so the two agree even after an interrupted update or after an old
+browser tab overwrites the file.
 """
 
 from __future__ import annotations

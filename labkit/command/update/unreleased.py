@@ -25,9 +25,10 @@ def lab_of(name: str) -> str:
 
 
 def repairs(installed: Mapping[str, Path], folder: Path, *, apart_from: Collection[str]) -> dict[str, Path]:
-    """Return the installed files of each lab that has files missing in `folder`, except labs `apart_from`.
+    """Return the entries of `installed` that belong to labs with missing files in `folder`.
 
-    The earlier labs that such a lab builds on are included if they have files missing too.
+    Missing notebooks do not count, and the lab ids in `apart_from` are skipped. If an incomplete lab builds
+    on an earlier lab that also has missing files, that lab is included too.
     """
     labs: dict[str, dict[str, Path]] = {}
     for name, path in installed.items():
