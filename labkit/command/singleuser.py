@@ -107,5 +107,5 @@ def _page(notices: Sequence[Notice], *, has_course: bool) -> bytes:
     """The messages as Markdown, with their punctuation escaped."""
     items = ["- " + re.sub(r"([\\`*_<>\[\]&~])", r"\\\1", " ".join(one.text.split())) for one in notices]
     title = f"Course update of {time.strftime('%Y-%m-%d')}" if has_course else "The course is not available"
-    end = f"[Continue to the course]({FIRST_PAGE})" if has_course else "Files that you save here are lost."
+    end = f"[Continue to the course]({FIRST_PAGE})" if has_course else "Files saved here will be lost."
     return "\n".join([f"# {title}", "", *items, "", end, ""]).encode(errors="replace")

@@ -137,7 +137,10 @@ def _act_on_node(stepper: Stepper, method: str, node: NodeId, argument: Any = No
             raise DebuggerError(f"{node} has no timer {argument!r} at this step; pending timers: {pending}")
         return [stepper.take("timer", node, timers[argument])]
     if method == "invoke" and state.next_call is None:
-        raise DebuggerError(f"{node} has no operation to invoke: it is waiting for one, or has none left")
+        raise DebuggerError(
+            f"{node} cannot invoke an operation: its previous one has not completed, or it has none left; "
+            "options() lists the possible actions"
+        )
     if method == "crash" and argument not in (None, *get_args(Damage)):
         raise DebuggerError(f"disk={argument!r} is not valid; use one of {', '.join(get_args(Damage))}")
     if method == "restart":  # a FIFO link loses what was sent to the node while it was down

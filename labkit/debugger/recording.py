@@ -92,8 +92,8 @@ def _with_states(run: Runtime, setup: Setup, steps: list[Step]) -> tuple[list[St
     for id, state in stepper.states.items():
         if run.is_up(id) and not _same(attributes_of(run.handle(id)), state.attributes):
             return steps, (
-                f"Executed again, the run leaves {id} in a different state, so the attributes shown may not "
-                "be the original ones. If you have changed the code, run the simulation again."
+                f"Replaying the run left {id} in a different state than the original run, so the attributes "
+                "shown may be wrong. If you have changed the code, run the simulation again."
             )
     return steps, ""
 

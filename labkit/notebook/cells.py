@@ -154,7 +154,7 @@ def read_notebook(path: Path) -> list[Cell]:
     raw = _parse(path)
     cells = raw.get("cells") if isinstance(raw, dict) else None
     if not isinstance(raw, dict) or raw.get("nbformat") != 4 or not isinstance(cells, list):
-        raise NotANotebook(f"{path.name} is not a notebook of format 4.")
+        raise NotANotebook(f"{path.name} is not a notebook in Jupyter format version 4.")
     if not cells:
         raise NotANotebook(f"{path.name} has no cells.", "Hand in the notebook that you worked in.")
     ids = [_text_at(cell, "id") for cell in cells]

@@ -67,7 +67,10 @@ def notebooks_in(path: Path) -> dict[str, bytes]:
                 return {name: _read(archive, name) for name in notebooks}
     except DAMAGED as error:
         raise ValueError(f"{path.name} was not read: it is damaged, or not a zip archive") from error
-    raise ValueError(f"{path.name} was not read: hand_in() did not write it. Unpack it, or use collect")
+    raise ValueError(
+        f"{path.name} was not read: it was not created by hand_in(). "
+        "Unzip it first, or import it with labkit-grader collect"
+    )
 
 
 def _read(archive: zipfile.ZipFile, name: str) -> bytes:

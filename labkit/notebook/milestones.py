@@ -53,4 +53,7 @@ def _current() -> tuple[Lab, Project]:
     id = lab_in(ran.cell for ran in recorder.executed()) or Path.cwd().resolve().name[:2]
     if id.isdigit() and (project := project_of(lab := load_lab(id))):
         return lab, project
-    raise CourseError("this notebook is not a project's; use check(...) and the names that its cells define")
+    raise CourseError(
+        "load_project() and check_project() work only in the notebook of a project lab. "
+        "In other labs, run check(...) for each exercise, and use your classes directly."
+    )

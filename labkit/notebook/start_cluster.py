@@ -112,7 +112,10 @@ def _recorded(path: Path) -> Any:
         )
     from labkit.cluster.recording import load_recording
 
-    print("Ray is not available here, so this is a recording. Nodes are shown in their final state.")
+    print(
+        "Real clusters are disabled or unavailable here, so this is a recording of an earlier run. "
+        "Nodes are shown in their final state, and commands such as crash() have no effect."
+    )
     return Recorded(load_recording(path))
 
 

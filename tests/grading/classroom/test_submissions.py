@@ -36,7 +36,7 @@ def test_whatever_is_handed_in_gets_a_row_that_says_why(lab: CourseLab, tmp_path
         "link": "90_tiny.ipynb is not a regular file; hand in the notebook itself",
         "no folder": "nothing handed in",
         "not json": "90_tiny.ipynb is not a notebook",
-        "old": "90_tiny.ipynb is not a notebook of format 4. Save it again with JupyterLab.",
+        "old": "90_tiny.ipynb is not a notebook in Jupyter format version 4. Save it again with JupyterLab.",
     }
 
 

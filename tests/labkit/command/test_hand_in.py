@@ -189,7 +189,7 @@ def test_a_notebook_that_is_being_graded_writes_nothing(folder, kernel, monkeypa
     [
         (b"not an archive", "damaged, or not a zip archive"),
         (packed("90", [Member(NOTEBOOK, "", b"{}" * 99)])[:-30], "damaged"),
-        (b"PK\x05\x06" + bytes(18), "hand_in\\(\\) did not write it"),
+        (b"PK\x05\x06" + bytes(18), "not created by hand_in"),
         (packed("90", [Member("../../x.ipynb", "", b"{")]), "x.ipynb is not a notebook"),
     ],
     ids=["text", "truncated", "another archive", "a path as a name"],
