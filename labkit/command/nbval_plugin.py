@@ -28,10 +28,12 @@ def pytest_report_header(config: pytest.Config) -> str | None:
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> Generator[None, Any, Any]:
     """Replace nbval's collector for notebooks of the course, and leave other notebooks alone."""
     collected = yield
-    return [_ours(file_path, parent) or one if type(one) is IPyNbFile else one for one in collected]
+    return [
+        _course_collector(file_path, parent) or one if type(one) is IPyNbFile else one for one in collected
+    ]
 
 
-def _ours(path: Path, parent: pytest.Collector) -> CourseNotebook | None:
+def _course_collector(path: Path, parent: pytest.Collector) -> CourseNotebook | None:
     try:
         cells = read_notebook(path)
     except ValueError:
@@ -50,13 +52,13 @@ def _ours(path: Path, parent: pytest.Collector) -> CourseNotebook | None:
 def _released_checks(cells: list[Cell]) -> dict[str, str]:
     """Find the installed notebook that best matches `cells`, and return its check cells' source by id."""
     released = [read_notebook(path) for path in sorted(PACKED.glob(f"labs/{lab_in(cells)}_*/*.ipynb"))]
-    best = max(released, key=lambda other: len(_marks(other) & _marks(cells)), default=[])
-    if not _marks(best) & _marks(cells):
+    best = max(released, key=lambda other: len(_features(other) & _features(cells)), default=[])
+    if not _features(best) & _features(cells):
         return {}
     return {cell.id: cell.source for cell in best if kind_of(cell.id) == "check"}
 
 
-def _marks(cells: list[Cell]) -> set[str]:
+def _features(cells: list[Cell]) -> set[str]:
     """Return the features that identify a notebook: original cell ids, check calls and exercise ids."""
     checks = [cell.source.strip() for cell in cells if cell.source.startswith("check(")]
     answers = [id for cell in cells for id in answered_in(cell.source)]

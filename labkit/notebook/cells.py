@@ -160,7 +160,7 @@ def read_notebook(path: Path) -> list[Cell]:
     ids = [_text_at(cell, "id") for cell in cells]
     # Some tools drop or regenerate cell ids on save. Recover the original ids from the cell metadata.
     if not any(RELEASED_ID.fullmatch(id) for id in ids):
-        ids = [_id_beside(cell) or id for cell, id in zip(cells, ids, strict=True)]
+        ids = [_id_in_metadata(cell) or id for cell, id in zip(cells, ids, strict=True)]
     return [
         _cell(cell, id, number, path) for number, (cell, id) in enumerate(zip(cells, ids, strict=True), 1)
     ]
@@ -198,7 +198,7 @@ def _cell(raw: Any, id: str, number: int, path: Path) -> Cell:
     return Cell(id, source, _text_at(raw, "cell_type"))
 
 
-def _id_beside(raw: Any) -> str:
+def _id_in_metadata(raw: Any) -> str:
     """Return the cell id that nbgrader or Colab stored in the cell's metadata, or ""."""
     metadata = raw.get("metadata") if isinstance(raw, dict) else None
     nbgrader = metadata.get("nbgrader") if isinstance(metadata, dict) else None

@@ -81,21 +81,21 @@ def check(
             report = check_part(lab, bundle, exercise, budget, ticker)
     report = mark_not_run(report, lab, bundle)
     counterexample = failures.note_latest(lab, exercise, report.verdicts)
-    as_it_should = report.passed == (should == "pass")
-    if as_it_should:
+    as_expected = report.passed == (should == "pass")
+    if as_expected:
         answers.remember(lab, "passed", report.exercise, bundle.digest)
     if report.passed:
         answers.keep_answers(lab, bundle, report.exercise)
-    if strict and not as_it_should:
+    if strict and not as_expected:
         _fail(report)
     is_not_run = any(NOT_RUN in verdict.what for verdict in report.verdicts)
-    stuck = attempt >= 3 and not (as_it_should or is_not_run or report.only_waits)
+    stuck = attempt >= 3 and not (as_expected or is_not_run or report.only_waits)
     doubts = () if code and code.file_text else recorder.doubts(project.classes if project else ())
     more = (*doubts, *filter(None, [advice_when_stuck(lab, exercise) if stuck else ""]))
     if shell := notebook_shell():  # define the functions that reports suggest, even if not imported
         shell.user_ns.update({"hint": hint, "replay": replay, "debug": debug} | shell.user_ns)
     report = replace(report, warnings=(*report.warnings, *more))
-    return _with_run(report, lab, bundle, counterexample) if counterexample else report
+    return _with_debugger(report, lab, bundle, counterexample) if counterexample else report
 
 
 def _fail(report: Report) -> NoReturn:
@@ -103,7 +103,7 @@ def _fail(report: Report) -> NoReturn:
     raise CheckFailed(str(report).splitlines()[0])
 
 
-def _with_run(report: Report, lab: Lab, bundle: Bundle, path: Path) -> DebuggableReport:
+def _with_debugger(report: Report, lab: Lab, bundle: Bundle, path: Path) -> DebuggableReport:
     """Attach a debugger for the counterexample in `path` to the report. It is created on first use."""
     open_debugger = cache(lambda: debug_failure(lab, bundle, report.exercise, path))
     return DebuggableReport(**vars(report), open_debugger=open_debugger)
@@ -124,17 +124,17 @@ def check_bundle(
     replaying = None if file is None else read_counterexample(file, program)
     found = checks_of(lab, loaded, exercise)
     if replaying is not None:
-        behind = failures.check_behind(found, program, replaying)
-        if behind is None:
-            return Report(exercise, (_retold(program, replaying),), tuple(_warnings(loaded)))
-        found = [behind]
-    judged: dict[str, Any] = {"simulation": program, "cluster": bundle}
+        original_check = failures.check_behind(found, program, replaying)
+        if original_check is None:
+            return Report(exercise, (_replay_hidden(program, replaying),), tuple(_warnings(loaded)))
+        found = [original_check]
+    subjects: dict[str, Any] = {"simulation": program, "cluster": bundle}
     verdicts: tuple[Verdict, ...] = ()
     for number, one in enumerate(found, 1):
         if ticker:
             ticker.running(number, len(found), one.title)
         is_first = not any(verdict.counterexample for verdict in verdicts)  # only one gets minimized
-        subject = judged[one.runtime]
+        subject = subjects[one.runtime]
         verdicts += (run_check(one, subject, budget=budget, replaying=replaying, minimize=is_first),)
     for verdict in verdicts:
         failures.save(lab, verdict)
@@ -146,14 +146,14 @@ def check_bundle(
 
 def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str, ticker: Ticker | None = None) -> Report:
     """Run the checks of a part or milestone: show each verdict as it arrives; stop at the first failure."""
-    given = (str(lab.root), lab.id, bundle.encoded(), exercise, budget)
+    arguments = (str(lab.root), lab.id, bundle.encoded(), exercise, budget)
     loaded = bundle.load()
     program, found = LocalProgram(loaded.namespace), checks_of(lab, loaded, exercise)
-    judged: dict[str, Any] = {"simulation": program, "cluster": bundle}
+    subjects: dict[str, Any] = {"simulation": program, "cluster": bundle}
     report, printed, ticker = Report(exercise, (), left=len(found)), "", ticker or Ticker()
     ticker.running(1, len(found), found[0].title)
     for verdict, text in verdicts(
-        found, lambda one: run_check(one, judged[one.runtime], budget=budget), given, program.classes
+        found, lambda one: run_check(one, subjects[one.runtime], budget=budget), arguments, program.classes
     ):
         failures.save(lab, verdict)
         report = replace(report, verdicts=(*report.verdicts, verdict), left=report.left - 1)
@@ -161,12 +161,12 @@ def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str, ticker: Tic
         if report.left and verdict.status != "failed":
             ticker.running(len(report.verdicts) + 1, len(found), found[-report.left].title)
         ticker.show(report)
-    warnings = [*_warnings(loaded), *_blamed(lab, bundle, report, budget)]
+    warnings = [*_warnings(loaded), *_locate_fault(lab, bundle, report, budget)]
     sys.stdout.write(printed)
     return replace(report, warnings=tuple(warnings))
 
 
-def _blamed(lab: Lab, bundle: Bundle, report: Report, budget: str) -> Iterator[str]:
+def _locate_fault(lab: Lab, bundle: Bundle, report: Report, budget: str) -> Iterator[str]:
     """Yield a message that names the exercise that makes a part fail, if one can be identified."""
     failed = report.verdicts[-1]
     if failed.counterexample is None or failed.passed or failed.check.runtime != "simulation":
@@ -190,8 +190,8 @@ def check_in_shares(
     loaded = bundle.load()
     program = LocalProgram(loaded.namespace)
     found = checks_of(lab, loaded, exercise)
-    given = (str(lab.root), lab.id, bundle.encoded(), exercise, budget)
-    verdicts = in_shares(share_of, given, found, program.classes, address=address)
+    arguments = (str(lab.root), lab.id, bundle.encoded(), exercise, budget)
+    verdicts = in_shares(share_of, arguments, found, program.classes, address=address)
     for place, verdict in [pair for pair in enumerate(verdicts) if pair[1].counterexample][:1]:
         # The Ray tasks do not minimize counterexamples, so replay the first one here to minimize it.
         if verdict.counterexample and verdict.counterexample.setup.get("kind") == "run":
@@ -223,7 +223,7 @@ def _judge(
     return checks_of(lab, loaded, exercise), judge
 
 
-def _retold(program: LocalProgram, example: Counterexample) -> Verdict:
+def _replay_hidden(program: LocalProgram, example: Counterexample) -> Verdict:
     """Replay a counterexample from one of the grader's hidden checks, on the current code if possible.
 
     The hidden check itself is not available here, so the verdict's status is always "unknown".
@@ -257,7 +257,7 @@ def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> 
     bundle = current_bundle(lab)
     with Ticker(exercise) as ticker:
         report = check_bundle(lab, bundle, exercise, file=path, ticker=ticker)
-    return _with_run(replace(mark_not_run(report, lab, bundle), whole=True), lab, bundle, path)
+    return _with_debugger(replace(mark_not_run(report, lab, bundle), whole=True), lab, bundle, path)
 
 
 def show(report: Report) -> None:

@@ -54,7 +54,7 @@ def doubts(executed: Iterable[Ran], file: Path | None, classes: Iterable[str] = 
         yield f"{name} is defined in two cells, and only the last one counts. Remove or rename one."
     for name in local_imports([ran.cell for ran in program], Path()):
         yield LOCAL_MODULE.format(name)
-    for cell in _gone(known, file):
+    for cell in _changed_since_run(known, file):
         made = {name for part in parsed(cell.source).every for name in part.made}
         if answered := answered_in(cell.source):
             yield f"exercise {answered[0]} has changed since it ran. Run its cell again."
@@ -81,12 +81,12 @@ def unsaved(executed: Sequence[Ran], files: Sequence[Path]) -> str:
     none.
     """
     saved = max(file.stat().st_mtime for file in files)
-    there = [_text(cell) for file in files for cell in read_notebook(file)]
+    saved_sources = [_text(cell) for file in files for cell in read_notebook(file)]
     program = [ran for ran in executed if is_in_program(ran.cell) and kind_of(ran.cell.id) != "setup"]
     needed = select(tuple(ran.cell.source for ran in program)).needed - {"*"}
     mutations = Mutations(use for ran in program for use in parsed(ran.cell.source).every)
     for ran in program:
-        if ran.when and ran.when > saved and _text(ran.cell) not in there:
+        if ran.when and ran.when > saved and _text(ran.cell) not in saved_sources:
             names = (use.made | mutations.changed(use) for use in parsed(ran.cell.source).every)
             answered = [f"exercise {id}" for id in answered_in(ran.cell.source)]
             if found := answered or sorted(needed & set().union(*names)):
@@ -129,14 +129,14 @@ def _defined_twice(program: Iterable[Ran]) -> set[str]:
     return {name for name, different in texts.items() if len(different) > 1}
 
 
-def _gone(program: Iterable[Ran], file: Path | None) -> Iterator[Cell]:
+def _changed_since_run(program: Iterable[Ran], file: Path | None) -> Iterator[Cell]:
     """Yield the cells that were deleted or edited after they ran, according to the saved notebook."""
     if file is None:
         return
     try:
-        saved, there = file.stat().st_mtime, {cell.source.strip() for cell in read_notebook(file)}
+        saved, saved_sources = file.stat().st_mtime, {cell.source.strip() for cell in read_notebook(file)}
     except (OSError, ValueError):  # the file is being saved, or is too large
         return
     for cell, when in program:
-        if (when or 0) + CLOCKS_DIFFER_S < saved and cell.source.strip() not in there:
+        if (when or 0) + CLOCKS_DIFFER_S < saved and cell.source.strip() not in saved_sources:
             yield cell

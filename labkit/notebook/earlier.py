@@ -47,8 +47,8 @@ def earlier_lab(id: str, *, quiet: bool = False) -> types.ModuleType:
     During a check, this returns the copy that is bundled with the program under test. Otherwise it prints
     that lab's unsolved exercises. With `quiet` it prints nothing, and the calling lab must report them.
     """
-    if travelling := base(id):
-        return travelling
+    if bundled := base(id):
+        return bundled
     lab = load_lab(id)
     lacking = [one for one in lab.questions() if one[-1].isdigit() and find(lab, one)[0] == NOBODY]
     if lacking and not quiet:

@@ -90,7 +90,7 @@ class Lab:
 
     def questions(self) -> list[str]:
         """Return the ids that have public checks, such as "9.1" and "9.E", by parsing the check files."""
-        named = [name for path in self.files("checks") for name in _judged_in(path.read_bytes())]
+        named = [name for path in self.files("checks") for name in _checked_ids(path.read_bytes())]
         return list(dict.fromkeys(named))
 
     def hints(self) -> Mapping[str, tuple[str, ...]]:
@@ -228,7 +228,7 @@ def _module_name(path: Path) -> str:
 
 
 @lru_cache(maxsize=512)
-def _judged_in(source: bytes) -> tuple[str, ...]:
+def _checked_ids(source: bytes) -> tuple[str, ...]:
     """Return the exercise or part id of each ``@checks(...)`` decorator in a file."""
     calls = [node for node in ast.walk(ast.parse(source.decode())) if isinstance(node, ast.Call)]
     marks = [c.args for c in calls if isinstance(c.func, ast.Name) and c.func.id == "checks" and c.args]

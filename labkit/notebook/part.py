@@ -47,14 +47,14 @@ def verdicts(
     are started. Instead, `judge` runs each check in this process.
     """
     with ExitStack() as stack:
-        alone = sys.platform in ("win32", "emscripten") or any(c.runtime != "simulation" for c in checks)
-        others = _Others(len(checks), given, stack, 0 if alone else PROCESSES)
-        for place, check in enumerate(checks):
-            told = others.told(place)
-            if told is None:
+        in_process = sys.platform in ("win32", "emscripten") or any(c.runtime != "simulation" for c in checks)
+        pool = _WorkerPool(len(checks), given, stack, 0 if in_process else PROCESSES)
+        for index, check in enumerate(checks):
+            result = pool.result(index)
+            if result is None:
                 verdict, printed = listened(judge, check)
             else:
-                verdict, printed = decoded(check, told, classes), told["printed"]
+                verdict, printed = decoded(check, result, classes), result["printed"]
             yield verdict, printed
             if verdict.status == "failed":
                 return
@@ -66,50 +66,50 @@ def listened(judge: RunCheck, check: Check) -> tuple[Verdict, str]:
         return judge(check), printed.getvalue()
 
 
-class _Others:
+class _WorkerPool:
     """A pool of worker processes that run checks. They are killed when `stack` closes, even if busy."""
 
     def __init__(self, checks: int, given: Sequence[Any], stack: ExitStack, processes: int) -> None:
-        self._left = list(range(checks))
-        self._told: dict[int, dict[str, Any]] = {}
+        self._unassigned = list(range(checks))
+        self._results: dict[int, dict[str, Any]] = {}
         self._busy: dict[Any, int | None] = {}  # each worker's check index; None while it loads
         self._ready = stack.enter_context(DefaultSelector())
-        for _ in self._left[:processes]:
+        for _ in self._unassigned[:processes]:
             process = stack.enter_context(_started())
             stack.callback(process.kill)
             self._ready.register(process.stdout, EVENT_READ, process)
-            self._ask(process, None, [sys.path, *given])
+            self._send(process, None, [sys.path, *given])
 
-    def told(self, place: int) -> dict[str, Any] | None:
-        """Wait for the encoded verdict on the check at index `place`. Return None if no worker is left."""
-        while place not in self._told and self._busy:
+    def result(self, index: int) -> dict[str, Any] | None:
+        """Wait for the encoded verdict on the check at index `index`. Return None if no worker is left."""
+        while index not in self._results and self._busy:
             for key, _ in self._ready.select():
-                self._hear(key.data, place)
-        return self._told.get(place)
+                self._receive(key.data, index)
+        return self._results.get(index)
 
-    def _hear(self, process: Any, awaited: int) -> None:
+    def _receive(self, process: Any, awaited: int) -> None:
         """Handle one line from a worker: a progress update, "ready", a verdict or EOF.
 
         A worker waits for a reply after each line. Otherwise a second line could sit in the read buffer,
         where ``select`` would not see it.
         """
-        place, line = self._busy.pop(process), process.stdout.readline()
+        index, line = self._busy.pop(process), process.stdout.readline()
         if line.strip().isdigit():  # minimization progress, in percent
-            if place == awaited and (report := minimize.progress.get()):
+            if index == awaited and (report := minimize.progress.get()):
                 report(int(line))
-            self._ask(process, place, None)
+            self._send(process, index, None)
             return
-        if place is not None:
-            self._told[place] = json.loads(line) if line else ENDED
+        if index is not None:
+            self._results[index] = json.loads(line) if line else ENDED
         if not line:
             self._ready.unregister(process.stdout)
-        elif self._left:
-            self._ask(process, place := self._left.pop(0), place)
+        elif self._unassigned:
+            self._send(process, index := self._unassigned.pop(0), index)
 
-    def _ask(self, process: Any, place: int | None, value: Any) -> None:
-        """Send `value` to a worker, and mark the worker as busy with the check at index `place`."""
-        self._busy[process] = place
-        with suppress(BrokenPipeError):  # the worker has exited; _hear will read its EOF
+    def _send(self, process: Any, index: int | None, value: Any) -> None:
+        """Send `value` to a worker, and mark the worker as busy with the check at index `index`."""
+        self._busy[process] = index
+        with suppress(BrokenPipeError):  # the worker has exited; _receive will read its EOF
             process.stdin.write(json.dumps(value) + "\n")
             process.stdin.flush()
 
@@ -130,26 +130,26 @@ def serve(judge_of: Callable[..., tuple[Sequence[Check], RunCheck]]) -> None:
     from queue import SimpleQueue
     from threading import Thread
 
-    asked: SimpleQueue[Any] = SimpleQueue()
-    Thread(target=_listen, args=(asked,), daemon=True).start()
-    answers = os.fdopen(os.dup(1), "w", encoding="utf-8")
+    requests: SimpleQueue[Any] = SimpleQueue()
+    Thread(target=_read_requests, args=(requests,), daemon=True).start()
+    responses = os.fdopen(os.dup(1), "w", encoding="utf-8")
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)  # keep other output out of the verdict stream
-    sys.path[:], *given = asked.get()
+    sys.path[:], *given = requests.get()
     checks, judge = judge_of(*given)
 
     def report(percent: int) -> None:
-        print(percent, file=answers, flush=True)
-        asked.get()
+        print(percent, file=responses, flush=True)
+        requests.get()
 
     minimize.progress.set(report)
-    print("ready", file=answers, flush=True)
+    print("ready", file=responses, flush=True)
     while True:
-        verdict, printed = listened(judge, checks[asked.get()])
-        print(json.dumps({**encoded(verdict), "printed": printed}), file=answers, flush=True)
+        verdict, printed = listened(judge, checks[requests.get()])
+        print(json.dumps({**encoded(verdict), "printed": printed}), file=responses, flush=True)
 
 
-def _listen(asked: Any) -> None:
+def _read_requests(requests: Any) -> None:
     """Queue the requests from stdin. Exit when it closes, even if the main thread is in an infinite loop."""
     for line in sys.stdin:
-        asked.put(json.loads(line))
+        requests.put(json.loads(line))
     os._exit(0)
