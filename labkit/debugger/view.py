@@ -52,7 +52,7 @@ class View:
             self._apply(command["name"], command.get("value"), command.get("serial"))
         except Exception as error:  # nobody would see a traceback from a widget's callback
             message = str(error) if isinstance(error, ValueError) else f"{type(error).__name__}: {error}"
-            self._notice = message[:1].upper() + message[1:] if message.startswith("there") else message
+            self._notice = message
 
     def _apply(self, name: str, value: Any, serial: int | None) -> None:
         if name == "open":

@@ -32,7 +32,7 @@ from labkit.notebook.exercise import current_bundle, current_code, recorder
 from labkit.notebook.failures import checks_of, read_counterexample
 from labkit.notebook.help import advice_when_stuck, hint
 from labkit.notebook.lab import Lab, is_strict, lab_of, load_lab
-from labkit.notebook.not_run import NOT_RUN, mark_not_run
+from labkit.notebook.not_run import mark_not_run
 from labkit.notebook.part import RunCheck, listened, verdicts
 from labkit.notebook.project import project_of
 from labkit.notebook.report import Report
@@ -79,7 +79,7 @@ def check(
             report = check_bundle(lab, bundle, exercise, budget=budget, ticker=ticker)
         else:
             report = check_part(lab, bundle, exercise, budget, ticker)
-    report = mark_not_run(report, lab, bundle)
+    unmarked, report = report, mark_not_run(report, lab, bundle)
     counterexample = failures.note_latest(lab, exercise, report.verdicts)
     as_expected = report.passed == (should == "pass")
     if as_expected:
@@ -88,7 +88,7 @@ def check(
         answers.keep_answers(lab, bundle, report.exercise)
     if strict and not as_expected:
         _fail(report)
-    is_not_run = any(NOT_RUN in verdict.what for verdict in report.verdicts)
+    is_not_run = report.verdicts != unmarked.verdicts
     stuck = attempt >= 3 and not (as_expected or is_not_run or report.only_waits)
     doubts = () if code and code.file_text else recorder.doubts(project.classes if project else ())
     more = (*doubts, *filter(None, [advice_when_stuck(lab, exercise) if stuck else ""]))

@@ -215,7 +215,7 @@ def test_the_view_follows_commands_and_ignores_links_of_an_outdated_page():
     view.apply({"name": "search", "value": "voting"})
     assert [row[1] for row in view.look()["list"]["rows"]] == ["5", "9"]
     view.apply({"name": "move", "value": -1})
-    assert view.look()["notice"] == "There is no match before step 5"
+    assert view.look()["notice"] == "there is no match before step 5"
     assert debugger.step.number == 10
 
 
