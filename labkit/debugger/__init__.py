@@ -3,5 +3,6 @@
 A *step* is one event with its effects, and a *timeline* holds the steps of a run. A *what-if action*, such
 as dropping a message, starts a *branch*: an alternative continuation from the current step.
 
-``Debugger`` is plain Python and works in a terminal; ``view`` connects it to a notebook widget.
+``Session`` is plain Python and works in a terminal. ``view`` connects a session to a notebook widget, and
+``Debugger`` is a session that displays itself as that widget.
 """

@@ -13,8 +13,8 @@ from itertools import groupby, islice
 from typing import Any
 
 from labkit.debugger.branching import Action
-from labkit.debugger.debugger import Debugger
 from labkit.debugger.diagram import Diagram
+from labkit.debugger.session import Session
 from labkit.debugger.steps import Step
 from labkit.debugger.values import Path, entries, subscript, text
 from labkit.figures.display import image
@@ -35,9 +35,9 @@ SEARCH = " search"
 class View:
     """The state of one widget. When opened, it works on a copy of the debugger from `open_debugger`."""
 
-    def __init__(self, open_debugger: Callable[[], Debugger]) -> None:
+    def __init__(self, open_debugger: Callable[[], Session]) -> None:
         self._open = open_debugger
-        self.debugger: Debugger
+        self.debugger: Session
         self._is_open = False
         self._filter, self._query, self._notice = "step", "", ""
         self._listed: tuple[Any, Sequence[int]] = None, ()
@@ -230,7 +230,7 @@ def _time(step: Step) -> str:
     return "" if step.time_ms is None else f"{step.time_ms:,.1f} ms"
 
 
-def mimebundle(debugger: Debugger) -> Any:
+def mimebundle(debugger: Session) -> Any:
     """Return the MIME bundle of the debugger widget, with a static fallback for saved notebooks."""
     diagram = Diagram(debugger.timeline, debugger.position)
     svg, summary = diagram.svg(), repr(debugger)
@@ -248,7 +248,7 @@ def mimebundle(debugger: Debugger) -> Any:
     return placed(debugger_view(view)._repr_mimebundle_(), still, beside)
 
 
-def button_html(open_debugger: Callable[[], Debugger]) -> str:
+def button_html(open_debugger: Callable[[], Session]) -> str:
     """HTML that becomes a button for opening a debugger; "" where widgets cannot be placed in HTML."""
     try:
         from labkit.figures.live import debugger_view, place_in_html

@@ -175,9 +175,8 @@ def test_a_module_imports_from_its_room_and_from_those_below(module: str) -> Non
 
 
 def test_the_kit_has_no_import_cycle() -> None:
-    """Imports inside functions count too, except the one with which a debugger displays itself."""
+    """Imports inside functions count too."""
     below = {module: {target for target, _ in kit_imports(module)} for module in MODULES if room_of(module)}
-    below["debugger.debugger"].remove("debugger.view")
     try:
         TopologicalSorter(below).prepare()
     except CycleError as error:

@@ -1,0 +1,220 @@
+"""A debugging session: adds what-if branches and replay on edited code to the read-only ``Cursor``."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, nullcontext
+from copy import copy
+from typing import Any, Self
+
+from labkit.debugger import recording
+from labkit.debugger.branching import Action, perform, possible_actions, timer_argument
+from labkit.debugger.cursor import Cursor, Lines
+from labkit.debugger.recording import Difference
+from labkit.debugger.stepper import Setup, Stepper
+from labkit.debugger.steps import DebuggerError
+from labkit.debugger.timeline import Timeline
+from labkit.debugger.values import text
+from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.message import NodeId
+from labkit.nodes.node import Node
+from labkit.nodes.telling import cut
+from labkit.runs.disk import Damage
+
+Reload = Callable[[Setup, tuple[type[Node], ...]], tuple[Setup, str]]
+"""A callback for ``rerun``. It returns a ``Setup`` that uses the edited code, and a note for the user."""
+
+
+class Session(Cursor):
+    """A position in a run, with what-if branches. The subclass ``Debugger`` adds the notebook widget.
+
+    Each what-if method adds steps after the current one, on a branch, and moves to the last of them.
+    The original run never changes; ``original()`` returns to it.
+
+    `opened_by` is the code that opens the run, and `guard` interrupts handlers that never return.
+    """
+
+    def __init__(
+        self,
+        timeline: Timeline,
+        position: int | None = None,
+        *,
+        opened_by: str = "debug(run)",
+        reload: Reload | None = None,
+        guard: Callable[[], AbstractContextManager[Any]] = nullcontext,
+    ) -> None:
+        last = len(timeline.steps) - 1 if timeline.failed_at is None else timeline.failed_at
+        super().__init__(timeline, last if position is None else position)
+        self.difference: Difference | None = None
+        """After ``rerun``: the first step that differs."""
+        self._original, self._opened_by, self._reload, self._guard = timeline, opened_by, reload, guard
+        self._is_rerun = False
+        self._actions: list[tuple[int, int, Action]] = []  # (position before, position after, action)
+        self._stepper: Stepper | None = None  # cached runtime, positioned at the branch's last step
+
+    # -- what if --------------------------------------------------------------------------------
+
+    def options(self) -> Lines[Action]:
+        """The what-if calls that are possible after the current step."""
+        return Lines(possible_actions(self.timeline, self.position))
+
+    def deliver(self, message: int) -> Self:
+        """Deliver the message with this number.
+
+        Unless links are FIFO, you can also deliver a message that was lost or has already been delivered.
+        """
+        return self.act(Action("deliver", (message,)))
+
+    def drop(self, message: int) -> Self:
+        """Drop the message with this number."""
+        return self.act(Action("drop", (message,)))
+
+    def fire(self, node: NodeId, timer: Any) -> Self:
+        """Fire a pending timer. The clock advances to its due time, which delays the messages in flight."""
+        return self.act(Action("fire", (node, timer_argument(timer))))
+
+    def invoke(self, client: NodeId) -> Self:
+        """Let an idle client invoke its next operation."""
+        return self.act(Action("invoke", (client,)))
+
+    def crash(self, node: NodeId, disk: Damage = "kept") -> Self:
+        """Crash a node. It stays down until ``restart``; `disk` is as in ``Simulation.crash``."""
+        return self.act(Action("crash", (node,) if disk == "kept" else (node, disk)))
+
+    def restart(self, node: NodeId) -> Self:
+        """Restart a crashed node from its storage."""
+        return self.act(Action("restart", (node,)))
+
+    def resume(self, node: NodeId) -> Self:
+        """Resume a paused node."""
+        return self.act(Action("resume", (node,)))
+
+    def heal(self) -> Self:
+        """Restore all cut links."""
+        return self.act(Action("heal"))
+
+    def run(self, steps: int = 100) -> Self:
+        """Continue for up to `steps` steps without new faults, stopping at a violation.
+
+        Crashed nodes stay down and cut links stay cut. A message takes its link's median delay.
+        """
+        return self.act(Action("run", (steps,)))
+
+    def act(self, action: Action) -> Self:
+        """Take one of the actions from ``options()``."""
+        setup, start = self._setup(), self.position
+        stepper, self._stepper = self._stepper, None  # an interrupted stepper must not be used again
+        is_at_end = start == len(self.timeline.steps) - 1
+        with self._guard(), without_collection():
+            if stepper is None or not is_at_end:
+                stepper = recording.stepper_at(self.timeline, setup, start)
+            steps = self.timeline.steps[: start + 1] + perform(stepper, action)
+            self.timeline = recording.timeline_of(stepper, steps, self.timeline if is_at_end else None)
+        self._stepper, self.position = stepper, len(steps) - 1
+        kept = [taken for taken in self._actions if taken[0] < start]
+        self._actions = [*kept, (start, self.position, action)]
+        return self
+
+    @property
+    def branch_point(self) -> int | None:
+        """The index of the last step shared with the original run, or None if this is not a branch."""
+        return self._actions[0][0] if self._actions else None
+
+    def original(self) -> Self:
+        """Leave the branch, and go to the step at which it began."""
+        if self.branch_point is not None:
+            self.timeline, self.position = self._original, self.branch_point
+            self._actions, self._stepper = [], None
+        return self
+
+    @property
+    def line(self) -> str:
+        """Python code that opens this run, takes the same branch, and goes to the current step."""
+        calls, at = [self._opened_by], None
+        for first, last, action in [*self._actions, (self.position, 0, None)]:
+            if first != at:
+                calls.append(f"goto({self.timeline.steps[first].number!r})")
+            calls += [action.call] if action else []
+            at = last
+        return ".".join(calls)
+
+    # -- edited code ----------------------------------------------------------------------------
+
+    def rerun(self, *classes: type[Node]) -> Self:
+        """Run the same schedule on your current code, and return a debugger at the first step that differs.
+
+        For a run from ``simulate``, `classes` may give node classes to use instead. Prints, and attributes
+        that only one version has, do not count as differences. Steps that are no longer possible are
+        skipped, and messages that only the new code sends stay in flight.
+        """
+        if self._reload is None:
+            raise DebuggerError("this debugger has no access to the code; open the run with debug(...)")
+        setup, note = self._reload(self._setup(), classes)
+        with self._guard():
+            timeline, difference = recording.rerun(self.timeline, setup)
+        timeline.note = f"{note} {timeline.note}".strip()
+        line = f"{self.line}.rerun({', '.join(cls.__name__ for cls in classes)})"
+        position = difference.position if difference else None
+        made = type(self)(timeline, position, opened_by=line, reload=self._reload, guard=self._guard)
+        made.difference, made._is_rerun = difference, True
+        return made
+
+    def _setup(self) -> Setup:
+        if self.timeline.setup is None:
+            raise DebuggerError(f"This run cannot be executed again. {self.timeline.note}")
+        return self.timeline.setup
+
+    # -- display --------------------------------------------------------------------------------
+
+    @property
+    def verdict(self) -> str:
+        """A sentence on whether this run or branch violates an invariant."""
+        timeline = self.timeline
+        is_new = self._is_rerun or self.branch_point is not None
+        if timeline.violation is None:
+            scope = (
+                timeline.setup.unchecked if timeline.setup and (is_new or timeline.setup.is_hidden) else ""
+            )
+            return f"No invariant is violated on this {'branch' if self._actions else 'run'}. {scope}".strip()
+        if timeline.failed_at is not None:
+            return f"Violation at step {timeline.steps[timeline.failed_at].number}: {timeline.violation.what}"
+        return f"Violation {'if the run ends here' if is_new else 'at the end'}: {timeline.violation.what}"
+
+    @property
+    def notes(self) -> list[str]:
+        """Notes for the user: the limitations of this run, and the result of ``rerun``."""
+        notes = [self.timeline.note.strip()] if self.timeline.note else []
+        if self._is_rerun and self.branch_point is None:
+            if self.difference is None:
+                return ["The current code behaves the same at every step.", *notes]
+            _, number, before, after = self.difference
+            old, new = (cut("; ".join(lines), 400) or "nothing" for lines in (before, after))
+            heading = f"The first step that differs is step {number}."
+            return [heading, f"Only the old code: {old}", f"Only the new code: {new}", *notes]
+        return notes
+
+    def _lines(self) -> Iterator[str]:
+        yield from (cut(self.verdict, 600), *self.notes)
+        if self.branch_point is not None:
+            yield f"Branch: {self.line}"
+        step = self.step
+        when = "" if step.time_ms is None else f", at {step.time_ms:,.1f} ms"
+        yield f"Step {step.number} of {self.timeline.steps[-1].number}{when}: {step.title(200)}"
+        yield from (f"    {line}" for line in step.details())
+        for id in filter(self.timeline.of_node, self.timeline.nodes):
+            state = self.timeline.state(id, self.position)
+            yield f"{id} ({state.status})"
+            attributes = {} if state.status == "down" else state.attributes or {}
+            yield from (f"    {name} = {text(value, 100)}" for name, value in attributes.items())
+            yield from (f"    storage {name} = {text(value, 100)}" for name, value in state.storage.items())
+            if state.timers:
+                yield f"    timers: {', '.join(map(text, state.timers))}"
+
+    def copy(self) -> Self:
+        """An independent debugger at the same step of the same branch."""
+        made = copy(self)
+        made._stepper = None
+        return made
+
+    def __repr__(self) -> str:
+        return "\n".join(self._lines())
