@@ -138,9 +138,9 @@ def is_strict() -> bool:
 
 def load_lab(id: str | int, root: Path | None = None) -> Lab:
     """Load a lab by number, as in ``load_lab("01")``. Raises CourseError if there is no such lab."""
-    number = f"{int(id):02d}" if str(id).isdigit() else str(id)
+    number = f"{int(id):02d}" if str(id).isdecimal() else str(id)
     root = course_root() if root is None else root
-    found = sorted((root / "labs").glob(f"{number}_*"))
+    found = sorted(path for path in (root / "labs").glob("*_*") if path.name.startswith(f"{number}_"))
     if not found:
         have = ", ".join(sorted(p.name for p in (root / "labs").glob("[0-9]*_*"))) or "none"
         raise CourseError(f"there is no lab {id!r} under {root / 'labs'}; available labs: {have}")

@@ -138,6 +138,12 @@ def test_a_damaged_or_missing_file_is_named(file, content):
         practice("09")
 
 
+@pytest.mark.parametrize("lab", ["/", "**", "*", "0?", "²", "../labs/09"])
+def test_a_path_or_pattern_is_not_a_lab_number(lab):
+    with pytest.raises(CourseError, match=r"there is no lab .*available labs: .*09"):
+        practice(lab)
+
+
 def test_the_form_marks_answers_and_ignores_a_click_on_a_replaced_question():
     session = practice("09")
     session.apply({"number": 1, "answers": ["S1", "2 0", "no"]})
