@@ -140,8 +140,13 @@ def check_bundle(
         failures.save(lab, verdict)
     if advice := returned_in_vain(bundle.sections, exercise, program.classes):
         verdicts = tuple(replace(v, check=replace(v.check, look_at=advice)) for v in verdicts)
-    changed = "" if all(v.passed for v in verdicts) else changed_requirements(lab.folder, exercise)
-    return Report(exercise, verdicts, (*_warnings(loaded), *filter(None, [changed])))
+    return _with_change_warning(Report(exercise, verdicts, tuple(_warnings(loaded))), lab)
+
+
+def _with_change_warning(report: Report, lab: Lab) -> Report:
+    """Add a warning to a failing report if a course update has changed the exercise's requirements."""
+    changed = "" if report.passed else changed_requirements(lab.folder, report.exercise)
+    return replace(report, warnings=(*report.warnings, changed)) if changed else report
 
 
 def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str, ticker: Ticker | None = None) -> Report:
@@ -163,7 +168,7 @@ def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str, ticker: Tic
         ticker.show(report)
     warnings = [*_warnings(loaded), *_locate_fault(lab, bundle, report, budget)]
     sys.stdout.write(printed)
-    return replace(report, warnings=tuple(warnings))
+    return _with_change_warning(replace(report, warnings=tuple(warnings)), lab)
 
 
 def _locate_fault(lab: Lab, bundle: Bundle, report: Report, budget: str) -> Iterator[str]:
@@ -199,7 +204,7 @@ def check_in_shares(
             verdicts[place] = again if again.status == "failed" else verdict
     for verdict in verdicts:
         failures.save(lab, verdict)
-    return Report(exercise, tuple(verdicts), tuple(_warnings(loaded)))
+    return _with_change_warning(Report(exercise, tuple(verdicts), tuple(_warnings(loaded))), lab)
 
 
 def share_of(root: str, id: str, bundle: Any, exercise: str, budget: str) -> list[Verdict]:

@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import subprocess
 import sys
 import time
+from functools import partial
 from pathlib import Path
 
 import nbformat
 import pytest
 from nbclient import NotebookClient
 
-from labkit.notebook.check import check_bundle, check_part
+from labkit.judging import parallel
+from labkit.notebook.changes import changes_text
+from labkit.notebook.check import check_bundle, check_in_shares, check_part
 from labkit.notebook.lab import load_lab
 from tests.labkit.notebook.test_check import bundle_with
 
@@ -54,6 +58,18 @@ def test_a_failed_part_names_the_exercise_at_fault_where_the_course_s_answers_ar
     assert "exercise 1." not in "".join(check_part(lab, wrong, "1.A", "small").warnings)
     (tmp_path / "grading").symlink_to(ROOT / "grading")
     assert "Look at exercise 1.7:" in check_part(lab, wrong, "1.A", "small").warnings[-1]
+
+
+@pytest.mark.parametrize("run", [check_part, check_in_shares])
+def test_only_a_failure_points_to_changed_requirements(run, tmp_path, monkeypatch):
+    monkeypatch.setattr("labkit.notebook.part.PROCESSES", 0)
+    monkeypatch.setattr(parallel, "in_shares", partial(parallel.in_shares, on="here", shares=1))
+    shutil.copytree(load_lab("01").folder, tmp_path / "copy" / "labs" / "01_lab")
+    lab = load_lab("01", tmp_path / "copy")
+    (lab.folder / "01-changes.md").write_text(changes_text("01.ipynb", {"ex-01-7": "pass"}))
+    assert "requirements of exercise 1.7 changed" in str(run(lab, bundle_with(*WRONG), "1.7", "small"))
+    passing = run(lab, bundle_with(), "1.7", "small")
+    assert (passing.passed, passing.warnings) == (True, ())
 
 
 def said(verdict):
