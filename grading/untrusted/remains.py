@@ -32,6 +32,8 @@ FIXED = (
     type(_Pair.one), type(vars(abc.ABC)["_abc_impl"]),
 )  # fmt: skip
 """Types that hold no state for a handler to change. Class attributes are checked separately."""
+_METHOD_WRAPPERS = (staticmethod, classmethod)
+_CONTAINERS = (dict, list, set, tuple, frozenset)
 
 
 class Remains:
@@ -42,7 +44,7 @@ class Remains:
         self._names = [(holder, dict(holder)) for holder in (names, *map(vars, classes))]
         values = [v for _, known in self._names for v in _plain_names(known).values() if not _is_the_kits(v)]
         try:
-            copied = [(part, deepcopy(part)) for value in values for part in _parts(value)]
+            copied = [(part, _copy(part)) for value in values for part in _parts(value) if part is not None]
         except Exception:  # it cannot be copied, so it cannot be compared
             copied = [((), None)]
         # deepcopy returns an immutable value itself, and such a value needs no comparison.
@@ -53,6 +55,11 @@ class Remains:
         return all(part == before for part, before in self._parts) and all(
             holder == before or _plain_names(holder) == _plain_names(before) for holder, before in self._names
         )
+
+
+def _copy(part: Any) -> Any:
+    """Return a deep copy, with a fast path for the commonest case: a function's empty ``__dict__``."""
+    return {} if type(part) is dict and not part else deepcopy(part)
 
 
 def _is_ours(thing: Any) -> bool:
@@ -74,9 +81,9 @@ def _plain_names(holder: Mapping[str, Any]) -> dict[str, Any]:
 
 def _parts(value: Any) -> Iterator[Any]:
     """Yield the parts of a value that can be mutated in place. Raises TypeError for an unknown type."""
-    if isinstance(value, staticmethod | classmethod):
+    if isinstance(value, _METHOD_WRAPPERS):
         value = value.__func__
-    if isinstance(value, dict | list | set | tuple | frozenset):
+    if isinstance(value, _CONTAINERS):
         yield value
     elif isinstance(value, types.FunctionType):
         if _is_ours(value):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import random
+import select
 import signal
 import socket
 import time
@@ -152,7 +153,11 @@ def serve(
     """
     stopwatch = stopwatch or Stopwatch()
     header, descriptor = wire.HEADER, channel.fileno()
-    while data := os.read(descriptor, wire.READ_BYTES):
+    # Wait in poll() rather than read(). Linux wakes a process that is blocked in read() on a Unix socket
+    # whenever its peer consumes data, which would add a useless context switch to every request.
+    poller = select.poll()
+    poller.register(descriptor, select.POLLIN)
+    while poller.poll() and (data := os.read(descriptor, wire.READ_BYTES)):
         size, number, now_us = header.unpack_from(data)
         while len(data) < header.size + size:
             data += os.read(descriptor, wire.READ_BYTES) or os._exit(0)
