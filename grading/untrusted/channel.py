@@ -1,5 +1,7 @@
 """The judge's connections to a submission's processes: the template, the zygotes and the nodes.
 
+The judge is the trusted process that runs the checks. The template preloads the code that the lab provides
+(``given``) and forks a zygote for each program. A zygote compiles the student's code and forks the nodes.
 Everything that a node sends is untrusted, so every reply has a size limit and a time limit.
 """
 
@@ -50,7 +52,7 @@ class HostFailed(BaseException):
 
 
 class Pipe:
-    """One end of a socket to a process."""
+    """The judge's end of a socket to a template, zygote or node process."""
 
     def __init__(self, own: socket.socket, pid: int = 0) -> None:
         self._socket, self.pid, self._descriptor = own, pid, own.fileno()
@@ -202,7 +204,7 @@ class Template:
         self._control: Pipe
 
     def fork(self, given: Bundle | None = None) -> Pipe:
-        """Return a pipe to a new fork that has loaded `given`. Raises HostFailed if a retry fails too."""
+        """Return a pipe to a new fork that has loaded `given`. Retries once, then raises HostFailed."""
         try:
             return self._fork(given)
         except (ProcessGone, OSError):  # without a sandbox, a node can kill the template
@@ -247,7 +249,7 @@ class Template:
         own, theirs = socket.socketpair()
         self._control = Pipe(own)
         with theirs:
-            # Python's isolated mode (-I) would ignore PYTHONHASHSEED. launch() cleans the environment.
+            # Use -s -P because -I would ignore PYTHONHASHSEED. launch() already cleans the environment.
             argv = [sys.executable, "-s", "-P", str(Path(__file__).with_name("host.py"))]
             argv += ["--sandboxed"] * self._in_sandbox
             argv += [str(theirs.fileno()), str(processes_allowed() + THREADS_OF_OTHER_PROGRAMS)]
@@ -257,7 +259,7 @@ class Template:
 
 
 class Zygote:
-    """A process that has compiled a bundle, and forks a process for each incarnation of a node."""
+    """A process that has compiled a student's program, and forks node processes on request."""
 
     def __init__(self, host: Template, bundle: Bundle) -> None:
         self._channel = host.fork(Bundle(bundle.given, (), bundle.bases))

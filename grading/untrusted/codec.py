@@ -1,6 +1,6 @@
 """The msgpack codec for plain data in the requests and replies between the judge and a node.
 
-A message is an extension value whose bytes are cached in both directions, so a message that is
+A message becomes a msgpack extension value. Encoding and decoding are both cached, so a message that is
 broadcast, forwarded or saved again in a log is encoded and validated only once. ``unpack`` builds
 only the classes that it is given; it never imports or executes anything.
 """
@@ -124,7 +124,7 @@ class Codec:
         elif isinstance(value, Enum):
             code, parts = ENUM, [kind.__name__, value.name]
         elif kind is frozenset:
-            code, parts = SET, sorted(value, key=self._nested)  # the same bytes in every process
+            code, parts = SET, sorted(value, key=self._nested)  # sorted for a deterministic encoding
         elif kind is int and value.bit_length() <= INT_BITS_MAX:
             code, parts = BIG_INT, [hex(value)]
         else:

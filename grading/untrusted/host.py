@@ -1,6 +1,6 @@
 """The fork server that runs inside the sandbox. See ``PROTOCOL.md``.
 
-It starts as a *template* that has loaded the kit and a lab's given code. For each program the
+It starts as a *template* that has loaded labkit and the code that the lab provides. For each program the
 template forks a *zygote*, which compiles the learner's code without running it. The zygote forks
 one process for each incarnation of a node, and only that process runs the learner's code. So no
 file, pipe or memory that the learner's code creates is ever shared between nodes.
@@ -23,7 +23,7 @@ from types import CodeType
 from typing import Any, NoReturn
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT)]  # Python is started without the script's folder and the user's site-packages
+sys.path[:0] = [str(ROOT)]  # make `grading` importable: Python runs with -s -P, which restrict sys.path
 
 from grading.untrusted import seccomp, wire  # noqa: E402
 from grading.untrusted.served import CPU_S, PROCESS_CPU_S, ServedNode, TooLong, run, serve  # noqa: E402
@@ -38,11 +38,11 @@ MEMORY_BYTES = 768 << 20
 FILE_BYTES = 16 << 20
 FILES_MAX = 128
 PREPARE_CPU_S = 30
-"""CPU time for compiling a program and importing the libraries that it names."""
+"""The CPU time limit for compiling a program and importing its libraries."""
 
 
 class Given:
-    """The given code that the template has loaded for its forks."""
+    """Holds the code that the lab provides. The template loads it once, and its forks inherit it."""
 
     def __init__(self) -> None:
         self.loaded = Bundle().load_given()
@@ -50,7 +50,7 @@ class Given:
         """Installs the seccomp filter in a node's process. It does nothing outside the sandbox."""
 
     def replace(self, channel: socket.socket) -> None:
-        """Load the given code that the judge sends, and acknowledge it."""
+        """Receive the lab's code from the judge (the process that runs checks), load it and acknowledge."""
         self.loaded = Bundle.from_encoded(_request(channel)["bundle"]).load_given()
         precompiled([])
         for cls in classes_of(vars(self.loaded.given) if self.loaded.given else {}).values():
@@ -83,7 +83,7 @@ def _request(channel: socket.socket) -> dict[str, Any]:
 
 
 def _import_libraries(sections: Iterable[Section]) -> None:
-    """Import installed modules once, instead of in every node. An error is reported when a node loads."""
+    """Preload the program's libraries for all nodes. Ignore errors, which each node reports when it loads."""
     for statement in (use.statement for section in sections for use in uses(section.source)):
         is_from = isinstance(statement, ast.ImportFrom) and not is_given(statement.module or "")
         if is_from or isinstance(statement, ast.Import):
@@ -108,7 +108,7 @@ def _become_node(loaded: Loaded, sections: list[Section | CodeType], channel: so
 def fork_on_request(control: socket.socket, then: Callable[[socket.socket], NoReturn]) -> NoReturn:
     """For each socket received on `control`, fork a child that closes `control` and calls ``then(socket)``.
 
-    The ``LOAD_GIVEN`` command instead loads new given code into this process.
+    The ``LOAD_GIVEN`` command instead replaces the lab-provided code in this process.
     """
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # reap the children automatically
     while True:

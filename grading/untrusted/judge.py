@@ -1,4 +1,4 @@
-"""The judge: runs a lab's checks on programs.
+"""The judge, which runs a lab's checks on a student's programs and returns the verdicts.
 
 A program gets a verdict on every check, whatever it does. One that cannot be loaded fails with the reason,
 and a check that exceeds its time limit fails without affecting the others.
@@ -30,7 +30,7 @@ class Judged(Program, Protocol):
     """A program that can be reused for several checks."""
 
     problems: Any
-    """Messages about cells that failed to load."""
+    """Error messages for notebook cells that failed to load."""
 
     def reset(self) -> None:
         """Release all nodes. Called between checks."""
@@ -40,7 +40,7 @@ class Judged(Program, Protocol):
 
 
 class LabJudge:
-    """Runs checks on the programs of one submission. Without a `host`, they run in this process."""
+    """Runs checks on one submission. Its code runs in forks of `host`, or in this process if that is None."""
 
     def __init__(self, lab: CourseLab, host: Template | None, limits: Limits | None = None) -> None:
         self._lab, self._host, self._meter = lab, host, Meter(limits)
@@ -74,7 +74,7 @@ class LabJudge:
             return self._not_graded(check)
         self._meter.start_check()
         verdict = _run(program, check, seed, budget, records_state=False)
-        if self._meter.exceeded:  # even if the check caught the exception
+        if self._meter.exceeded:  # a timeout fails the check even if the check caught LimitExceeded
             return Verdict(check, "failed", self._meter.exceeded)
         if verdict.counterexample and verdict.counterexample.setup.get("kind") == "by hand":
             detailed = _run(program, check, seed, budget, records_state=True)

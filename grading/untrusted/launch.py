@@ -1,6 +1,6 @@
 """Launch an untrusted process, and kill it together with all its descendants.
 
-Every submission starts in ``launch``. It always gets its own session, a clean environment, an empty scratch
+``launch`` gives each submission's first process its own session, a clean environment, an empty scratch
 folder, no inherited files, and resource limits (``host.limit``). Descendants are found by a marker in their
 environment, even if they leave the session. These measures limit accidental damage. Only the sandbox stops a
 malicious program from reading files.
@@ -60,7 +60,7 @@ def launch(
 ) -> Launched:
     """Start `argv` as a submission's process. It inherits no file descriptors except `sockets`.
 
-    Its output goes to a file in its scratch folder, bounded by its own file size limit.
+    Its output goes to a file in its scratch folder, whose size the process limits with RLIMIT_FSIZE.
     """
     scratch = Path(tempfile.mkdtemp(prefix="labkit-"))
     mark = secrets.token_hex(8)
@@ -107,7 +107,7 @@ def _environment(scratch: Path, hash_seed: int) -> dict[str, str]:
         "LANG": "C.UTF-8",
         "PYTHONHASHSEED": str(hash_seed),
         "PYTHONDONTWRITEBYTECODE": "1",
-        "OPENBLAS_NUM_THREADS": "1",  # for code that imports NumPy: a node cannot start threads
+        "OPENBLAS_NUM_THREADS": "1",  # keep NumPy from starting threads, which the sandbox forbids
     }
 
 

@@ -1,8 +1,8 @@
 """Time limits per check and per submission that are independent of machine load.
 
-Wall-clock time is not charged. The meter charges the CPU time of the judge and the nodes, plus any time that
-a node sleeps while a reply is outstanding. A correct node never sleeps then: the request wakes it, and it
-stays runnable until it has replied, however long it waits for a core.
+Wall-clock time is not charged. The meter charges the CPU time of the judge (the process that runs the checks)
+and the nodes, plus any time that a node sleeps while a reply is outstanding. A correct node never sleeps
+then: the request wakes it, and it stays runnable until it has replied, however long it waits for a core.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ BLOCKED_S = 2.0
 ASLEEP = "STt"
 """Process states in proc(5): sleeping, stopped, and stopped by a tracer."""
 TIME_LIMIT, NOT_LOADED, ENDED = "time limit", "the program cannot be loaded", "ended its process"
-"""Substrings of the failure messages that the grader also reports as flags."""
+"""Phrases in failure messages. The grader also uses them to flag a submission for the instructor."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +42,7 @@ class Meter:
     def __init__(self, limits: Limits | None = None) -> None:
         self.limits = limits or Limits()
         self.exceeded = ""
-        """The limit that the current check has exceeded, if any."""
+        """The failure message if the current check has exceeded a limit, otherwise empty."""
         self.next_sample = 0.0
         self._judge_started_s, self._nodes_s = time.process_time(), 0.0
         self._check_started_s, self._blocked_s = 0.0, 0.0

@@ -1,4 +1,4 @@
-"""Load a bundle as a program for checks to run: in this process, or in separate processes.
+"""Load a program from its source code (a ``Bundle``), either in this process or in separate processes.
 
 ``TrustedProgram`` is only for trusted code, such as reference solutions and a lab author's test answers.
 Student code must go through ``remote_program``.
@@ -34,7 +34,7 @@ class TrustedProgram(LocalProgram):
 def remote_program(
     host: Template, bundle: Bundle, given: types.ModuleType | None, meter: Meter | None = None
 ) -> RemoteProgram:
-    """Load a bundle in forks of `host`. `given` is the judge's own copy of the given code.
+    """Load a bundle in forks of `host`. `given` is this process's copy of the code that the lab provides.
 
     Raises ProgramError if it cannot be loaded at all.
     """

@@ -1,4 +1,4 @@
-"""Dead code elimination: remove the statements of a student's program that its answers do not depend on.
+"""Dead code elimination: remove the statements that a student's exercise answers do not depend on.
 
 Every node's process loads the program again. Without pruning, a cell that imports a chart library or assigns
 the result of a slow experiment to a variable would run hundreds of times.

@@ -1,8 +1,8 @@
 """Detect leftover state in a node's process, to decide whether the process can be reused.
 
 ``Remains`` takes a snapshot of a program's globals, class attributes and default arguments before the first
-incarnation, and later compares against it. It is conservative: anything that it cannot compare counts as
-changed.
+node starts, and compares against it before each reuse. It is conservative: anything that it cannot compare
+counts as changed.
 """
 
 from __future__ import annotations
@@ -45,13 +45,13 @@ class Remains:
         values = [v for _, known in self._names for v in _plain_names(known).values() if not _is_the_kits(v)]
         try:
             copied = [(part, _copy(part)) for value in values for part in _parts(value) if part is not None]
-        except Exception:  # it cannot be copied, so it cannot be compared
+        except Exception:  # the state cannot be copied, so store an unequal pair to prevent reuse
             copied = [((), None)]
         # deepcopy returns an immutable value itself, and such a value needs no comparison.
         self._parts = [(part, copy) for part, copy in copied if copy is not part]
 
     def nothing(self) -> bool:
-        """Whether nothing has changed, so that a new incarnation can reuse this process."""
+        """Whether nothing has changed, so that a new or restarted node can reuse this process."""
         return all(part == before for part, before in self._parts) and all(
             holder == before or _plain_names(holder) == _plain_names(before) for holder, before in self._names
         )
@@ -68,7 +68,7 @@ def _is_ours(thing: Any) -> bool:
 
 
 def _is_the_kits(value: Any) -> bool:
-    """Whether `value` is a kit function, such as an unwritten exercise's stub. These hold no node state."""
+    """Whether `value` is a labkit function, such as an exercise's stub. These hold no node state."""
     if isinstance(value, types.FunctionType):
         return str(value.__module__).startswith("labkit.")
     return isinstance(value, types.MethodType) and (value is canonical or _is_the_kits(value.__func__))

@@ -1,9 +1,9 @@
 """Proxies for programs and nodes whose code runs in other processes.
 
 ``RemoteProgram`` and ``RemoteHandle`` have the same interfaces as their local counterparts, but trust
-nothing: a reply is data about a node, validated by ``wire``. A node that dies or sends an invalid reply is
-treated like a handler that raised. The judge never loads a learner's class; classes that only the learner's
-program has are represented by stand-ins.
+nothing: ``wire`` validates every reply. A node that dies or sends an invalid reply is treated like a handler
+that raised. The judge (this process) never loads a student's classes; it builds stubs with the same fields.
+Nodes are forked from a *zygote*, a process that has compiled the program.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ OPEN_MAX = 32
 """Up to this many idle processes are kept for later runs."""
 
 _USED = b"\x92\xa4used\xc0"
-"""The reply of a process that must not be reused, as msgpack."""
+"""The msgpack encoding of ``["used", None]``, the reply of a process that must not be reused."""
 _REVIEWED = frozenset({"fact", "ok", "fail", "info"})
 """Kinds of effects whose handling depends on earlier events. Replies that contain them are not cached."""
 
@@ -46,7 +46,7 @@ class RemoteProgram:
     ) -> None:
         self._host, self._bundle, self.meter = host, bundle, meter or Meter()
         self.records_state = True
-        """Whether ``by_hand`` reads a node's attributes after each step, for its counterexample."""
+        """Whether step-by-step checks (``by_hand``) record a node's attributes for counterexamples."""
         self._zygote = Zygote(host, bundle)
         self._open: dict[RemoteNode, None] = {}
         self._idle: deque[RemoteNode] = deque()
@@ -75,7 +75,7 @@ class RemoteProgram:
         return RemoteHandle(self, fixed | {"seed": hashed(seed)})
 
     def call(self, function: str, *given: Any) -> Any:
-        """Call one of the program's plain functions. Raises Unwritten or ProgramError."""
+        """Call one of the program's top-level functions. Raises Unwritten or ProgramError."""
         node = self._functions = self._functions or self.node("")
         try:
             return self.codec.checked(
@@ -125,7 +125,7 @@ class RemoteProgram:
         self._open.pop(node, None)
 
     def replies(self, system: frozenset[str]) -> dict[bytes, Any]:
-        """Return the cache from raw replies to validated effects for these node ids. Most replies repeat."""
+        """Return the cache of validated effects, keyed by raw reply, for the cluster with these node ids."""
         return self._replies.setdefault(system, {})
 
     def count_cached(self, reply: bytes) -> None:
@@ -155,7 +155,7 @@ class RemoteProgram:
         self._zygote = Zygote(self._host, self._bundle)
         try:
             channel = self._zygote.fork()
-        except ProcessGone as gone:  # no learner code has run since the zygote started
+        except ProcessGone as gone:  # not the student's fault: the new zygote has run none of their code
             raise HostFailed(
                 f"a process for the submission did not start: {self._host.output()[-200:]}"
             ) from gone
@@ -227,7 +227,7 @@ class RemoteHandle:
         self._program, self._id = program, fixed["id"]
         self._fixed = [fixed[name] for name in ("role", "id", "peers", "system", "seed")]
         self._node: RemoteNode
-        self._lives: list[RemoteNode] = []
+        self._lives: list[RemoteNode] = []  # one process per incarnation, never reused within a run
         self._invoked: set[int] = set()
         system = frozenset(fixed["system"])
         self._expected = wire.Expected(program.classes, system, self._invoked, program.codec.checked)
@@ -235,7 +235,7 @@ class RemoteHandle:
         self._stated: dict[Any, Any] = {}
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
-        if len(self._lives) >= OPEN_MAX:  # old processes are held so that this run cannot reuse them
+        if len(self._lives) >= OPEN_MAX:  # crashed incarnations' processes stay reserved, up to this limit
             self._lives.pop(0).close()
         request = [self._fixed, [[*pair] for pair in storage.items()], life]
         self._node, reply = self._program.start(self._id, request, now_us)
@@ -268,7 +268,7 @@ class RemoteHandle:
             reply = self._node.ask(request, now_us)
         except NodeFailed as failed:
             return [("error", f"{self._id} {failed}")]
-        known = self._replies.get(reply)
+        known = self._replies.get(reply)  # most replies repeat, so avoid validating them again
         return [*known] if known is not None else self._read(reply, handler)
 
     def _read(self, reply: bytes, handler: str) -> list[Effect]:
@@ -284,7 +284,7 @@ class RemoteHandle:
         return [effect for effect in effects if effect[0] != "fact" or self._is_new(*effect[1:])]
 
     def _is_new(self, key: Any, value: Any) -> bool:
-        """Record a "fact" effect, and return whether it is new. A restarted node may repeat earlier facts."""
+        """Record a key and value that the node reported. Return False for a repeat, as after a restart."""
         if key in self._stated and self._stated[key] == value:
             return False
         self._stated[key] = value

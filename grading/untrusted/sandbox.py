@@ -1,7 +1,7 @@
 """The bubblewrap sandbox that a submission's processes run in.
 
-They can read Python, the kit and the datasets. They cannot see solutions, hidden checks, other submissions,
-grades or other processes, and they can neither write a file nor open a socket.
+The processes can read Python, labkit and the datasets. They cannot see solutions, hidden checks, other
+submissions, grades or other processes, and they can neither write a file nor open a socket.
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ def sandboxed(argv: Sequence[str], folder: Path, rules: int) -> list[str]:
         secret.add(ROOT)
     shown |= {ROOT / name for name in KIT}
     masked = {path for path in secret - shown if path.exists() and not shown.isdisjoint(path.parents)}
-    for path in sorted(shown | masked):  # parents first
+    for path in sorted(shown | masked):  # sorted so that a folder is mounted before its contents
         if path in shown:
             command += ["--ro-bind-try", str(path), str(path)]
         else:

@@ -50,7 +50,7 @@ class System:
 
 
 def read_system() -> System:
-    """The facts about this system."""
+    """Detect this system's platform, container runtime, kernel settings and bubblewrap version."""
     marks = {
         "Kubernetes": "KUBERNETES_SERVICE_HOST" in os.environ,
         "Podman": os.path.exists("/run/.containerenv"),
@@ -69,7 +69,7 @@ def read_system() -> System:
 
 def advice(error: str, system: System) -> str:
     """Return the likely cause of bubblewrap's failure on this system, and the remedy."""
-    del error  # its wording differs between versions, so only the facts in `system` count
+    del error  # unused, because bubblewrap's error messages differ between versions
     if not (system.is_linux and system.has_supported_cpu):
         return "The sandbox needs Linux on x86_64 or aarch64. Grade on such a machine, or in a Linux VM."
     if not system.has_bubblewrap:

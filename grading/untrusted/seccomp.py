@@ -22,7 +22,7 @@ FORBIDDEN: Calls = {
     "userfaultfd": (323, 282), "io_uring_setup": (425, 425), "mount": (165, 40),
     "unshare": (272, 97), "setns": (308, 268),
 }  # fmt: skip
-"""Calls that reach another process, or parts of the kernel that no node needs."""
+"""Calls blocked in the whole sandbox: they access other processes, or kernel features that no node needs."""
 
 FORBIDDEN_IN_NODES: Calls = {
     # starting processes and threads
@@ -62,7 +62,7 @@ def filter_for(calls: Calls) -> bytes:
 
 
 def installer(calls: Calls) -> Callable[[], None]:
-    """Return a function that permanently blocks `calls` in its own process. Call it inside the sandbox."""
+    """Return a function that permanently blocks `calls` in the calling process, which must be sandboxed."""
     instructions = filter_for(calls)
     program = _Filter(len(instructions) // 8, instructions)
     prctl = ctypes.CDLL(None, use_errno=True).prctl

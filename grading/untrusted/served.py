@@ -1,4 +1,7 @@
-"""The request loop of a node's process: load the learner's code, then serve the judge's requests."""
+"""The request loop of a node's process: load the learner's code, then serve the judge's requests.
+
+The judge is the trusted process that runs the checks. See ``PROTOCOL.md``.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ from labkit.nodes.message import NotPlainData, plain
 from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
 
 CPU_S = 2.0
-"""CPU time for one reply, and for loading the program."""
+"""The CPU time limit for one reply, and for loading the program."""
 TICK_S = 0.25
 PROCESS_CPU_S = 120
 """The OS kills a process after this much CPU time. A process that has used half of it is not reused."""
@@ -34,7 +37,10 @@ class TooLong(BaseException):
 
 
 class Stopwatch:
-    """Interrupts a request that takes more than ``CPU_S``. The timer is periodic, to save system calls."""
+    """Interrupts a request that takes more than ``CPU_S``.
+
+    One periodic timer serves all requests, which avoids a system call to set a timer for each.
+    """
 
     def __init__(self) -> None:
         self.ticks = 0
@@ -53,15 +59,15 @@ class Stopwatch:
 
 
 class ServedNode:
-    """Handles requests for one incarnation of a node, or for calls to the program's plain functions."""
+    """Handles requests for one incarnation of a node, or for calls to the program's top-level functions."""
 
     def __init__(self, program: LocalProgram, remains: Remains, problems: Sequence[str] = ()) -> None:
         self.program, self.remains, self.problems = program, remains, problems
         self.codec = Codec(program.classes)
-        self.handle: LocalHandle  # set by the first request
+        self.handle: LocalHandle  # set by each "start" request
 
     def reply(self, request: bytes, now_us: int | None) -> bytes:
-        """The encoded reply to one encoded request."""
+        """Handle one encoded request, and return the encoded reply."""
         try:
             name, *arguments = self.codec.unpack(request)
             return self.codec.pack(self._answers[name](self, now_us, *arguments))
@@ -84,7 +90,7 @@ class ServedNode:
         if is_reused and not (self.remains.nothing() and time.process_time() < PROCESS_CPU_S / 2):
             return ["used", None]
         role, id, peers, system, seed = node
-        random.seed(f"{seed}/{id}/{life}")  # for code that ignores self.random
+        random.seed(f"{seed}/{id}/{life}")  # keep runs deterministic if code bypasses self.random
         self.handle = self.program.handle(role, id, peers, system, seed)
         return _effects(self.handle.start(dict(storage), life, now_us))
 
@@ -132,7 +138,7 @@ def _shown(value: Any) -> Any:
 
 
 def run(channel: socket.socket, loaded: Loaded, sections: Sequence[Section | CodeType]) -> NoReturn:
-    """Load the learner's code on top of the given code, then serve the judge."""
+    """Load the learner's code on top of the code that the lab provides, then serve the judge."""
     with blocking.forbidden():
         stopwatch = Stopwatch()
         loaded.add(sections)

@@ -1,9 +1,10 @@
 """The wire format between the judge and a node, and the judge's validation of replies.
 
-The judge trusts nothing: it requires exact types and shapes, known nodes, known operations and
-plain data, all within limits. Anything else raises ValueError. See ``PROTOCOL.md``.
+The judge is the process that runs the checks. It requires every reply to have exact types and shapes, known
+nodes, known operations and plain data, all within limits. Anything else raises ValueError. An *effect* is an
+action of a node's handler, such as sending a message or setting a timer. See ``PROTOCOL.md``.
 
-The readers also accept the JSON form of effects, which the ``write_`` functions produce.
+The ``read_`` functions also accept the JSON form of effects, which the ``write_`` functions produce.
 """
 
 from __future__ import annotations
@@ -25,10 +26,10 @@ TEXT_MAX, TEXTS_MAX = 4_000, 50
 CLASSES_MAX, MEMBERS_MAX, NAME_MAX = 200, 200, 100
 READ_BYTES = 1 << 14
 HEADER = struct.Struct("<IIq")
-"""Precedes each request and reply: its size, its number, and the node's clock in microseconds."""
+"""The header of each request and reply: body size, sequence number, and the node's clock in microseconds."""
 NO_TIME = -(1 << 63)
 FORK, LOAD_GIVEN = b"f", b"g"
-"""The commands that a template accepts, each together with a socket."""
+"""Commands for the fork server (``host.py``): fork, or load the lab's code. Each is sent with a socket."""
 _SEQUENCES = (list, tuple)
 
 
@@ -36,7 +37,7 @@ _SEQUENCES = (list, tuple)
 
 
 def to_line(value: Any) -> bytes:
-    """One JSON value as one line."""
+    """Encode a value as one line of JSON."""
     return _to_json(value).encode() + b"\n"
 
 
@@ -59,7 +60,7 @@ def _refuse_constant(name: str) -> NoReturn:
 
 _to_json = json.JSONEncoder(separators=(",", ":")).encode
 _from_json = json.JSONDecoder(parse_constant=_refuse_constant).decode
-"""Created once, because ``json.dumps`` with options creates a new encoder on each call."""
+"""The encoder and decoder are reused: ``json.dumps`` and ``loads`` with options build one on each call."""
 
 
 # -- encoding, on the student's side ----------------------------------------------------------
@@ -71,7 +72,7 @@ def encodable(text: str) -> str:
 
 
 def write_effect(effect: Effect) -> list[Any]:
-    """An effect as JSON values."""
+    """Encode an effect as a list of JSON values."""
     kind, *rest = effect
     if kind == "send":
         return [kind, rest[0], encode(rest[1])]
@@ -132,7 +133,7 @@ class Expected:
 
 
 def read_effects(raw: Any, expected: Expected) -> list[Effect]:
-    """Validate and return a reply's effects. Raises ValueError, with a message to follow the node's id."""
+    """Validate and return a reply's effects. Raises ValueError; callers prefix it with the node's id."""
     if type(raw) not in _SEQUENCES:
         raise ValueError("answered without a list of effects")
     return [_read_effect(item, expected) for item in raw]
@@ -170,7 +171,7 @@ def read_name(raw: Any) -> str:
 
 
 def read_classes(raw: Any, known: Mapping[str, type]) -> dict[str, type]:
-    """Create stand-ins for classes that only the learner has: the same name and members, but no code."""
+    """Create stubs for the classes that the student defined, with the same name and members, but no code."""
     if type(raw) is not dict or len(raw) > CLASSES_MAX:
         raise ValueError("named its classes in an invalid form")
     return {name: _stand_in(name, body) for name, body in raw.items() if name not in known}
