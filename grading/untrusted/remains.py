@@ -91,7 +91,7 @@ def _parts(value: Any) -> Iterator[Any]:
             for cell in value.__closure__ or ():
                 yield from _of_cell(cell.cell_contents)
     elif not isinstance(value, FIXED) and not is_message(value) and not _is_given_cache(value):
-        raise TypeError(f"{type(value).__name__} may keep anything")
+        raise TypeError(f"cannot check a value of type {type(value).__name__} for leftover state")
 
 
 def _of_cell(content: Any) -> Iterator[Any]:
@@ -101,7 +101,7 @@ def _of_cell(content: Any) -> Iterator[Any]:
     TypeError, which prevents reuse of the process.
     """
     if not isinstance(content, type | types.FunctionType):
-        raise TypeError("a closure may keep anything")
+        raise TypeError("cannot check a closure variable for leftover state")
     yield from _parts(content)
 
 

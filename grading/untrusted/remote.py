@@ -162,7 +162,7 @@ class RemoteProgram:
         self._lost += 1
         if self._lost > LOST_MAX:
             channel.close()
-            raise ProgramError(f"{slot or 'the'} program killed its parent process {self._lost} times")
+            raise ProgramError(f"{slot or 'a node'} cannot start: the program killed its parent process")
         return channel
 
 

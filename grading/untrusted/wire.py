@@ -219,7 +219,7 @@ def _read_effect(raw: Any, expected: Expected) -> Effect:
     kind, *rest = raw
     size, reader = _READERS[kind]
     if len(rest) != size:
-        raise ValueError(f"answered with a {kind} of {len(rest)} parts, but it has {size}")
+        raise ValueError(f"answered with the wrong number of arguments for {kind!r}: {len(rest)}, not {size}")
     try:
         return (kind, *reader(rest, expected))
     except ValueError as error:
@@ -241,7 +241,10 @@ def _read_set_timer(rest: list[Any], expected: Expected) -> Effect:
     if type(least) is not int or type(most) is not int:
         raise ValueError("a timer's time is a whole number of microseconds")
     if not 0 <= least <= most <= TIMER_MS_MAX * 1000:
-        raise ValueError(f"{least} to {most} microseconds is not a time in the future")
+        raise ValueError(
+            f"the timer's delay is {least} to {most} microseconds; "
+            f"use a range with 0 <= minimum <= maximum <= {TIMER_MS_MAX * 1000}"
+        )
     return expected.value(name), least, most
 
 
