@@ -16,11 +16,21 @@ def inputs_digest(lab: CourseLab) -> str:
     the earlier labs that it builds on.
     """
     files = [
-        *Path(labkit.__file__).parent.rglob("*.py"),
-        *lab.lab.folder.rglob("*.py"),
+        *_files(Path(labkit.__file__).parent, "**/*.py"),
+        *_files(lab.lab.folder, "**/*.py"),
         *lab.files("hidden"),
-        *lab.lab.root.glob("datasets/*/*.csv"),
+        *_files(lab.lab.root, "datasets/*/*.csv"),
+        *_files(lab.lab.root, "datasets/*/*.json"),
     ]
     hashes = [(path.name, sha256(path.read_bytes()).hexdigest()) for path in sorted(files)]
     hashes += [(id, program.digest) for id, program in lab.bases]
     return sha256(repr(hashes).encode()).hexdigest()
+
+
+def _files(folder: Path, pattern: str) -> list[Path]:
+    """Return the matching files, except dotfiles and dot folders, such as editors' locks and checkpoints."""
+    return [
+        path
+        for path in folder.glob(pattern)
+        if not any(part.startswith(".") for part in path.relative_to(folder).parts)
+    ]

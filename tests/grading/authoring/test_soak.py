@@ -11,6 +11,7 @@ import pytest
 import labkit
 from grading.__main__ import main
 from grading.authoring.soak import soak
+from grading.authoring.soak_inputs import inputs_digest
 from grading.content.course import CourseLab
 from tests.tiny import copy_course
 
@@ -35,7 +36,9 @@ def test_right_answers_pass_and_the_seeds_are_remembered(lab: CourseLab) -> None
     assert '"done": 2' in (lab.lab.root / "build" / "soak" / "90.json").read_text()
 
 
-@pytest.mark.parametrize("changed", ["kit/runs/simulation.py", "datasets/orders/orders.csv"])
+@pytest.mark.parametrize(
+    "changed", ["kit/runs/simulation.py", "datasets/orders/orders.csv", "datasets/orders/labels.json"]
+)
 def test_a_soak_starts_again_after_the_kit_or_a_data_set_changes(
     lab: CourseLab, monkeypatch: pytest.MonkeyPatch, changed: str
 ) -> None:
@@ -152,3 +155,11 @@ def test_the_matrix_shows_how_many_runs_a_check_needs(
     checks.write_text(checks.read_text() + LATE)
     assert main(["--root", str(lab.lab.root), "matrix", "90", "--budget", "public"]) == 0
     assert capsys.readouterr().out.splitlines()[-1] == "needs 4 runs: the fourth run is bad"
+
+
+def test_an_editors_files_do_not_restart_a_soak(lab: CourseLab) -> None:
+    before = inputs_digest(lab)
+    (lab.lab.folder / ".ipynb_checkpoints").mkdir()
+    (lab.lab.folder / ".ipynb_checkpoints" / "checks-checkpoint.py").write_text("old")
+    (lab.lab.folder / ".#checks.py").symlink_to("missing")
+    assert inputs_digest(lab) == before
