@@ -197,7 +197,8 @@ def origin(text: str) -> str:
     frames = list(re.finditer(_FRAME, text))
     if not frames:
         return ""
-    raised = re.search(r"\b_?[A-Z]\w*(?=: )", text[: frames[0].start()])  # Python's "Type: message"
+    # Match Python's "Type: message". A type has a capital letter, unlike a prefix such as "cell 3:".
+    raised = re.search(r"\b(?=\w*[A-Z])\w+(?=: )", text[: frames[0].start()])
     return f"{raised[0] if raised else 'error'} in {frames[-1]['file']}, line {frames[-1]['line']}"
 
 

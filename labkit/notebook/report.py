@@ -226,7 +226,8 @@ def _advice(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
     have the same cause as the first.
     """
     check, what = verdict.check, verdict.what
-    names_it = not check.exercise[-1].isdigit() or f"exercise {check.exercise}" in traceback_files(what)
+    places = [name.partition(",")[0] for name in traceback_files(what)]  # as in "exercise 1.2, cell 7"
+    names_it = not check.exercise[-1].isdigit() or f"exercise {check.exercise}" in places
     is_said = verdict.status in ("passed", "unwritten", "waits") or (origin(what) and names_it)
     if check.look_at and is_first and not is_said:
         yield Field("look at", check.look_at)

@@ -32,3 +32,9 @@ def test_a_blocking_call_is_recognized() -> None:
 def test_a_skipped_statement_is_recognized() -> None:
     message = left_out("cell 3", "table = {1: input()}", 1, "it uses input")
     assert re.findall(OMISSION, f"failed; {message}\nmore") == [message]
+
+
+def test_an_exception_type_may_start_in_lower_case() -> None:
+    with pytest.raises(ValueError, match="Term") as raised:
+        run_text("class notLeader(ValueError): pass\nraise notLeader('Term: 3')", "exercise 1.2", {})
+    assert origin(explain(raised.value)) == "notLeader in exercise 1.2, line 2"
