@@ -204,8 +204,7 @@ class Collection:
         doubts = [listing.doubt, "" if listing.time else latest.file.doubt]
         if self.times and listing.time and latest.time and contradict(listing.time, latest.time, self.zone):
             doubts.append(
-                f"the download says {latest.time}, but {self.times.table.name} says {time}; "
-                "the second time was used"
+                f"the download says {latest.time}, but {self.times.table.name} says {time}, which counts"
             )
         if time:
             (folder / TIME).write_text(time + "\n", encoding="utf-8", errors="replace")
