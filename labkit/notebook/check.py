@@ -145,7 +145,9 @@ def check_bundle(
 
 def _with_change_warning(report: Report, lab: Lab) -> Report:
     """Add a warning to a failing report if a course update has changed the exercise's requirements."""
-    changed = "" if report.passed else changed_requirements(lab.folder, report.exercise)
+    project = project_of(lab)  # a project has one exercise cell, which has its first milestone's id
+    exercise = project.milestones[0] if project else report.exercise
+    changed = "" if report.passed else changed_requirements(lab.folder, exercise)
     return replace(report, warnings=(*report.warnings, changed)) if changed else report
 
 

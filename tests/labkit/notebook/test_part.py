@@ -19,6 +19,7 @@ from labkit.judging import parallel
 from labkit.notebook.changes import changes_text
 from labkit.notebook.check import check_bundle, check_in_shares, check_part
 from labkit.notebook.lab import load_lab
+from labkit.notebook.project import program_bundle, project_of
 from tests.labkit.notebook.test_check import bundle_with
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -165,3 +166,13 @@ def test_a_report_grows_for_who_waits_and_the_saved_output_is_one_report(client,
     assert "✓ Part 1.A" in output.data["text/plain"]
     assert "more check" not in output.data["text/plain"]
     assert any("more check" in text for text in running.shown) == grows
+
+
+def test_a_later_milestone_points_to_a_projects_changed_requirements(tmp_path, monkeypatch):
+    monkeypatch.setattr("labkit.notebook.part.PROCESSES", 0)
+    shutil.copytree(load_lab("25").folder, tmp_path / "copy" / "labs" / "25_lab")
+    lab = load_lab("25", tmp_path / "copy")
+    (lab.folder / "25-changes.md").write_text(changes_text("25.ipynb", {"ex-25-1": "pass"}))
+    classes = "".join(f"class {name}(Node):\n    x = 1\n" for name in project_of(lab).classes)
+    report = check_part(lab, program_bundle(lab, "from labkit import Node\n" + classes), "25.2", "small")
+    assert "see 25-changes.md" in str(report)
