@@ -102,6 +102,7 @@ HELPERS = {
     },
     "figures.vega": {
         "enable": "Import Altair, turn on the course's theme and renderer, and return the module.",
+        "chart_of": "Start an Altair chart from `rows`, in the course's theme.",
         "finished": "Add a title to an Altair chart, and its first `rows` as a text alternative.",
         "tooltip": "Return a tooltip encoding that lists every field of the rows.",
     },

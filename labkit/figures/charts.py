@@ -14,7 +14,7 @@ from typing import Any
 from labkit.figures.display import nothing_yet
 from labkit.figures.history import faults_of
 from labkit.figures.theme import BAND, INK, NODE_COLOURS, stacked
-from labkit.figures.vega import HEIGHT, LINES, WIDTH, Record, enable, finished, tooltip
+from labkit.figures.vega import HEIGHT, LINES, WIDTH, Record, chart_of, enable, finished, tooltip
 from labkit.nodes.history import History, Operation
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.telling import cut
@@ -66,7 +66,7 @@ def _over_time(
     if said := nothing_yet(source) or ("" if rows else "Nothing to draw: no operation succeeded."):
         return instead(title, said)  # an empty legend would hang the browser
     scale = alt.Scale(domain=[0, top]) if top else alt.Scale(zero=True)
-    marks = _of(rows).mark_line(point=True, interpolate="step-after" if top else "linear")
+    marks = chart_of(rows).mark_line(point=True, interpolate="step-after" if top else "linear")
     look = {"title": None, "legend": LINES}
     side = {"color": alt.Color("side:N", **look), "strokeDash": alt.StrokeDash("side:N", **look)}
     x = alt.X("time_ms:Q", title="time (ms)", scale=alt.Scale(zero=False))
@@ -85,7 +85,7 @@ def _shades(source: Any, last_ms: float) -> tuple[list[Any], int]:
     width = max(last_ms, *(end for _, end, _ in spans)) / WIDTH
     rows = [-12 * row for row in stacked([(start / width, text) for start, _, text in spans])]
     names = "from", "to", "fault", "up"
-    base = _of(dict(zip(names, (*span, up), strict=True)) for span, up in zip(spans, rows, strict=True))
+    base = chart_of(dict(zip(names, (*span, up), strict=True)) for span, up in zip(spans, rows, strict=True))
     words = base.mark_text(align="left", baseline="bottom", fontSize=11, color=INK, dy=alt.expr("datum.up"))
     bands = base.mark_rect(color=BAND, opacity=0.8).encode(x="from:Q", x2="to:Q")
     return [bands, words.encode(x="from:Q", y=alt.value(-2), text="fault:N")], -min(rows)
@@ -97,16 +97,10 @@ def instead(title: str, said: str, rows: Iterable[Record] = ({},)) -> Any:
     If a filter will be applied to the chart, pass the data as `rows`, or the filter would hide the message.
     """
     alt = enable()
-    words = _of(rows).mark_text(align="left", fontSize=12, color=INK)
+    words = chart_of(rows).mark_text(align="left", fontSize=12, color=INK)
     words = words.encode(x=alt.value(0), y=alt.value(8), text=alt.value(said), order="count()")
     frameless = {"strokeOpacity": 0}
     return words.properties(title=title, description=f"{title}\n{said}", height=20, view=frameless)
-
-
-def _of(rows: Iterable[Record]) -> Any:
-    """Return a base chart of `rows`, without marks."""
-    alt = enable()
-    return alt.Chart(alt.Data(values=list(rows)))
 
 
 # -- trade-offs -------------------------------------------------------------------------------
@@ -120,7 +114,7 @@ def quorum_grid(records: Any, value: str, *, title: str) -> Any:
         return instead(title, f"Nothing to draw yet: {value} is 0 everywhere.", rows)
     x = alt.X("w:O", title="W (write quorum size)", axis=alt.Axis(labelAngle=0))
     y = alt.Y("r:O", title="R (read quorum size)", sort="descending")
-    base = _of(rows).encode(x=x, y=y, tooltip=tooltip(rows))
+    base = chart_of(rows).encode(x=x, y=y, tooltip=tooltip(rows))
     colour = alt.Color(f"{value}:Q", scale=alt.Scale(scheme="blues"))
     middle = (max(row[value] for row in rows) + min(row[value] for row in rows)) / 2
     ink = alt.condition(f"datum['{value}'] > {middle}", alt.value("white"), alt.value(INK))
@@ -138,7 +132,7 @@ def pacelc(records: Any, *, theory: Any = (), title: str = "Latency and availabi
     rows, lines = _rows(records), _rows(theory)
     x = alt.X("latency_ms:Q", title="median latency without faults (ms)")
     y = alt.Y("availability:Q", title="availability during a partition", scale=alt.Scale(domain=[0, 1]))
-    base = _of(rows).encode(x=x, y=y)
+    base = chart_of(rows).encode(x=x, y=y)
     points = base.mark_point(size=140, filled=True)
     points = points.encode(color="consistency:N", shape="consistency:N", tooltip=tooltip(rows))
     middle = max((row["latency_ms"] for row in [*rows, *lines]), default=0) / 2
@@ -148,8 +142,8 @@ def pacelc(records: Any, *, theory: Any = (), title: str = "Latency and availabi
     align = alt.expr(f"datum.latency_ms > {middle} ? 'right' : 'left'")
     look, names = {"align": align, "dy": alt.expr("datum.below"), "fontSize": 12}, base.encode(text="store:N")
     room = names.mark_text(**look, stroke="white", strokeWidth=5)  # a white halo hides lines behind labels
-    rule = _of(lines).mark_rule(strokeDash=[4, 4], color=INK).encode(x="latency_ms:Q")
-    told = _of(lines).mark_text(angle=270, align="left", baseline="bottom", dx=4, dy=-2, color=INK)
+    rule = chart_of(lines).mark_rule(strokeDash=[4, 4], color=INK).encode(x="latency_ms:Q")
+    told = chart_of(lines).mark_text(angle=270, align="left", baseline="bottom", dx=4, dy=-2, color=INK)
     told = told.encode(x="latency_ms:Q", y=alt.value(HEIGHT), text="line:N")
     marks = [*([rule, told] if lines else []), points, room, names.mark_text(**look, color=INK)]
     return finished(alt.layer(*marks), rows, title)
@@ -170,10 +164,10 @@ def sweep(records: Any, x: str, y: str, *, by: str = "", theory: Any = (), title
     series = {"color": alt.Color("series:N", **look), "strokeDash": alt.StrokeDash("series:N", **look)}
     whole = all(row[x] % 1 == 0 for row in rows)
     across = alt.X(f"{x}:Q", axis=alt.Axis(tickMinStep=1.0001 * whole))  # a step of 1 still gives half ticks
-    base = _of(rows).encode(x=across, **series)
+    base = chart_of(rows).encode(x=across, **series)
     band = base.mark_area(opacity=0.2).encode(y=f"min({y}):Q", y2=f"max({y}):Q")
     line = base.mark_line(point=True).encode(y=alt.Y(f"median({y}):Q", title=y))
-    expected = _of(_rows(theory)).mark_line(strokeDash=[2, 3], color=INK).encode(x=across, y=f"{y}:Q")
+    expected = chart_of(_rows(theory)).mark_line(strokeDash=[2, 3], color=INK).encode(x=across, y=f"{y}:Q")
     return finished(alt.layer(band, line, *([expected] if theory else [])), rows, title)
 
 
@@ -192,7 +186,7 @@ def message_counts(run: Any, *, title: str = "Messages and bytes per operation")
         for measure, total in (("messages", len(counts)), ("bytes", sum(counts)))
     ]
     each, kind = alt.X("each:Q", title="per operation"), alt.Y("type:N", title=None)
-    bars = _of(rows).mark_bar(color=NODE_COLOURS[1]).encode(x=each, y=kind, tooltip=tooltip(rows))
+    bars = chart_of(rows).mark_bar(color=NODE_COLOURS[1]).encode(x=each, y=kind, tooltip=tooltip(rows))
     bars = bars.properties(width=WIDTH / 2 - 60, height=24 * max(1, len(sizes)))
     split = bars.facet(alt.Column("measure:N", title=None)).resolve_scale(x="independent")
     return finished(split, rows, title)
@@ -225,7 +219,7 @@ def log_table(
         for place, entry in enumerate(view.get("log") or (), first)
     ]
     x = alt.X(f"{index}:O", axis=alt.Axis(labelAngle=0, labelOverlap=True))
-    base = _of(rows).encode(x=x, y=alt.Y("node:N", title=None), tooltip=tooltip(rows))
+    base = chart_of(rows).encode(x=x, y=alt.Y("node:N", title=None), tooltip=tooltip(rows))
     cells = base.mark_rect(strokeWidth=min(2, cell / 10), opacity=0.55)
     cells = cells.encode(color=_by_term(term, {str(row[term]) for row in rows}), stroke=_framed("committed"))
     chart = alt.layer(cells, base.mark_text(fontSize=11, color=INK).encode(text="entry:N"))

@@ -7,7 +7,7 @@ chart's output therefore also includes an SVG image and a text table.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -75,6 +75,12 @@ def _theme() -> Any:
             "range": {"category": list(NODE_COLOURS)},
         }
     }
+
+
+def chart_of(rows: Iterable[Record]) -> Any:
+    """Return an Altair chart of `rows` in the course's theme, without marks."""
+    alt = enable()
+    return alt.Chart(alt.Data(values=list(rows)))
 
 
 def finished(chart: Any, rows: Sequence[Record], title: str, **size: Any) -> Any:

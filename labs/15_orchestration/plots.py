@@ -11,16 +11,11 @@ from given import Pod, count_ready
 from labkit import Simulation
 from labkit.figures.charts import instead
 from labkit.figures.theme import BAND, FAINT, INK, NODE_COLOURS
-from labkit.figures.vega import LINES, WIDTH, enable, finished, tooltip
+from labkit.figures.vega import LINES, WIDTH, chart_of, enable, finished, tooltip
 
 Points = Sequence[tuple[float, float]]
 Spans = Sequence[tuple[float, float, str]]
 """Intervals of the x axis to shade, each with a label."""
-
-
-def _chart(rows: Sequence[Mapping[str, Any]]) -> Any:
-    alt = enable()
-    return alt.Chart(alt.Data(values=list(rows)))
 
 
 def steps(series: Mapping[str, Points], x: str, y: str, title: str, spans: Spans = ()) -> Any:
@@ -31,7 +26,7 @@ def steps(series: Mapping[str, Points], x: str, y: str, title: str, spans: Spans
         return instead(title, "Nothing to draw yet.")
     look = {"title": None, "legend": LINES, "scale": alt.Scale(domain=list(series))}
     top = max(value for points in series.values() for _, value in points)
-    lines = _chart(rows).mark_line(interpolate="step-after")
+    lines = chart_of(rows).mark_line(interpolate="step-after")
     lines = lines.encode(
         x=alt.X(f"{x}:Q", title=x, scale=alt.Scale(nice=False, zero=False)),
         y=alt.Y(
@@ -40,7 +35,7 @@ def steps(series: Mapping[str, Points], x: str, y: str, title: str, spans: Spans
         color=alt.Color("series:N", **look),
         strokeDash=alt.StrokeDash("series:N", **look),
     )
-    faults = _chart([{"from": start, "to": end, "fault": label} for start, end, label in spans])
+    faults = chart_of([{"from": start, "to": end, "fault": label} for start, end, label in spans])
     bands = faults.mark_rect(color=BAND, opacity=0.8).encode(x=alt.X("from:Q", title=x), x2="to:Q")
     labels = faults.mark_text(align="left", baseline="bottom", fontSize=11, color=INK)
     labels = labels.encode(x=alt.X("from:Q", title=x), y=alt.value(-2), text="fault:N")
@@ -73,7 +68,7 @@ def rollout(run: Any, title: str, spans: Spans = (), *, show_limits: bool = True
     if not saved or not show_limits:
         return chart
     alt, desired = enable(), saved[-1][1].desired
-    limits = _chart(
+    limits = chart_of(
         [{"pods": getattr(desired, name), "limit": name} for name in ("min_available", "max_pods")]
     )
     rules = limits.mark_rule(color=INK, strokeDash=[1, 3]).encode(y="pods:Q")
@@ -93,7 +88,7 @@ def placement(placements: Mapping[str, Sequence[Pod]]) -> Any:
     machines = alt.X(
         "machine:N", scale=alt.Scale(domain=["m1", "m2", "m3", "m4"]), axis=alt.Axis(labelAngle=0)
     )
-    base = _chart(rows).encode(x=machines, detail="pod:N", order="pod:N")
+    base = chart_of(rows).encode(x=machines, detail="pod:N", order="pod:N")
     bars = base.mark_bar(stroke="white").encode(
         y=alt.Y("CPU:Q", stack="zero"), color=alt.Color("service:N", legend=None)
     )
@@ -144,7 +139,7 @@ def timeline(coordinator: Mapping[str, Any], title: str, until_ms: float = 0) ->
         range=[NODE_COLOURS[1], NODE_COLOURS[0], FAINT, BAND],
     )
     time = alt.X("start:Q", title="time (ms)", scale=alt.Scale(domain=[0, span_ms], nice=False))
-    base = _chart(rows).encode(x=time, y=alt.Y("worker:N", title=None), tooltip=tooltip(rows))
+    base = chart_of(rows).encode(x=time, y=alt.Y("worker:N", title=None), tooltip=tooltip(rows))
     bars = base.mark_bar(stroke="white").encode(
         x2="end:Q", color=alt.Color("outcome:N", scale=colours, title=None)
     )

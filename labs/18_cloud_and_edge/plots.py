@@ -14,18 +14,13 @@ from given_c_rounds import AGGREGATOR, ModelUpdate, Report, Train
 
 from labkit import dataset
 from labkit.figures.theme import INK, NODE_COLOURS
-from labkit.figures.vega import LINES, enable, finished, tooltip
+from labkit.figures.vega import LINES, chart_of, enable, finished, tooltip
 from labkit.nodes.trace import Trace
 from labkit.notebook.demonstrations import scripted
 
 Row = Mapping[str, Any]
 WORLD, EUROPE = ((-135, 195), (-45, 75)), ((-10, 28), (42, 63))
 LANDMARKS = ("Richmond", "Tokyo", "Sydney", "Sao Paulo", "Johannesburg", "Pune", "Singapore")
-
-
-def _chart(rows: Sequence[Row]) -> Any:
-    alt = enable()
-    return alt.Chart(alt.Data(values=list(rows)))
 
 
 def latency_map(latency_ms: Mapping[Region, float], leader: Region, replicas: Sequence[Region]) -> Any:
@@ -47,7 +42,7 @@ def latency_map(latency_ms: Mapping[Region, float], leader: Region, replicas: Se
     outside = [row["region"] for row in rows if row not in inside]
     named = [region for region in outside if region in LANDMARKS or region in replicas]
     corners = {"longitude": west, "east": east, "latitude": south, "north": north}
-    frame = _chart([corners]).mark_rect(filled=False, stroke=INK, strokeWidth=0.7)
+    frame = chart_of([corners]).mark_rect(filled=False, stroke=INK, strokeWidth=0.7)
     frame = frame.encode(x="longitude:Q", x2="east:Q", y="latitude:Q", y2="north:Q")
     world = (_map_panel(rows, WORLD, named) + frame).properties(width=480, height=210)
     europe = _map_panel(inside, EUROPE, [row["region"] for row in inside])
@@ -63,7 +58,7 @@ def _map_panel(rows: Sequence[Row], bounds: Sequence[tuple[int, int]], named: Se
     across, up = (alt.Scale(domain=list(bound), nice=False) for bound in bounds)
     x = alt.X("longitude:Q", title="longitude (degrees east)", scale=across)
     y = alt.Y("latitude:Q", title="latitude (degrees north)", scale=up)
-    base = _chart(rows).encode(x=x, y=y, tooltip=tooltip(rows))
+    base = chart_of(rows).encode(x=x, y=y, tooltip=tooltip(rows))
     colour = alt.Color("latency_ms:Q", title="commit latency (ms)", scale=alt.Scale(scheme="viridis"))
     points = base.mark_circle(size=70, opacity=1).encode(color=colour)
     chosen = base.transform_filter(alt.FieldOneOfPredicate(field="region", oneOf=list(named)))
@@ -105,11 +100,11 @@ def stored_readings(
     unit = {"hail": "impacts", "temperature": "°C", "wind": "m/s"}[sensor]
     y = alt.Y("value:Q", title=f"{sensor} ({unit})", scale=alt.Scale(zero=False))
     axes = {"x": alt.X("minute:Q", title="time (min)"), "y": y}
-    signal = _chart(rows_of(readings)).mark_line(color=INK, strokeWidth=1, opacity=0.4).encode(**axes)
-    points = _chart(stored).mark_circle(size=40, opacity=1, color=NODE_COLOURS[0]).encode(**axes)
+    signal = chart_of(rows_of(readings)).mark_line(color=INK, strokeWidth=1, opacity=0.4).encode(**axes)
+    points = chart_of(stored).mark_circle(size=40, opacity=1, color=NODE_COLOURS[0]).encode(**axes)
     layers = [signal, points]
     if outage:
-        period = _chart([{"minute": outage[0], "end": outage[1]}]).encode(x=axes["x"])
+        period = chart_of([{"minute": outage[0], "end": outage[1]}]).encode(x=axes["x"])
         band = period.mark_rect(color=INK, opacity=0.08).encode(x2="end:Q")
         label = period.mark_text(text="link down", align="left", dx=5, color=INK).encode(y=alt.value(10))
         layers = [band, label, *layers]
@@ -133,7 +128,7 @@ def design_chart(results: Mapping[str, Metrics], title: str) -> Any:
     top = 3 + max(6, *(metrics.missed_deadlines for metrics in results.values()))
     x = alt.X("wan_kb:Q", title="WAN traffic (kB)", scale=alt.Scale(domain=[0, right]))
     y = alt.Y("missed_deadlines:Q", title="missed deadlines", scale=alt.Scale(domain=[0, top]))
-    base = _chart(rows).encode(x=x, y=y, tooltip=tooltip(rows))
+    base = chart_of(rows).encode(x=x, y=y, tooltip=tooltip(rows))
     colour = alt.Color("design:N", legend=None)
     points = base.mark_point(size=140, filled=True, opacity=1).encode(color=colour)
     names = base.mark_text(align="left", angle=340, dx=10, dy=-6, color=INK).encode(text="label:N")
@@ -154,7 +149,7 @@ def buffer_chart(trace: Trace, time_scale: float) -> Any:
         if "buffer" in event.data
     ]
     look = {"title": None, "legend": LINES}
-    lines = _chart(rows).mark_line(interpolate="step-after")
+    lines = chart_of(rows).mark_line(interpolate="step-after")
     lines = lines.encode(
         x=alt.X("minute:Q", title="scenario time (min)"),
         y=alt.Y("records:Q", title="buffered records"),
@@ -185,7 +180,7 @@ def _loss_lines(rows: Sequence[Row], x: Any, series: str) -> Any:
     y = alt.Y("excess loss:Q", scale=alt.Scale(type="log", domain=[1e-4, 1]), axis=alt.Axis(tickCount=4))
     colour = alt.Color(f"{series}:N", legend=LINES)
     dash = alt.StrokeDash(f"{series}:N", legend=LINES)
-    return _chart(drawn).mark_line(clip=True).encode(x=x, y=y, color=colour, strokeDash=dash)
+    return chart_of(drawn).mark_line(clip=True).encode(x=x, y=y, color=colour, strokeDash=dash)
 
 
 def drift_chart(rows: Sequence[Row]) -> Any:
@@ -201,7 +196,7 @@ def traffic_chart(rows: Sequence[Row], centralized_kb: float) -> Any:
     """Plot the excess loss against the traffic, and mark the cost of uploading all readings."""
     alt = enable()
     lines = _loss_lines(rows, alt.X("kB:Q", title="traffic (kB)"), "local steps")
-    upload = _chart([{"kB": centralized_kb, "text": "centralized: upload all readings"}]).encode(x="kB:Q")
+    upload = chart_of([{"kB": centralized_kb, "text": "centralized: upload all readings"}]).encode(x="kB:Q")
     rule = upload.mark_rule(color=INK, strokeDash=[2, 3])
     label = upload.mark_text(align="left", dx=5, color=INK).encode(y=alt.value(10), text="text:N")
     return finished(alt.layer(lines, rule, label), rows, "Loss against traffic")

@@ -9,13 +9,13 @@ import pandas as pd
 import triage
 
 from labkit.figures.theme import FAINT, INK, NODE_COLOURS, VIOLATION
-from labkit.figures.vega import enable, finished
+from labkit.figures.vega import chart_of, enable, finished
 
 alt = enable()
 
 
 def _chart(table: pd.DataFrame) -> Any:
-    return alt.Chart(alt.Data(values=table.to_dict("records")))
+    return chart_of(table.to_dict("records"))
 
 
 def _titled(chart: Any, table: pd.DataFrame, title: str, **size: int) -> Any:
