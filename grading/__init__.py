@@ -1,7 +1,6 @@
 """The instructor's package: reference solutions, hidden checks and the grader.
 
-The numbered folders hold each lab's source. The packages beside them are described in
-``docs/architecture.md``.
+The numbered folders hold each lab's source. The subpackages are described in ``docs/architecture.md``.
 """
 
 import sys

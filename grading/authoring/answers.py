@@ -41,7 +41,9 @@ KEYWORDS = {"misconception", "rejected_by", "variant"}
 def answer(
     exercise: str, *, misconception: str = "", rejected_by: str = "", variant: str = ""
 ) -> Callable[[F], F]:
-    """Mark a function or class as an answer to `exercise`. This is only parsed; it does nothing when run.
+    """Mark a function or class as an answer to `exercise`.
+
+    The grader reads this decorator from the source text. It has no effect at run time.
 
     `rejected_by` names the check that a wrong answer must fail, by its function name or its title.
     """
@@ -52,9 +54,10 @@ def answer(
 def edit(
     exercise: str, *, misconception: str, replace: Sequence[tuple[str, str]], rejected_by: str = ""
 ) -> None:
-    """Declare a wrong answer as an edit of the reference solution. This is only parsed, like ``answer``.
+    """Declare a wrong answer as an edit of the reference solution. The call has no effect at run time.
 
-    `replace` has (old text, new text) pairs. Each old text must occur exactly once outside the docstrings.
+    `replace` contains (old text, new text) pairs. Each old text must occur exactly once in the solution, not
+    counting its docstrings.
     """
     del exercise, misconception, replace, rejected_by
 
@@ -66,7 +69,7 @@ def bug(
     edits: Mapping[str, Sequence[tuple[str, str]]],
     rejected_by: str = "",
 ) -> None:
-    """Declare a wrong answer to a project. This is only parsed; it does nothing when run.
+    """Declare a wrong answer to a project. The call is only parsed, and has no effect at run time.
 
     `milestone` is the first milestone that must reject the bug; `rejected_by` is one of its public checks.
     `edits` maps the name of a file in ``programs/``, without ".py", to (old text, new text) pairs.
@@ -98,7 +101,10 @@ class Answer:
 
 
 def read_answers(lab: CourseLab, path: Path) -> list[Answer]:
-    """Return the answers in a file, with the edits last. Raises AnswersError if any is invalid."""
+    """Return the answers in a file, with those declared by ``edit`` calls last.
+
+    Raises AnswersError if an answer is invalid.
+    """
     text, tree = parse_file(path)
     return _Reader(lab, path.name, text).answers(tree)
 
@@ -180,7 +186,7 @@ class _Reader:
         return self._answer(given["misconception"], key, {exercise: text}, own)
 
     def _source(self, statement: ast.stmt) -> str:
-        """The statement's lines, decorators included."""
+        """Return the statement's source text, including its decorators."""
         first = min(s.lineno for s in (statement, *getattr(statement, "decorator_list", ())))
         return "\n".join(self._lines[first - 1 : statement.end_lineno])
 

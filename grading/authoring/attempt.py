@@ -1,4 +1,4 @@
-"""``python -m grading try``: run the checks on an answers file, and compare with the expected verdicts.
+"""``python -m grading try``: check the answers in a file, and compare actual and expected verdicts.
 
 A wrong answer must fail the check named in its ``rejected_by``. A right answer must pass every check of its
 exercises, and the integration checks (with ids such as 9.E), which test a notebook's exercises together.

@@ -1,4 +1,4 @@
-"""Start ipykernel tuned for a single unattended run. This file is also the script that the kernel runs.
+"""Start an ipykernel that is tuned for one unattended run. This file is also the kernel's launch script.
 
 vl-convert needs about two seconds to start its JavaScript engine. Kernels therefore send their charts to
 the process that executes the notebooks, which starts the engine once for all of them.
@@ -21,7 +21,7 @@ GC_ALLOCATIONS = 100_000
 
 
 def run_notebook(client: Any) -> None:
-    """Execute the notebook of a ``NotebookClient`` in a batch kernel, or on Windows in a standard one."""
+    """Execute a ``NotebookClient``'s notebook in a batch kernel, or in a standard kernel on Windows."""
     if os.name != "posix":
         client.execute()
         return
@@ -50,7 +50,7 @@ def _serve_charts(connection: Connection) -> None:
             spec = connection.recv()
             try:
                 connection.send(vl_convert.vegalite_to_svg(spec, allowed_base_urls=[]))
-            except Exception as error:  # the kernel re-raises it in the cell that shows the chart
+            except Exception as error:  # the kernel re-raises the error in the chart's cell
                 connection.send(error)
 
 

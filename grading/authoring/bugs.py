@@ -96,18 +96,22 @@ class Bug:
 
 
 def read_bugs(lab: CourseLab) -> list[Bug]:
-    """Return the bugs in all the project's ``wrong*.py`` files, one for each program that a bug edits."""
+    """Return the bugs in the project's ``wrong*.py`` files, as one ``Bug`` per call and edited program."""
     return [one for path in lab.files("wrong") for one in bugs_in(path)]
 
 
 def declares_bugs(path: Path) -> bool:
-    """Whether a file has ``bug`` calls, as opposed to being a program."""
+    """Return True if the file contains ``bug`` calls rather than a program."""
     values = (one.value for one in parse_file(path)[1].body if isinstance(one, ast.Expr))
     return any(isinstance(value, ast.Call) and ast.unparse(value.func) == "bug" for value in values)
 
 
 def bugs_in(path: Path) -> Iterator[Bug]:
-    """Yield the bugs in one file. Raises AnswersError if it has anything but well-formed ``bug`` calls."""
+    """Yield the bugs that one file declares.
+
+    Raises AnswersError if the file contains anything other than docstrings, ``from`` imports and valid
+    ``bug`` calls.
+    """
     for statement in parse_file(path)[1].body:
         match statement:
             case ast.ImportFrom() | ast.Expr(value=ast.Constant(value=str())):
@@ -149,9 +153,10 @@ def _literal(node: Any, file: str) -> Any:
 
 
 def until_rejected(lab: CourseLab, one: Bug, runner: Runner, seed: str, budget: str) -> Iterator[Result]:
-    """Run public checks and yield their results, until one rejects the bug.
+    """Run public checks and yield their results, until a check rejects the bug `one`.
 
-    The ``rejected_by`` check runs first, then the rest of its milestone, then the later milestones.
+    The ``rejected_by`` check runs first, then the other checks of the bug's milestone, and then the checks of
+    later milestones.
     """
     later = milestones(lab)[milestones(lab).index(one.milestone) :]
     names = [check.name for check in public_checks(lab) if check.exercise in later]
@@ -171,10 +176,10 @@ def outcome(one: Bug, last: Result) -> str:
 
 
 def raised(result: Result) -> str:
-    """Return the name of the exception that the program raised, if that is why the check failed.
+    """Return the name of the exception that made the check fail, or "" if the program raised none.
 
-    A verdict has the exception only as text, in Python's "TypeError: ..." format. Its first line is searched
-    before calling ``origin``, which needs a traceback that may be missing.
+    A verdict stores the exception only as text, in Python's "TypeError: ..." format. The first line of that
+    text is searched first, because the fallback, ``origin``, needs a traceback, which may be missing.
     """
     found = re.search(r"\b[A-Z]\w*(Error|Exception)(?=: )", result.summary)
     return found[0] if found else origin(result.verdict.what).partition(" ")[0]

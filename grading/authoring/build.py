@@ -48,7 +48,7 @@ def build(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> list[
 
 
 def outputs(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> dict[Path, str]:
-    """Return the text of each generated file.
+    """Return a mapping from each generated file's path to its text.
 
     Raises CourseError if checks and check cells do not match, or an edited exercise is not in `declared`.
     """

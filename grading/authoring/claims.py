@@ -1,4 +1,4 @@
-"""Evaluate a claim: assertions that test what a notebook's prose says about the output above it.
+"""Evaluate a claim: a block of assertions that verify a notebook's description of a cell's output.
 
 ``evaluate`` runs inside the notebook's kernel as a silent execution, so that the kit never mistakes a claim
 for one of the learner's cells.
@@ -19,7 +19,7 @@ class FalseClaim(Exception):
 
 
 def kernel_code(source: str, file: str, line: int, output: str) -> str:
-    """Return code that evaluates a claim in a kernel without defining any name there."""
+    """Return code that evaluates a claim in a kernel without adding names to the kernel's namespace."""
     arguments = f"{source!r}, {file!r}, {line}, {output!r}, globals()"
     return f"__import__('importlib').import_module('grading.authoring.claims').evaluate({arguments})"
 

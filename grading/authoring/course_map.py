@@ -21,7 +21,7 @@ DURATION = re.compile(r"(\d+(?:\.\d)?) h(?:ours?)?\b(?: (\d+) min)?|(\d+) min")
 
 
 def write_map(root: Path) -> None:
-    """Regenerate the text between the BEGIN and END markers in ``labs/README.md``, if it has them."""
+    """Regenerate the text between the BEGIN and END markers in ``labs/README.md``, if both are present."""
     path = root / "labs" / "README.md"
     page = path.read_text(encoding="utf-8") if path.exists() else ""
     if BEGIN in page and END in page:
@@ -30,7 +30,10 @@ def write_map(root: Path) -> None:
 
 
 def course_map(root: Path) -> str:
-    """Return the map as Markdown. Raises CourseError for an unknown or cyclic prerequisite."""
+    """Return the prerequisite tree and the lab tables as Markdown.
+
+    Raises CourseError if a prerequisite is unknown or the prerequisites form a cycle.
+    """
     folders = {path.parent.name[:2]: path.parent for path in sorted(root.glob("labs/[0-9][0-9]_*/*.ipynb"))}
     listings = {id: read_listing(folder) for id, folder in folders.items()}
     _verify(listings)
@@ -69,7 +72,7 @@ def _tree(listings: Mapping[str, Listing]) -> Iterator[str]:
 
 
 def _branches(parents: Mapping[str, str], parent: str, indent: str) -> Iterator[tuple[str, str]]:
-    """Yield the labs below `parent` in depth-first order, each with the lines to draw in front of it."""
+    """Yield (lab id, tree-drawing prefix) for each descendant of `parent`, in depth-first order."""
     children = [id for id in parents if parents[id] == parent]
     for id in children:
         branch, below = ("", "") if not parent else ("└─ ", "   ") if id == children[-1] else ("├─ ", "│  ")
@@ -95,12 +98,12 @@ def _row(folder: Path, listing: Listing) -> str:
 
 
 def _notebooks(folder: Path) -> list[Path]:
-    """The lab's built notebooks, without the copies that an author may have left in its folder."""
+    """Return the lab's generated notebooks, ignoring any copies that an author left in the folder."""
     return [folder / name for name in sorted(read_history(folder)) if (folder / name).exists()]
 
 
 def hours(folder: Path) -> float:
-    """The estimated time for a lab, to the nearest half hour; 0 if a notebook has no estimate."""
+    """Return a lab's estimated duration to the nearest half hour, or 0 if any notebook lacks an estimate."""
     minutes = [_minutes(notebook) for notebook in _notebooks(folder)]
     return round(sum(minutes) / 30) / 2 if all(minutes) else 0
 

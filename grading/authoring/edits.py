@@ -16,7 +16,7 @@ class EditError(ValueError):
 
 
 def is_edit_list(pairs: Any) -> bool:
-    """Whether `pairs` is a non-empty list of (old text, new text)."""
+    """Return True if `pairs` is a non-empty list or tuple of (old text, new text) pairs."""
     return bool(pairs) and isinstance(pairs, list | tuple) and all(map(_is_pair, pairs))
 
 
@@ -49,7 +49,10 @@ def apply_edits(source: str, edits: Iterable[tuple[str, str]]) -> str:
 
 @lru_cache(maxsize=32)
 def _tree(source: str) -> str:
-    """The syntax tree as text. It is cached because hundreds of wrong answers edit the same few programs."""
+    """Return the syntax tree of `source` as text.
+
+    The result is cached, because hundreds of wrong answers edit the same few programs.
+    """
     return ast.dump(ast.parse(source))
 
 

@@ -1,8 +1,8 @@
 """Execute a notebook from top to bottom in a real kernel, in a temporary copy of the course.
 
-The copy has only what a student gets (``labs/`` and ``datasets/``) and no saved answers, so a run neither
-finds nor leaves any. Solutions to earlier notebooks and labs are added, unless the run simulates a new
-learner. Executed notebooks are saved in ``build/executed/``.
+The copy contains only the folders that students receive (``labs/`` and ``datasets/``). Saved answers are not
+copied, so a run can neither read nor change them. Solutions to earlier notebooks and labs are added, unless
+the run simulates a new learner. Executed notebooks are saved in ``build/executed/``.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ KIT = Path(__file__).resolve().parents[2]
 class Executed:
     """The result of one code cell: its output as text, its exceptions and its stderr.
 
-    `false_claims` has a message for each failed claim, which is an author's assertion about the cell.
+    `false_claims` contains a message for each failed claim. A claim is an author's assertion about the cell.
     """
 
     id: str
@@ -61,7 +61,8 @@ def execute(
     With `strict`, a check that does not pass raises an exception. Exceptions do not stop the run. `cluster`
     is the launcher: "ray", "subprocess", or "recorded" to show only recordings. The executed notebook is
     saved as ``build/executed/<keep>/<name>``. If the run creates the folder `bring_back`, it is copied into
-    the real lab. `claims` are evaluated right after the cell whose id they are listed under.
+    the real lab. `claims` maps a cell id to the assertions to evaluate after that cell. With `new_learner`,
+    no solutions are available.
     """
     import nbformat
     from nbclient import NotebookClient
@@ -101,7 +102,7 @@ def execute(
 
 
 async def _evaluate(kernel: Any, lab: CourseLab, claim: Claim, output: str) -> str:
-    """Return why a claim is false, with its file and line, or "" if it holds."""
+    """Evaluate a claim in the kernel. Return a failure message with file and line, or "" if it holds."""
     file, line = f"grading/{lab.name}/{claim.cell.file}", claim.cell.line
     code = kernel_code(claim.cell.text, file, line + 1, output)
     options = {"silent": True, "store_history": False, "stop_on_error": False, "allow_stdin": False}
@@ -123,16 +124,16 @@ def course_copy(
 ) -> Iterator[Path]:
     """Make a temporary copy of the course for running `notebook` (a file name), and yield the lab's folder.
 
-    The copy has the solutions of earlier labs and notebooks, but never this notebook's own. With
-    `new_learner`, it has no solutions at all, even if the solutions package is installed.
+    The copy contains the solutions of earlier labs and notebooks, but never this notebook's own. With
+    `new_learner`, it contains no solutions at all, even if the solutions package is installed.
 
-    `link_other_labs` hard-links the other labs' files, which is faster. Never use it for a student's code,
-    which could then overwrite the originals.
+    `link_other_labs` hard-links the other labs' files, which is faster. Never use this option with a
+    student's code, which could then overwrite the originals.
     """
 
     def copy(source: str, target: str) -> None:
         if link_other_labs and source.startswith(str(lab.lab.root / "labs")) and lab.name not in source:
-            with suppress(OSError):  # fall back to copying if linking fails, as across file systems
+            with suppress(OSError):  # copy the file if linking fails, for example across file systems
                 os.link(source, target)
                 return
         shutil.copy2(source, target)
@@ -167,7 +168,7 @@ def hide_installed_solutions(folder: Path) -> None:
 
 @contextmanager
 def environment(*, strict: bool, cluster: str, record: bool = False, budget: str = "small") -> Iterator[None]:
-    """Temporarily set the environment for new kernels: LABKIT_* options, and labkit on PYTHONPATH.
+    """Temporarily set the LABKIT_* environment variables and add labkit to PYTHONPATH, for new kernels.
 
     LABKIT_ROOT is unset, so that a kernel uses the course in its working directory.
     """

@@ -49,7 +49,7 @@ def survivors(lab: CourseLab, exercise: str, host: str, budget: str) -> Iterator
 
 
 def mutants(text: str) -> Iterator[Mutant]:
-    """Yield every single mutation of the functions and methods in `text`."""
+    """Yield every mutant that differs from `text` by one change inside a function or method."""
     body = ast.parse(text).body
     body += [member for node in body if isinstance(node, ast.ClassDef) for member in node.body]
     functions = [node for node in body if isinstance(node, ast.FunctionDef)]

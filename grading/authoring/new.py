@@ -14,7 +14,10 @@ IN_LABS = ("given", "checks", "lab")
 
 
 def write_skeleton(name: str, root: Path) -> Iterator[Path]:
-    """Write a new lab's files and yield their paths. Raises CourseError for a bad name or a used number."""
+    """Write a new lab's files and yield their paths.
+
+    Raises CourseError if the name is invalid or the lab number is already in use.
+    """
     if not re.fullmatch(r"\d\d_[a-z][a-z0-9_]*", name):
         raise CourseError(f"{name!r} is not a valid lab name: use two digits and words, such as 24_my_lab")
     number, _, words = name.partition("_")

@@ -55,7 +55,7 @@ def open_project(id: str, root: Path = ROOT) -> CourseLab:
 
 
 def designs(lab: CourseLab) -> dict[str, Path]:
-    """Return the files of the right answers by design, with the reference solution first."""
+    """Return {design name: path} for the project's correct programs, with the reference solution first."""
     paths = sorted((lab.own / "programs").glob("*.py"), key=lambda path: (path.stem != REFERENCE, path.stem))
     return {path.stem: path for path in paths}
 
@@ -82,7 +82,7 @@ def read_program(path: Path) -> Section:
 
 
 def bundle_of(lab: CourseLab, program: Section) -> Bundle:
-    """Combine a program with the code that the lab provides. Raises AnswersError if it is invalid."""
+    """Combine a program with the lab's provided code. Raises AnswersError if the program is invalid."""
     try:
         return program_bundle(lab.lab, program.source, lab.bases)
     except ProjectError as error:
@@ -111,7 +111,7 @@ class Result:
 
     @property
     def summary(self) -> str:
-        """The first line of the failure message, or of the description of what a passing check tested."""
+        """The first line of the failure message or, if the check passed, of its coverage description."""
         return (self.verdict.what or self.verdict.evidence).partition("\n")[0]
 
 
@@ -127,7 +127,7 @@ class Runner:
         self._checks = {check.name: check for check in lab.checks_over(loaded.given)}
 
     def run(self, name: str, seed: str = "public", budget: str = "public", *, shrink: bool = False) -> Result:
-        """Run the check called `name`. With `shrink`, a failure has a minimized counterexample."""
+        """Run the check called `name`. If `shrink` is true, minimize any counterexample."""
         trial, start = Trial(self._checks[name], seed, budget, explains=shrink), time.process_time()
         verdict = run_trial(trial, self._program)
         return Result(verdict, seed, time.process_time() - start, trial.goals)
@@ -137,7 +137,7 @@ class Runner:
 class Goal:
     """A coverage goal: a state that a check tries to drive the system into, such as "a leader is elected".
 
-    `tried` counts the runs that aimed for it, and `reached` those that got there.
+    `tried` counts the runs that attempted to reach the state, and `reached` counts the runs that succeeded.
     """
 
     check: str
@@ -147,7 +147,7 @@ class Goal:
 
 
 def goals_in(results: Iterable[Result]) -> list[Goal]:
-    """Sum up the goals of these results, by check and goal."""
+    """Total the attempts and successes in `results` for each check and coverage goal."""
     tried, reached = Counter[tuple[str, str]](), Counter[tuple[str, str]]()
     for result in results:
         for (goal, is_reached), runs in result.goals.items():

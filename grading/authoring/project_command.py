@@ -142,7 +142,7 @@ def _try(given: argparse.Namespace) -> int:
 
 
 def _check_lines(results: Sequence[Result], with_report: bool) -> Iterator[str]:
-    """Describe one check's results under all seeds: the mean CPU time, and what was tested or failed."""
+    """Yield report lines for one check across all seeds: its mean CPU time, and its coverage or failures."""
     failed = [result for result in results if not result.verdict.passed]
     first, seconds = (failed or results)[0], sum(result.cpu_seconds for result in results) / len(results)
     status = first.verdict.status.upper() if failed else "passed"
@@ -211,7 +211,7 @@ def _try_bug(lab: CourseLab, one: Bug, given: argparse.Namespace) -> str:
 
 
 def _surprises(one: Bug, results: Sequence[Result]) -> Iterator[str]:
-    """Describe the results under one seed, except passes and the expected rejection."""
+    """Yield a line for each unexpected result of testing the bug `one` under one seed."""
     for result in results:
         verdict = result.verdict
         if not verdict.passed and (outcome(one, result) != "rejected" or raised(result)):

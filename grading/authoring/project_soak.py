@@ -1,7 +1,8 @@
 """The soak test of a project: every right program must pass every check, hidden ones too, under many seeds.
 
 The unit of work is one program under one base seed. A unit that passes is recorded in ``build/soak/`` by a
-digest of its inputs. An interrupted soak therefore resumes, and changing one program repeats only its units.
+digest of its inputs. An interrupted soak test can therefore resume, and after a program is edited, only that
+program's units run again.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ SEEDS, OTHERS_DIVISOR = 50, 5
 
 @dataclass(frozen=True, slots=True)
 class Unit:
-    """One program under one base seed. It is plain data, so that a worker process can run it."""
+    """A unit of work: one program under one base seed. It is plain data, so it can be sent to a worker."""
 
     root: Path
     lab: str
@@ -50,7 +51,7 @@ class Done:
 
 
 def soak_project(lab: CourseLab, seeds: int = SEEDS, budget: str = "public", jobs: int = 1) -> int:
-    """Run the units that have not passed yet in `jobs` processes, and return the number of failed checks."""
+    """Run every unit that has not yet passed, using `jobs` processes. Return the number of failed checks."""
     if seeds < 1 or REFERENCE not in designs(lab):
         raise CourseError(f"a soak test of lab {lab.id} needs at least one seed, and programs/{REFERENCE}.py")
     progress_file = lab.lab.root / "build" / "soak" / f"{lab.id}.txt"
@@ -79,7 +80,7 @@ def soak_project(lab: CourseLab, seeds: int = SEEDS, budget: str = "public", job
 
 
 def _units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
-    """Yield the units seed by seed, so that a short soak covers every program."""
+    """Yield the units in seed order, so that even a short soak test covers every program."""
     inputs = inputs_digest(lab)
     programs = {design: read_program(path) for design, path in designs(lab).items()}
     for number in range(1, seeds + 1):
@@ -102,7 +103,7 @@ def _results(units: Sequence[Unit], jobs: int) -> Iterator[Done]:
 
 
 def _exit_with_parent() -> None:
-    """Stop this worker if the soak is killed. It would otherwise wait for more work forever."""
+    """Make this worker exit when its parent process dies. It would otherwise wait for work forever."""
 
     def watch() -> None:
         parent = multiprocessing.parent_process()

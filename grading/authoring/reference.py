@@ -30,7 +30,7 @@ GROUPS = {
         "walks", "Walk", "scenarios", "reach", "all_orders", "linearizable", "dice", "CheckFailed",
     ),
 }  # fmt: skip
-"""The page's headings, each with the ``labkit`` exports listed under it. The alias ``NodeId`` is omitted."""
+"""Maps each page heading to the ``labkit`` exports listed under it. The alias ``NodeId`` is omitted."""
 
 CONSTRUCTED = {"Link", "Bounds", "Stage", "Walk", "Violation", "System", "Simulation", "Operation"}
 """The classes that users instantiate directly. The page shows a constructor signature only for these."""
@@ -136,7 +136,7 @@ Node ids are strings such as `"n1"`, and times are in milliseconds.
 
 
 def reference() -> str:
-    """The whole page, as Markdown."""
+    """Return the API reference page as Markdown."""
     groups = (line for title, names in GROUPS.items() for line in _group(title, names))
     return "\n".join([HEAD, *groups, *_helpers()])
 
@@ -167,7 +167,7 @@ def _group(title: str, names: tuple[str, ...]) -> Iterator[str]:
         if not isinstance(thing, type) or name in CONSTRUCTED:
             yield f"```python\n{name}{_parameters(thing)}\n```\n"
         yield _prose(thing) + "\n"
-        cls = ByHand if name == "by_hand" else thing  # list the methods of the object that it returns
+        cls = ByHand if name == "by_hand" else thing  # list the methods of by_hand's return value
         if isinstance(cls, type) and (calls := list(_method_rows(cls))):
             yield "\n".join(["| | |", "|---|---|", *calls, ""])
 

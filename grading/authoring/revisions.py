@@ -22,9 +22,9 @@ Say what the edit means for an answer that met the old text, so that updates can
 
 
 def revisions_text(lab: CourseLab, declared: Mapping[str, Change]) -> str:
-    """Return the lab's revisions file with this build added.
+    """Return the text of the lab's revisions file, including any new revisions from this build.
 
-    Raises CourseError if a stub was edited and `declared` does not say how.
+    Raises CourseError if a stub was edited and `declared` does not classify the edit.
     """
     revisions, edited = read_revisions(lab.lab.folder), edited_exercises(lab)
     if missing := [exercise for exercise in edited if exercise not in declared]:
@@ -52,7 +52,7 @@ def edited_exercises(lab: CourseLab) -> list[str]:
 def declarations(labs: Sequence[CourseLab], stated: Sequence[tuple[str, Change]]) -> dict[str, Change]:
     """Validate the author's classifications of edits, and return them by exercise.
 
-    Raises CourseError if an exercise was not edited in these labs, is named twice, or has an empty note.
+    Raises CourseError if an exercise was not edited in these labs, is named twice, or is given an empty note.
     """
     edited = [exercise for lab in labs for exercise in edited_exercises(lab)] if stated else []
     declared: dict[str, Change] = {}

@@ -51,7 +51,7 @@ def _failing_run(verdict: Verdict) -> int:
 def witnesses(
     lab: CourseLab, budget: str = "small", try_first: Mapping[str, str] | None = None
 ) -> dict[str, list[str]]:
-    """Find a wrong answer that each check rejects, and return {wrong answer: names of rejecting checks}.
+    """For each check, find a wrong answer that it rejects. Return {wrong answer: names of those checks}.
 
     The check that an answer names in ``rejected_by`` is assumed to reject it; ``grading try`` verifies that.
     For any other check, the relevant wrong answers are run until one is rejected. `try_first` maps a check's
@@ -81,7 +81,8 @@ def _relevant_checks(lab: CourseLab, answer: Answer) -> set[str]:
     """Return the names of the checks that are relevant to an answer.
 
     These are the checks of its exercises, its notebook's integration checks, and its ``rejected_by`` check.
-    For a project's bug, they are only the checks of the bug's milestone.
+    In a project (a lab that grades one whole program), only the checks of the answer's milestones are
+    relevant.
     """
     own = set(answer.exercises)
     if is_project(lab):
@@ -114,12 +115,14 @@ def matrix(lab: CourseLab, rejected: Mapping[str, Collection[str]]) -> str:
 
 
 def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:
-    """Run the right answers under base seeds 1 to `seeds`. Yield a message for each check not passed.
+    """Run the right answers under base seeds 1 to `seeds`, and yield a message for each failure.
 
-    The answers take turns, one per seed, which covers more seeds in the same time than running all answers on
-    each. A check that draws no random numbers runs once per answer. The "soak" budget may be too small to
-    trigger every fault, so with it "not exercised" is not reported. Progress up to the first failure is saved
-    in ``build/soak/``, so an interrupted soak resumes unless the answers, lab, data or kit have changed.
+    Each seed runs one answer, in rotation. This covers more seeds in a given time than running every answer
+    under every seed. A check that passes without drawing random numbers runs only once per answer. The "soak"
+    budget may be too small to trigger every fault, so "not exercised" verdicts are ignored under that budget.
+
+    Progress up to the first failure is saved in ``build/soak/``. An interrupted test resumes unless the
+    answers, budget, lab, data or kit have changed.
     """
     programs = [("the reference solutions", lab.program(lab.submitted(), []), {c.name for c in lab.checks})]
     programs += [(one.name, one.bundle(lab), _relevant_checks(lab, one)) for one in _answers(lab, "right")]
@@ -167,7 +170,7 @@ def _verdicts(
 
 @lru_cache(maxsize=64)
 def _loaded(lab: CourseLab, bundle: Bundle) -> tuple[LocalProgram, list[Check]]:
-    """Load a program and the lab's checks for its classes. Cached, because this is slow and repeated."""
+    """Load a program, and bind the lab's checks to its classes. Loading is slow, so the result is cached."""
     loaded = bundle.load()
     return LocalProgram(loaded.namespace), lab.checks_over(loaded.given)
 

@@ -12,8 +12,8 @@ from grading.content.course import CourseLab
 def inputs_digest(lab: CourseLab) -> str:
     """Hash the code and data that a lab's verdicts depend on, apart from the answer under test.
 
-    These are ``labkit``, the lab's modules and hidden checks, the data sets, and the reference programs of
-    the earlier labs that it builds on.
+    The hash covers ``labkit``, the lab's modules and hidden checks, the data sets, and the reference programs
+    of the earlier labs that this lab builds on.
     """
     files = [
         *_files(Path(labkit.__file__).parent, "**/*.py"),

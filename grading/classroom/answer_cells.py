@@ -1,7 +1,7 @@
 """Find the answers in a submitted notebook's cells, and repair common editing mistakes.
 
-Answers are recognised by their ``@exercise`` decorator, not by the cell that they are in. A restored cell
-type or decorator is reported in a flag: a message that asks the instructor to review the grade.
+Answers are recognised by their ``@exercise`` decorator, not by the cell that they are in. Restoring a cell
+type or a decorator produces a flag, which is a message that asks the instructor to review the grade.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from labkit.notebook.cells import (
 from labkit.notebook.project_file import is_embedded
 
 SOURCE_CHARS_MAX = 300_000
-"""The limit on the total code in one notebook. A solved notebook uses less than a tenth of it."""
+"""The maximum number of characters of code in a notebook. Solved notebooks contain under a tenth as many."""
 FENCE = re.compile(r"(?m)^\s*```\w*\s*$")
 
 
@@ -109,7 +109,11 @@ def _restore_cell_types(cells: list[Cell]) -> Iterator[str]:
 
 
 def _restore_decorators(lab: CourseLab, cells: list[Cell]) -> Iterator[str]:
-    """Restore a deleted ``@exercise`` decorator, unless the notebook answers that exercise elsewhere."""
+    """Restore deleted ``@exercise`` decorators in `cells`, and yield a flag for each repair.
+
+    A function is skipped if the notebook already contains a decorated answer with the same name for that
+    exercise.
+    """
     written = _written(cells)
     for number, cell in enumerate(cells):
         if cell.cell_type != "code" or kind_of(cell.id) not in PROGRAM_KINDS:
@@ -128,8 +132,8 @@ def _restore_decorators(lab: CourseLab, cells: list[Cell]) -> Iterator[str]:
 def _exercise_with(lab: CourseLab, function: Definition, cell: Cell) -> str:
     """Return the id of the exercise that an undecorated function answers, or "" if that is unclear.
 
-    Prefer the exercise that the cell belongs to, if it has a function of this name. Otherwise, exactly one
-    exercise must have a function of this name, and the parameters must match.
+    Prefer the exercise that the cell belongs to, if that exercise defines a function with the same name.
+    Otherwise, exactly one exercise must define such a function, and the parameters must match.
     """
     candidates = lab.exercises_by_function.get(function.name, [])
     if (own := exercise_of(cell.id)) in candidates:

@@ -51,7 +51,10 @@ class Outcome:
 
 
 class ClassRun:
-    """One run of ``grade``: grades the submissions at `locations` into ``worker.grading.out``."""
+    """One run of ``grade``.
+
+    It grades the submissions at `locations`, and writes the results to ``worker.grading.out``.
+    """
 
     def __init__(self, worker: Worker, locations: Sequence[Location]) -> None:
         self._worker, self._locations = worker, {(one.student, one.assignment): one for one in locations}
@@ -71,7 +74,10 @@ class ClassRun:
                 self.policy.register(record)
 
     def grade(self, students: Collection[str], *, force: bool, jobs: int, ray: str | None) -> None:
-        """Grade these students, or everyone. An interruption loses only the submissions in progress."""
+        """Grade `students`, or all students if the collection is empty.
+
+        An interruption loses only the results of the submissions that are being graded.
+        """
         keys = [key for key in self._locations if not students or key[0] in students]
         inputs = {key: self._inputs(self._locations[key]) for key in keys}
         for one in (self._locations[key] for key in keys if not self._locations[key].problem):
@@ -92,7 +98,7 @@ class ClassRun:
             print(f"{error}\nStopped after {done} of {len(pending)}. Run the same command to resume.".strip())
 
     def require_secret(self) -> None:
-        """Raise CourseError if earlier grades used a secret for their random seeds, and it is now missing."""
+        """Raise CourseError if the secret that seeded earlier grading runs is now missing."""
         graded = (self.store.read(key) for key in self._locations if key in self.store.history)
         if not self._worker.grading.settings.is_secret and any(record.get("secret") for record in graded):
             raise CourseError(
@@ -110,7 +116,7 @@ class ClassRun:
             self.store.add(record | {"code": [], "flags": ["removed with --forget"]})
 
     def write_tables(self) -> None:
-        """Apply the policy to the last record of every submission, and write the tables from them."""
+        """Apply the policy to each submission's latest record, and write the grade tables."""
         grading, details = self._worker.grading, self._details
         templates: dict[str, Record] = {}
         write_views(self._counted(self._final_records(), templates), grading.out, grading.settings)
@@ -136,7 +142,7 @@ class ClassRun:
         return {key: value for key, value in next(filter(None, origins), {}).items() if key in PERSONAL}
 
     def _inputs(self, location: Location) -> str:
-        """Return a digest of the files, checks and settings whose change requires a regrade."""
+        """Return a digest of the submitted files, checks and settings. A new digest triggers a regrade."""
         grading, settings = self._worker.grading, self._worker.grading.settings
         options = (grading.host, grading.budget, grading.nbval, settings.limits, settings.scale(location.lab))
         files = location.problem or fingerprints.of_files(location.folder)

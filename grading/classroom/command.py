@@ -74,7 +74,8 @@ def _grade(given: argparse.Namespace) -> int:
     found = locate(given.submissions, labs, labs[0].id if given.lab else "")
     locations = [one for one in found if given.submissions.resolve() / one.student != given.out.resolve()]
     if given.host == "sandbox" and not given.ray:
-        # Check the sandbox after the settings, so that their errors also show on a machine without one.
+        # Validate the settings before the sandbox, so that invalid settings are reported even on a machine
+        # that has no sandbox.
         sandbox.require()
     private = [given.submissions, given.out, given.root / "grading", given.root / ".labkit"]
     grading = Grading(settings, given.out, given.host, given.budget, given.nbval)

@@ -1,4 +1,4 @@
-"""``labkit-grader diff``: report whose points changed between their last two gradings, and why."""
+"""``labkit-grader diff``: list the scores that changed when submissions were last regraded, and why."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def differences(store: Store, lab: str = "") -> Iterator[str]:
 
 
 def _is_same_grading(old: Record, new: Record) -> bool:
-    """Return True if `new` is the same grading as `old`, saved again with different flags or comments."""
+    """Return True if both records come from the same grading run and award the same points."""
     is_same_run = (old.get("inputs"), old.get("graded_at")) == (new.get("inputs"), new.get("graded_at"))
     return is_same_run and old["questions"] == new["questions"] and not any(_changed_policy(old, new))
 

@@ -1,8 +1,8 @@
 """Run the checks of one question (a graded exercise or notebook part) on a student's code.
 
-A failure may come from the notebook's layout rather than from the answer, so it gets up to two retries. The
-first also loads the cells below the check cell. The second removes scratch code: top-level experiments that
-modify variables used by the answers.
+A failure may come from the notebook's layout rather than from the answer, so the checks are retried up to
+twice. The first retry also loads the cells below the check cell. The second removes scratch code: top-level
+experiments that modify variables used by the answers.
 """
 
 from __future__ import annotations
@@ -32,7 +32,10 @@ class Examiner:
     _passes_when_empty: dict[Check, bool] = field(default_factory=dict)
 
     def verdicts(self, judge: LabJudge, work: Work, checks: Sequence[Check]) -> list[Verdict]:
-        """Run checks of one question and return their verdicts. Cell-order problems go to `work.flags`."""
+        """Run one question's checks and return their verdicts.
+
+        Problems with the notebook's cell order are appended to `work.flags`.
+        """
         question = checks[0].exercise
         run, order = partial(self._verdicts, judge, work.lab, checks), work.order(question)
         whole = partial(work.program, question, whole=True)
@@ -64,7 +67,8 @@ class Examiner:
         """Run the checks, and return their verdicts.
 
         ``program(ids)`` builds the student's program plus the reference solutions of the exercises `ids`. If
-        a check needs a later exercise that the program lacks, it is rerun with that reference solution.
+        a check needs a later exercise that the program lacks, the check is rerun with that exercise's
+        reference solution.
         """
         verdicts = judge.verdicts(program(()), {check.name for check in checks}, self.seed, self.budget)
         for place, (check, verdict) in enumerate(zip(checks, verdicts, strict=True)):
@@ -73,7 +77,7 @@ class Examiner:
         return verdicts
 
     def is_no_better_than_nothing(self, lab: CourseLab, verdicts: Sequence[Verdict]) -> bool:
-        """Return True if only some checks passed, and a ``return None`` answer passes all of those too.
+        """Return True if some but not all checks passed, and ``return None`` would pass the same checks.
 
         A node that does nothing passes any check that only forbids something (a safety property).
         """

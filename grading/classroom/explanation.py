@@ -20,7 +20,7 @@ GRADER_FAILED = "The grader could not finish this submission. Your instructor wi
 
 
 def for_student(record: Record) -> Record:
-    """Return a copy without grader errors, instructor-only flags or the directory part of local paths."""
+    """Return a copy of `record` without grader errors, instructor-only flags or local directory names."""
     flags = [GRADER_FAILED] if record.get("failed") else without_policy(record)["flags"]
     # Remove the warnings from ``collect``, because they may name other students.
     if doubts := "; ".join(Origin(**record.get("origin", {})).doubts):

@@ -23,7 +23,7 @@ GRADER_PACKAGES = ("classroom", "content", "untrusted")
 WITHOUT_PROJECTS = re.compile(r"([01]\d|2[0-3])_")
 """Matches the folders of labs 00 to 23, which are not projects.
 
-The grader reads submitted Python files only for projects, so the digests of these labs leave them out.
+The grader reads submitted Python files only for projects, so the digests for these labs omit such files.
 """
 
 
@@ -60,7 +60,10 @@ def submitted_files(folder: Path) -> Iterator[Path]:
 
 
 def content_of(path: Path) -> bytes:
-    """Read a regular file, up to one byte over the size limit. Return b"" for anything else, or on error."""
+    """Return a regular file's contents, truncated to one byte more than the notebook size limit.
+
+    Return b"" if `path` is not a regular file or cannot be read.
+    """
     try:
         if stat.S_ISREG(path.lstat().st_mode):
             with path.open("rb") as file:
