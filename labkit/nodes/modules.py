@@ -15,7 +15,7 @@ _serial = itertools.count(1)
 
 
 def fresh_module(name: str) -> types.ModuleType:
-    """Create a uniquely named module. It goes in ``sys.modules``, where dataclasses and typing look it up."""
+    """Create a uniquely named module and add it to ``sys.modules``, as dataclasses and typing require."""
     module = types.ModuleType(f"labkit_{name}_{next(_serial)}")
     sys.modules[module.__name__] = module
     return module

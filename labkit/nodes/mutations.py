@@ -1,4 +1,4 @@
-"""Approximate side-effect analysis: the globals that a top-level statement mutates, and what it calls.
+"""Approximate side-effect analysis: find the globals that a top-level statement mutates or calls.
 
 ``selection`` uses this to find the notebook statements that the learner's *answers* depend on. An answer is a
 function or class marked ``@exercise``.
@@ -95,7 +95,7 @@ class Mutations:
         """The names that a statement changes without assigning to them at the top level."""
         effects = effects_of(use.statement)
         names = effects.changed | (effects.receivers & self._objects)
-        # a call through an alias, as after ``add = table.append``
+        # Include calls through an alias, such as ``add(x)`` after ``add = table.append``.
         names |= {name for name, _ in effects.calls if name in self._aliases}
         for name, arguments in effects.calls:
             if self.imported.get(name, "").rpartition(".")[2] in MUTATING_FUNCTIONS:  # imported with ``as``
@@ -198,7 +198,7 @@ def _effects(nodes: Iterable[ast.AST]) -> Effects:
 
 
 def _add_aliased(aliases: list[tuple[set[str], set[str]]], names: set[str]) -> None:
-    """Add the names that `names` alias. For example, ``for row in grid: row.append(0)`` changes ``grid``."""
+    """Extend `names` with the variables that they alias, such as ``grid`` for ``for row in grid``."""
     for alias, origins in reversed(aliases):
         if alias & names:
             names.update(origins - {""})
@@ -226,7 +226,7 @@ def _add_call(call: ast.Call, effects: Effects) -> None:
 
 
 def _executed(node: ast.AST) -> Iterator[ast.AST]:
-    """The nodes of a statement, without the bodies of the functions that it defines."""
+    """Yield the AST nodes of a statement, excluding the bodies of any functions that it defines."""
     yield node
     if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
         children: Iterable[ast.AST] = node.decorator_list

@@ -82,7 +82,7 @@ class Storage:
         self._effects.append(("sync",))
 
     def get(self, name: str, default: Any = None) -> Any:
-        """The value last saved under `name`, before or after a restart, or `default` if there is none."""
+        """Return the value last saved under `name`, even before a restart, or `default` if there is none."""
         return self._fields.get(name, default)
 
     def _is_log(self, name: str, value: tuple[Any, ...]) -> bool:
@@ -144,11 +144,11 @@ class Node:
         raise TypeError(f"{self.id}'s timer {name!r} fired, but its on_timer does not handle it. Add a case.")
 
     def observe(self) -> Mapping[str, Any]:
-        """The state that panels and checks see. By default, all attributes without a leading underscore."""
+        """Return the state shown to panels and checks. By default, this is every public attribute."""
         return {name: value for name, value in self.__dict__.items() if not name.startswith("_")}
 
     def facts(self) -> Iterable[tuple[Any, Any]]:
-        """Invariants as (key, value) pairs, checked after every event: no key may ever get two values."""
+        """Return invariants as (key, value) pairs, checked after each event. No key may have two values."""
         return ()
 
     # -- actions and the clock, provided by the runtime -------------------------------------
@@ -173,9 +173,10 @@ class Node:
             self.send(peer, message)
 
     def set_timer(self, name: Any, after_ms: float, or_up_to_ms: float | None = None) -> None:
-        """Call ``on_timer(name)`` once: after `after_ms`, or at a random time up to `or_up_to_ms`.
+        """Schedule one call to ``on_timer(name)`` after `after_ms` milliseconds.
 
-        This replaces a pending timer of the same name. A crash cancels all timers.
+        If `or_up_to_ms` is given, the delay is chosen at random between the two values. The new timer
+        replaces any pending timer with the same name. A crash cancels all timers.
         """
         try:
             least_us, most_us = _limits_us(after_ms, or_up_to_ms)

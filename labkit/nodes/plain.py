@@ -37,7 +37,7 @@ class NotPlainData(TypeError):
 
 
 def is_message(value: object) -> bool:
-    """Is `value` an instance of a class made by ``@message``?"""
+    """Whether `value` is an instance of a class decorated with ``@message``."""
     return hasattr(type(value), "__message_checks__")
 
 
@@ -47,7 +47,7 @@ def plain(value: Any, what: str = "this value") -> Any:
 
 
 def surely_plain(values: Iterable[Any], depth: int = 0) -> bool:
-    """Quickly test whether all `values` are plain data. False is inconclusive: call ``check_plain`` then."""
+    """Quickly test whether all `values` are plain data. If this returns False, ``check_plain`` decides."""
     for value in values:
         kind = type(value)
         if kind in _LEAVES:
@@ -179,7 +179,7 @@ def check_plain(value: Any, what: str, depth: int) -> Any:
         raise NotPlainData(f"{what} is nested more than {DEPTH_MAX} levels deep. Flatten it.")
     if kind is tuple or kind is frozenset:
         if len(value) > 8 and all(map(_is_frozen_class, set(map(type, value)) - _LEAVES)):
-            return value  # fast path for a log of messages; for a short one, the loop is faster
+            return value  # fast path for long message logs; the loop below is faster for short logs
         for item in value:
             kind = type(item)
             if kind not in _LEAVES and not (kind is int and -WORD < item < WORD):

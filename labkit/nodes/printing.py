@@ -21,7 +21,7 @@ STEP_LINES_MAX, SAMPLE_STEPS_MAX, LINE_MAX = 5, 20, 200
 
 
 def bounded(texts: Iterable[str]) -> tuple[str, ...]:
-    """The first lines that one step printed, and a count of the rest.
+    """Return the first few lines of a step's output, followed by the number of lines omitted.
 
     >>> bounded(["a\\nb", *"cdefg"])
     ('a', 'b', 'c', 'd', 'e', '… and 2 more lines')
@@ -44,7 +44,7 @@ class Sample:
     steps: list[tuple[str, list[str]]] = field(default_factory=list)
 
     def add(self, node: NodeId, arguments: tuple[Any, ...], text: str, *, is_first: bool) -> None:
-        """Record a print by the handler called with `arguments`. `is_first` marks the call's first print."""
+        """Record output from the handler called with `arguments`. `is_first` starts a new handler call."""
         if len(self.steps) > SAMPLE_STEPS_MAX:  # keep one extra, so that reports can detect truncation
             return
         if is_first or not self.steps:

@@ -24,7 +24,7 @@ class ProgramError(Exception):
 
 
 class Unwritten(ProgramError):
-    """The function is an exercise that is not written yet."""
+    """Raised when the called function is an exercise that the learner has not implemented yet."""
 
 
 class Program(Protocol):
@@ -36,14 +36,14 @@ class Program(Protocol):
     def handle(
         self, role: str, id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
     ) -> Handle:
-        """A handle on a node of class `role`, not yet started."""
+        """Return a handle to a new node of class `role`, without starting the node."""
 
     def call(self, function: str, *given: Any) -> Any:
         """Call a function with plain data. Raise Unwritten for a stub, and ProgramError for other errors."""
 
 
 class LocalProgram:
-    """A program in this process, looked up in `namespace`."""
+    """A program that runs in this process. Its classes and functions are looked up in `namespace`."""
 
     def __init__(self, namespace: Mapping[str, Any]) -> None:
         self.namespace, self.nodes = namespace, 0

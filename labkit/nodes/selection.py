@@ -41,7 +41,7 @@ class Choice(NamedTuple):
     reason: str = ""
     """Why the statement is skipped although an answer needs it, and how to fix that."""
     is_sweep: bool = False
-    """Whether the statement is a parameter sweep: a loop over a setting's values, which is safe to skip."""
+    """Whether `run` is a parameter sweep: a loop that only tries several values of a variable."""
 
 
 class Selection(NamedTuple):
@@ -66,7 +66,7 @@ def select(sources: tuple[str, ...]) -> Selection:
 
 
 def closure(every: Iterable[Uses], needed: set[str], matters: Callable[[Uses, set[str]], object]) -> set[str]:
-    """Add to `needed` the names read by each statement for which `matters` is true, until a fixed point."""
+    """Extend `needed` with the names read by statements that satisfy `matters`, until nothing changes."""
     waiting = list(every)
     while found := {id(use): use for use in waiting if matters(use, needed)}:
         needed.update(*(use.read for use in found.values()))
@@ -101,14 +101,17 @@ class _Program:
         return not (self._is_sweep(use) and self._obstacle(use.statement) and self._is_experiment(use))
 
     def choice(self, use: Uses, is_kept: bool) -> Choice | None:
-        """Decide how to load a statement. Return None for the default, which is to run it if `is_kept`."""
+        """Decide how to load a statement, or return None to apply the default.
+
+        `is_kept` is true if the statement runs by default, as imports, definitions and most assignments do.
+        """
         statement, affected = use.statement, self._affected[id(use)]
         if is_kept:
             is_unused = isinstance(statement, ASSIGNMENTS) and not affected & self.needed
             return Choice(None) if is_unused and self._experiment(use.needed) else None
         if not affected & self.needed:
             return None
-        if self._is_sweep(use):  # still evaluate print's arguments, to detect a simulation there
+        if self._is_sweep(use):  # keep print's arguments, since they may start a simulation
             run = _without_output(statement, OUTPUT - self._own, lambda _call: True)
             if not self._obstacle(run):
                 return Choice(run, frozenset(affected), is_sweep=True)
@@ -136,7 +139,11 @@ class _Program:
         return not names
 
     def _is_sweep(self, use: Uses) -> bool:
-        """Whether a loop is a parameter sweep: it may overwrite needed names, but builds no needed value."""
+        """Whether a statement is a parameter sweep: a loop that tries several values of a variable.
+
+        A sweep may overwrite a needed variable. It does not accumulate results in a needed variable, provide
+        the only definition of such a variable, or define an answer.
+        """
         if not isinstance(use.statement, ast.For | ast.While):
             return False
         others = (other.made for other in self._every if isinstance(other.statement, KEPT))
@@ -167,7 +174,7 @@ class _Program:
         return self._among(names, EXPERIMENTS)
 
     def _among(self, names: Iterable[str], listed: frozenset[str]) -> str:
-        """Return the first name from `listed` that `names` use, directly or through functions, or ""."""
+        """Return the first name in `listed` that is reachable from `names`, or "" if there is none."""
         helpers = (use.read for use in self._mutations.reached(names))
         for name in sorted({*names}.union(*helpers) - self._own):
             origin = self._mutations.imported.get(name, name).split(".")
@@ -177,7 +184,7 @@ class _Program:
 
 
 def _evaluated(node: ast.AST) -> Iterable[ast.AST]:
-    """The nodes of a statement, without the functions and lambdas that it only defines."""
+    """Yield the AST nodes of a statement, excluding function definitions and lambdas."""
     if not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
         yield node
         for child in ast.iter_child_nodes(node):

@@ -1,7 +1,7 @@
 """Def-use analysis of a notebook cell: the names that each top-level statement defines and reads.
 
-Imports, definitions and assignments are always part of a program, unless they call the notebook API
-or need a name that the program does not have. ``selection`` decides about all other statements.
+Imports, definitions and assignments are always part of a program, unless they call the notebook API or read
+an undefined name. The ``selection`` module decides which other statements to include.
 """
 
 from __future__ import annotations
@@ -36,7 +36,8 @@ Located = TypeVar("Located", bound=ast.stmt | ast.expr)
 class Uses(NamedTuple):
     """A statement with the global names that it defines (``made``) and reads (``read``).
 
-    ``read`` includes names in function bodies. ``needed`` has only those read when the statement itself runs.
+    ``read`` includes names in function bodies. ``needed`` contains only the names that are read when the
+    statement itself runs.
     """
 
     statement: ast.stmt
@@ -54,9 +55,9 @@ class Parsed(NamedTuple):
 
 
 def statements(source: str) -> ast.Module:
-    """The definitions, imports and assignments of a cell; its magics and everything else are dropped.
+    """Return a cell's definitions, imports and assignments, dropping magics and all other statements.
 
-    Raises SyntaxError, with the line, if it is not Python.
+    Raise SyntaxError, with the line number, if the cell is not valid Python.
     """
     return ast.Module(list(filter(is_always_loaded, as_python(source)[1].body)), [])
 
@@ -68,7 +69,7 @@ def parsed(source: str) -> Parsed:
         text, tree = as_python(source)
         is_lazy = any(map(_postpones_annotations, tree.body))
         every = tuple(use for use in (_uses_of(one, is_lazy) for one in tree.body) if use)
-    except Exception:  # a syntax error, or too deeply nested: loading the cell reports it
+    except Exception:  # invalid syntax or excessive nesting, which is reported when the cell loads
         return Parsed(source, (), ())
     return Parsed(text, every, tuple(use for use in every if is_always_loaded(use.statement)))
 
@@ -91,7 +92,7 @@ def is_always_loaded(statement: ast.stmt) -> bool:
 def reachable(source: str, names: Container[str]) -> tuple[str, dict[str, str]]:
     """Return a cell's text without the assignments that would raise NameError, given the globals `names`.
 
-    Also returns the names that stay undefined, each with the missing name that it depends on.
+    Also return a dict that maps each name left undefined to the missing name that it depends on.
     """
     defined, skipped, missed = set[str](), list[ast.stmt](), dict[str, str]()
     for use in uses(source):
@@ -104,7 +105,7 @@ def reachable(source: str, names: Container[str]) -> tuple[str, dict[str, str]]:
 
 
 def missing_input(use: Uses, names: Container[str], more: Container[str] = ()) -> str:
-    """The first name that an assignment reads and that is not defined; "" if there is none."""
+    """Return the alphabetically first undefined name that an assignment reads, or "" if there is none."""
     needed = use.needed if isinstance(use.statement, ASSIGNMENTS) else ()
     return min(
         (n for n in needed if n not in names and n not in more and n not in vars(builtins)), default=""
@@ -132,7 +133,7 @@ def rewritten(source: str, replacements: Mapping[Located, str]) -> str:
 
 
 def first_line(statement: ast.stmt | ast.expr) -> int:
-    """The line on which a statement begins, including its decorators."""
+    """Return the number of a statement's first line, including its decorators."""
     return min(node.lineno for node in (statement, *getattr(statement, "decorator_list", ())))
 
 
@@ -180,7 +181,7 @@ def _uses_of(statement: ast.stmt, postpones_annotations: bool = False) -> Uses |
         if postpones_annotations and isinstance(statement, ast.AnnAssign):  # do not evaluate the annotation
             flags |= __future__.annotations.compiler_flag
         code = compile(ast.Module([statement], []), "a cell", "exec", flags, dont_inherit=True)
-    except SyntaxError:  # such as a stray ``return``, which must not stop the rest of the cell loading
+    except SyntaxError:  # a stray ``return``, for example, must not prevent the cell from loading
         if isinstance(statement, KEPT):
             raise
         return None
@@ -196,7 +197,7 @@ def _uses_of(statement: ast.stmt, postpones_annotations: bool = False) -> Uses |
 
 
 def _temporaries(statement: ast.stmt, steps: list[dis.Instruction]) -> set[str]:
-    """The names that a loop or ``with`` assigns before it reads them: their earlier values do not matter."""
+    """Return the names that a loop or ``with`` assigns before reading. These are not dependencies."""
     targets: list[ast.expr] = []
     for node in () if isinstance(statement, KEPT) else ast.walk(statement):
         if isinstance(node, ast.For | ast.While | ast.With):

@@ -10,7 +10,7 @@ _exercises: dict[str, None] = {}
 
 
 def exercise_in(message: str) -> str:
-    """The exercise that a stub's error message names; "" if it names none.
+    """Return the exercise id in a stub's error message, or "" if there is none.
 
     >>> exercise_in("Exercise 5.10: write it here"), exercise_in("abstract method")
     ('5.10', '')

@@ -34,7 +34,7 @@ def _text(told: Told) -> str:
 
 
 def condensed(steps: Sequence[Told], what: str) -> tuple[Told, ...]:
-    """Collapse repeated steps. If too many remain, keep the last ones and those relevant to `what`.
+    """Collapse repeated steps. If too many remain, keep only the last few and the relevant steps.
 
     A step is relevant if it mentions a name from the failure message `what`. The final step is always kept.
     """
@@ -55,7 +55,7 @@ def condensed(steps: Sequence[Told], what: str) -> tuple[Told, ...]:
 
 
 def _with_short_tail(steps: Sequence[Told], last_relevant: int) -> Sequence[Told]:
-    """Of the steps after index `last_relevant`, keep only the final ``TAIL_MAX``, and note the gap.
+    """Keep only the last ``TAIL_MAX`` steps after index `last_relevant`, and note how many are omitted.
 
     The bug may be at either end of the gap: some checks fail at once, and others only after a long run.
     """

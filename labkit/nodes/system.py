@@ -32,11 +32,12 @@ def sides_of(groups: Iterable[Iterable[NodeId]]) -> list[tuple[NodeId, ...]]:
 class System:
     """The participants of a run. Build one with ``System.of(3, "Raft", client="Client", workload=...)``.
 
-    ``nodes`` and ``clients`` are (id, class name) pairs, and ``workload`` has (client, operations) pairs.
-    A client invokes one operation at a time, each ``gap_ms`` after the previous one ended.
+    ``nodes`` and ``clients`` contain (id, class name) pairs, and ``workload`` contains (client, operations)
+    pairs. A client invokes one operation at a time, and waits ``gap_ms`` between operations.
 
     With ``fifo=True``, links behave like TCP connections in the simulator, the model checker and real
-    clusters: each delivers its messages in order, and at most once. Crashes and link faults still lose them.
+    clusters: each link delivers messages in order, and at most once. Crashes and link faults can still cause
+    message loss.
     """
 
     nodes: tuple[tuple[NodeId, str], ...]
@@ -98,7 +99,7 @@ class System:
         return dict(self.workload).get(client, ())
 
     def encoded(self) -> dict[str, Any]:
-        """The system as JSON values, as it is saved with a counterexample."""
+        """Return the system as JSON-compatible data, to be saved with a counterexample."""
         return {
             "nodes": [list(pair) for pair in self.nodes],
             "clients": [list(pair) for pair in self.clients],

@@ -57,13 +57,13 @@ def short_form_of(message: Any) -> str:
 
 
 def difference(message: Any, earlier: Any) -> str:
-    """The fields in which a long message differs from an earlier one of its class, with their changes."""
+    """Describe the fields in which `message` differs from `earlier`, a message of the same class."""
     old, new = ({f.name: getattr(one, f.name) for f in fields(one)} for one in (earlier, message))
     return ", ".join(map(as_words, changes(old, new)))
 
 
 def is_long(value: Any) -> bool:
-    """Is this a message that ``brief`` would have to truncate?"""
+    """Whether `value` is a message that ``brief`` would truncate."""
     return is_message(value) and not short_form_of(value) and len(_words(value)) > VALUE_MAX
 
 
@@ -141,7 +141,7 @@ def as_words(change: Change) -> str:
 
 
 def sendings(sent: Iterable[tuple[NodeId, Any]]) -> tuple[str, ...]:
-    """Describe the sent messages, grouping equal ones: "sends n1, n3 RequestVote(1, 'n2')"."""
+    """Describe sent messages, grouping equal messages, as in "sends n1, n3 RequestVote(1, 'n2')"."""
     groups: dict[Any, list[NodeId]] = {}
     for peer, message in sent:
         groups.setdefault(message, []).append(peer)

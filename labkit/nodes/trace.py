@@ -1,8 +1,8 @@
 """Execution traces: the event log of one run, in the same format for every runtime.
 
-A trace is a flat list. An event that starts a handler (``start``, ``deliver``, ``timer``,
-``invoke``) is followed by that handler's effects, in program order, because a handler is
-atomic; so the cause of an effect is the nearest such event before it on the same node.
+A trace is a flat list. Handlers are atomic, so an event that starts a handler (``start``, ``deliver``,
+``timer``, ``invoke``) is followed by that handler's effects, in program order. The cause of an effect is
+therefore the most recent handler event on the same node.
 
 =============  =========================================  ==================  ===========
 kind           what happened at ``node``                  ``data``            ``peer``
@@ -88,7 +88,7 @@ class Trace:
         return event_of(self.rows[index])
 
     def last(self, count: int) -> Trace:
-        """The end of the run: its last `count` events."""
+        """Return a new trace that contains only the last `count` events."""
         return Trace(self.nodes, self.rows[-count:] if count else [])
 
     def of_kind(self, *kinds: str) -> list[Event]:
@@ -96,7 +96,7 @@ class Trace:
         return [event_of(row) for row in self.rows if row[1] in kinds]
 
     def text(self, last: int | None = None) -> str:
-        """Format all events, or only the `last` ones, one per line."""
+        """Format the events, one per line. If `last` is given, include only that many events from the end."""
         rows = self.rows if last is None else self.last(last).rows
         return "\n".join(str(Event._make(row)) for row in rows)
 

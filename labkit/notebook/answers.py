@@ -24,7 +24,7 @@ from labkit.notebook.project import project_of
 
 try:
     import fcntl
-except ImportError:  # a browser or Windows: no locking, so only one notebook at a time is safe
+except ImportError:  # browsers and Windows lack fcntl, so concurrent notebooks are unsafe there
     fcntl = None  # type: ignore[assignment]
 
 SETUP = "from labkit import exercise\nfrom given import *"
@@ -45,7 +45,7 @@ def kept(lab: Lab) -> dict[str, Any]:
 
 
 def saved_at(lab: Lab) -> float:
-    """Return when a lab's record was last written, as a Unix time, or 0 if that is unknown."""
+    """Return the Unix time at which a lab's progress was last saved, or 0 if the time is unknown."""
     try:
         return _path(lab).stat().st_mtime
     except OSError:
@@ -53,7 +53,7 @@ def saved_at(lab: Lab) -> float:
 
 
 def count(lab: Lab, what: str, exercise: str) -> int:
-    """Increment an exercise's counter of `what` ("attempts" or "hints"), and return the new value."""
+    """Increment an exercise's counter and return the new value. `what` is "attempts" or "hints"."""
 
     def add(record: dict[str, Any]) -> int:
         counts = record[what] = dict(record[what])
@@ -64,7 +64,7 @@ def count(lab: Lab, what: str, exercise: str) -> int:
 
 
 def remember(lab: Lab, what: str, name: str, value: Any) -> None:
-    """Save `value` under `name` in the record's section `what`, such as "predictions" or "passed"."""
+    """Save `value` under `name` in a lab's progress file. `what` names the section, such as "passed"."""
 
     def put(record: dict[str, Any]) -> None:
         record[what] = {**record.get(what, {}), name: value}
@@ -155,7 +155,7 @@ def earlier_labs(given: str) -> list[str]:
 
 
 def _read(lab: Lab) -> dict[str, Any]:
-    """Read a lab's record. A corrupt file is renamed to ``.damaged`` and treated as empty."""
+    """Read a lab's progress file. A corrupt file gets the suffix ``.damaged`` and is treated as empty."""
     path, in_course = _path(lab), lab.root / ".labkit" / "answers" / f"{lab.id}.json"
     # If the course folder has become read-only, `path` is under ~/.labkit. Fall back on the answers that were
     # saved in the course folder before that.
@@ -175,7 +175,7 @@ def _read(lab: Lab) -> dict[str, Any]:
 
 
 def _change(lab: Lab, change: Callable[[dict[str, Any]], Any]) -> Any:
-    """Apply `change` to the lab's record under the lock, save the record, and return the call's result."""
+    """Lock the lab's progress file, apply `change` to its data, save it, and return the call's result."""
     path = _path(lab)
     if is_marked():
         return change(dict(EMPTY))
@@ -194,7 +194,7 @@ def _change(lab: Lab, change: Callable[[dict[str, Any]], Any]) -> Any:
 
 @contextmanager
 def locked(path: Path) -> Iterator[None]:
-    """Hold an exclusive lock on `path`, if the file system supports locks; some network ones do not."""
+    """Hold an exclusive lock on `path`. Run unlocked if locking fails, as on some network file systems."""
     with ExitStack() as opened:
         with suppress(OSError):
             lock = opened.enter_context(path.open("a"))

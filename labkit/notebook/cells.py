@@ -100,12 +100,12 @@ def is_in_program(cell: Cell) -> bool:
 
 
 def parameters(definition: Definition) -> list[str]:
-    """The names of a function's parameters. A class has none."""
+    """Return a function's parameter names, or an empty list for a class."""
     return [one.arg for one in definition.args.args] if isinstance(definition, ast.FunctionDef) else []
 
 
 def lab_in(cells: Iterable[Cell]) -> str | None:
-    """The lab that a notebook belongs to, judging by its cell ids and the exercises that it names.
+    """Infer a notebook's lab id from its cell ids and exercise ids. Return None if there are none.
 
     >>> lab_in([Cell("run-09-ab12cd34", "")]), lab_in([Cell("", 'check("1.3")')]), lab_in([Cell("", "x")])
     ('09', '01', None)

@@ -1,8 +1,8 @@
 """Generate the changes page, which shows the new text of cells that a course update could not replace.
 
-An update never changes an edited cell, so a solved exercise keeps its old docstring. The update
-writes the new one to ``NOTEBOOK-changes.md``. If the requirements changed, a check that fails points to
-that page.
+An update never changes an edited cell, so a solved exercise keeps its old docstring. The update writes the
+new docstring to ``NOTEBOOK-changes.md``. If the requirements have changed, the report of a failed check
+refers the learner to that page.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ def changes_text(
 
 
 def changed_requirements(lab_folder: Path, exercise: str) -> str:
-    """Return a pointer to the changes page if it lists new requirements for the exercise, or else ""."""
+    """Return a message that refers to the changes page if the exercise's requirements changed, or ""."""
     for page in sorted(lab_folder.glob(f"*{SUFFIX}")):
         with suppress(OSError):
             if _heading(exercise) in page.read_text(encoding="utf-8", errors="replace").splitlines():
@@ -91,9 +91,9 @@ def _heading(exercise: str) -> str:
 
 
 def requirements_in(source: str) -> set[tuple[str, ...]]:
-    """The name, docstring and parameters of each top-level definition. Line breaks are ignored."""
+    """Return the name, docstring and parameters of each top-level definition, with whitespace normalized."""
     try:
-        with warnings.catch_warnings(action="ignore"):  # such as an invalid escape in the learner's code
+        with warnings.catch_warnings(action="ignore"):  # the learner's code may contain invalid escapes
             body = ast.parse(source).body
     except (SyntaxError, ValueError, RecursionError, MemoryError):
         return set()

@@ -53,8 +53,8 @@ def check(
 ) -> Report:
     """Run the checks of an exercise ("9.1") or a part ("9.E") on the cells that you have run.
 
-    Whatever your handlers ``print`` appears under the step that printed it, up to five lines per step.
-    If no step of a counterexample printed, the report shows the first steps of the check that did.
+    Output that your handlers ``print`` appears under the corresponding step, up to five lines per step. If a
+    counterexample has no output, the report shows the first output from elsewhere in the check.
 
     ``should="fail"`` is for a provided example that is wrong on purpose: the check is expected to fail.
     ``on="ray"`` spreads the runs over all cores, or over the Ray cluster at `address`, and gives the
@@ -133,7 +133,7 @@ def check_bundle(
     for number, one in enumerate(found, 1):
         if ticker:
             ticker.running(number, len(found), one.title)
-        is_first = not any(verdict.counterexample for verdict in verdicts)  # only one gets minimized
+        is_first = not any(verdict.counterexample for verdict in verdicts)  # minimize only the first
         subject = subjects[one.runtime]
         verdicts += (run_check(one, subject, budget=budget, replaying=replaying, minimize=is_first),)
     for verdict in verdicts:
@@ -145,14 +145,14 @@ def check_bundle(
 
 def _with_change_warning(report: Report, lab: Lab) -> Report:
     """Add a warning to a failing report if a course update has changed the exercise's requirements."""
-    project = project_of(lab)  # a project has one exercise cell, which has its first milestone's id
+    project = project_of(lab)  # a project's only exercise cell uses the id of the first milestone
     exercise = project.milestones[0] if project else report.exercise
     changed = "" if report.passed else changed_requirements(lab.folder, exercise)
     return replace(report, warnings=(*report.warnings, changed)) if changed else report
 
 
 def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str, ticker: Ticker | None = None) -> Report:
-    """Run the checks of a part or milestone: show each verdict as it arrives; stop at the first failure."""
+    """Run the checks of a part or milestone up to the first failure, showing each verdict as it arrives."""
     arguments = (str(lab.root), lab.id, bundle.encoded(), exercise, budget)
     loaded = bundle.load()
     program, found = LocalProgram(loaded.namespace), checks_of(lab, loaded, exercise)
@@ -174,7 +174,7 @@ def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str, ticker: Tic
 
 
 def _locate_fault(lab: Lab, bundle: Bundle, report: Report, budget: str) -> Iterator[str]:
-    """Yield a message that names the exercise that makes a part fail, if one can be identified."""
+    """Yield a message naming the exercise responsible for a part's failure, if it can be identified."""
     failed = report.verdicts[-1]
     if failed.counterexample is None or failed.passed or failed.check.runtime != "simulation":
         # This also skips code that killed its worker process, which would kill the kernel if run here.
@@ -210,7 +210,7 @@ def check_in_shares(
 
 
 def share_of(root: str, id: str, bundle: Any, exercise: str, budget: str) -> list[Verdict]:
-    """The body of a Ray task: load the encoded `bundle`, run the checks and return their verdicts."""
+    """Load the encoded `bundle`, run the checks and return their verdicts. This runs as a Ray task."""
     found, judge = _judge(load_lab(id, Path(root)), Bundle.from_encoded(bundle), exercise, budget)
     return [judge(one) for one in found]
 
@@ -250,11 +250,11 @@ def _replay_hidden(program: LocalProgram, example: Counterexample) -> Verdict:
 
 
 def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> DebuggableReport:
-    """Replay a counterexample on your current code, and show every step with what it printed.
+    """Replay a counterexample on your current code, and show every step with its printed output.
 
-    By default, this is the check's latest failure. `name` is the id in the report of a failed check;
-    `file` is a counterexample from the grader's feedback. If your code now sends a different message,
-    the newest one of the same type is delivered instead, and steps that are no longer possible are skipped.
+    By default, the check's latest failure is replayed. To select another, pass its id from the report as
+    `name`, or a counterexample from the grader's feedback as `file`. If your code no longer sends a recorded
+    message, the newest message of the same type is delivered instead. Impossible steps are skipped.
 
     The result is a report that also gives access to the whole run: ``trace``, ``history``, ``prints``,
     ``state(node, step)``, ``storage(node, step)``, and everything else that ``debug`` offers.

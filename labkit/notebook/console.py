@@ -10,7 +10,7 @@ NEAREST = {"→": "->", "…": "...", **dict(zip("✓✗○●×·─┄│┊�
 
 
 def print_anything() -> None:
-    """Make stdout and stderr substitute for unencodable characters instead of raising UnicodeEncodeError."""
+    """Make stdout and stderr replace unencodable characters instead of raising UnicodeEncodeError."""
     codecs.register_error("nearest", _nearest)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):

@@ -20,7 +20,7 @@ IMPORTS_LABKIT = re.compile(rb"(?m)^(from|import) labkit\b")
 
 
 def is_course(folder: Path) -> bool:
-    """Whether ``labkit lab`` created this folder, or it contains a lab that uses labkit."""
+    """Whether `folder` was created by ``labkit lab`` or contains a lab that uses labkit."""
     return has_record(folder) or any(map(uses_labkit, lab_folders(folder)))
 
 
@@ -30,7 +30,7 @@ def has_record(folder: Path) -> bool:
 
 
 def lab_folders(folder: Path) -> list[Path]:
-    """The numbered folders in ``labs/``, whichever course they belong to."""
+    """Return the numbered folders in ``labs/``, even if they belong to another course."""
     try:
         return sorted(path for path in (folder / "labs").glob("[0-9]*_*") if path.is_dir())
     except OSError:

@@ -1,4 +1,4 @@
-"""Approximate static dataflow analysis: which variables a cell reads from earlier cells, and assigns."""
+"""Approximate dataflow analysis: find the variables that a cell assigns or reads from earlier cells."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ class Dataflow:
 
 
 def _is_computed(value: ast.expr) -> bool:
-    """Whether an expression uses a variable, or has an empty list or dict that the cell may fill later."""
+    """Whether an expression contains a variable, or an empty list or dict that may be filled later."""
     parts = list(ast.walk(value))
     is_empty = any(ast.unparse(one) in ("[]", "{}") for one in parts if isinstance(one, ast.List | ast.Dict))
     return is_empty or any(isinstance(part, ast.Name) for part in parts)

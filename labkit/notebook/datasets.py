@@ -1,6 +1,6 @@
 """Load the course's data sets by name, and verify their checksums.
 
-A data set is a folder under ``datasets/`` whose ``README.md`` has the checksum. Nothing is downloaded.
+A data set is a folder under ``datasets/`` whose ``README.md`` contains the checksum. Nothing is downloaded.
 """
 
 from __future__ import annotations

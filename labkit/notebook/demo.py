@@ -1,4 +1,4 @@
-"""``labkit demo``: lab 00 in a terminal, with five processes, a crash, a partition and a failing check."""
+"""``labkit demo``: run lab 00 in a terminal, showing a crash, a partition and a failing check."""
 
 from __future__ import annotations
 

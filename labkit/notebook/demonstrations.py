@@ -22,7 +22,7 @@ Outcome = tuple[str, str]
 
 
 def reveal_from(key: str, demo: Callable[[], Outcome]) -> Any:
-    """Run `demo` and reveal its outcome next to the guess for question `key`."""
+    """Run `demo`, and show its outcome next to the learner's prediction for question `key`."""
     try:
         return reveal(key, *demo())
     except Unwritten as missing:
@@ -41,7 +41,7 @@ def scripted(nodes: tuple[str, ...], messages: list[tuple[int, str, str, Any]]) 
 
 @contextmanager
 def your_code() -> Iterator[None]:
-    """Run a block that calls your exercises. If one is not written yet, the cell says which."""
+    """Run a block that calls your answers. If an exercise is unwritten, the cell's output names it."""
     try:
         yield
     except (NotImplementedError, Unwritten) as error:
@@ -75,7 +75,7 @@ def lab_package(lab: str, name: str) -> ModuleType | None:
 
 
 class Step(NamedTuple):
-    """When `sender` receives `trigger` (None: when it starts), it sends `message` to `receivers`."""
+    """A rule: `sender` sends `message` to `receivers` on receiving `trigger`, or at startup if it is None."""
 
     sender: NodeId
     trigger: tuple[NodeId, Any] | None

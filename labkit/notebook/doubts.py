@@ -28,7 +28,7 @@ CLOCKS_DIFFER_S = 10
 
 
 class Ran(NamedTuple):
-    """A cell as it was executed. `when` is the time, or None if the front end sent no cell id."""
+    """An executed cell. `when` is the Unix time of execution, or None if the front end sent no cell id."""
 
     cell: Cell
     when: float | None
@@ -48,7 +48,7 @@ def doubts(executed: Iterable[Ran], file: Path | None, classes: Iterable[str] = 
     used |= {*classes, *(name for part in nested for name in part.read)}
     given = {name for key, module in list(sys.modules.items()) if is_given(key) for name in vars(module)}
     yield from RunOrder([ran.cell for ran in executed], given).misplaced()
-    # Ignore cells that ran without an id: two versions of one such cell would look like two cells.
+    # Ignore cells that ran without an id, because two versions of such a cell look like separate cells.
     known = [ran for ran in program if ran.when is not None]
     for name in sorted(_defined_twice(known) & used):
         yield f"{name} is defined in two cells, and only the last one counts. Remove or rename one."

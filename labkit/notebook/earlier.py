@@ -24,7 +24,7 @@ from labkit.notebook.shell import notebook_shell
 
 
 def use_answers(*exercises: str) -> None:
-    """Load the answers to exercises of earlier notebooks, and print where each one comes from.
+    """Load the answers to exercises from earlier notebooks, and print the origin of each answer.
 
     Your own answer is used if it has passed its check. Otherwise this falls back on the solution that
     your instructor released, and then on the reference solution if that is installed.
@@ -92,7 +92,7 @@ def _execute(sources: list[str], name: str) -> None:
 
 
 def _listed(ids: list[str]) -> str:
-    """Format exercise ids as a range if there are three or more consecutive ones, otherwise as a list.
+    """Format exercise ids as a range if they are consecutive and number at least three, or else as a list.
 
     >>> _listed(["9.1", "9.2", "9.3"]), _listed(["9.1", "9.3"])
     ('9.1 to 9.3', '9.1, 9.3')

@@ -99,7 +99,7 @@ def show_source(*things: Any) -> Any:
 
 
 def _owner(thing: Any) -> str:
-    """The class that a method was defined in; "" for anything else."""
+    """Return the name of the class that defines a method, or "" if `thing` is not a method."""
     owner = getattr(getattr(thing, "fget", thing), "__qualname__", "").rpartition(".")[0]
     return "" if owner.endswith("<locals>") else owner
 
@@ -131,7 +131,7 @@ class Recorder:
         self._released: dict[str, str] = {}
 
     def note(self, source: str, id: str | None) -> str:
-        """Record a cell's execution in place of its previous one, and return its id in the original notebook.
+        """Record a cell's latest execution, and return the cell's id in the original notebook.
 
         `id` comes from the front end, which may have replaced the original id (such as ``ex-01-3``). The cell
         is then identified by its source. If that fails too, return `id`, or "" if it is None.
@@ -154,7 +154,7 @@ class Recorder:
         return sorted(ran, key=lambda cell: kind_of(cell.id) not in ("setup", "given"))
 
     def executed(self) -> list[Ran]:
-        """Every cell that was executed, in the order of their last executions."""
+        """Return all executed cells, ordered by their most recent execution."""
         return list(self._cells.values())
 
     def doubts(self, classes: Iterable[str] = ()) -> tuple[str, ...]:
@@ -163,7 +163,7 @@ class Recorder:
         return tuple(doubts(self._cells.values(), notebook_file(shell) if shell else None, classes))
 
     def _released_id(self, source: str) -> str | None:
-        """Return the id of the course cell with this source, from the notebooks in the working directory."""
+        """Look up a released cell's id by its source, searching the notebooks in the working directory."""
         if not self._released:
             for path in Path.cwd().glob("*.ipynb"):
                 self._released |= _released_cells(path)
@@ -213,7 +213,7 @@ def current_code(lab: Lab) -> Code | None:
 
 
 def record_cells() -> None:
-    """Start recording executed cells if this is a notebook, including those that ran before the import."""
+    """In a notebook, start recording executed cells, including those that ran before labkit was imported."""
     shell = notebook_shell()
     if shell is None or getattr(shell, "_labkit_records", False):
         return

@@ -34,7 +34,7 @@ def save(lab: Lab, verdict: Verdict) -> None:
 
 
 def note_latest(lab: Lab, exercise: str, verdicts: Iterable[Verdict]) -> Path | None:
-    """Remember a check's failure as the latest one, and return the file of its first counterexample."""
+    """Record an exercise's latest failure, and return the path of its first counterexample, or None."""
     failed = [verdict for verdict in verdicts if verdict.status == "failed"]
     name = next((verdict.counterexample.name for verdict in failed if verdict.counterexample), "")
     if failed:
@@ -49,7 +49,7 @@ def _latest_file(lab: Lab, exercise: str) -> Path:
 
 
 def path_of(lab: Lab, exercise: str, name: str, file: str | Path | None) -> Path:
-    """Return a counterexample's path: `file`, or the one with id `name`, or else the exercise's latest."""
+    """Return the path of the counterexample selected by `file` or `name`. Default to the latest failure."""
     if file is not None:
         return _of_exercise(Path(file), exercise)
     if not name:

@@ -1,4 +1,4 @@
-"""The hand-in file: a zip archive with a manifest and one lab's notebooks. See docs/grading.md."""
+"""The submission (hand-in) file: a ZIP archive of a manifest and one lab's notebooks. See docs/grading.md."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Member(NamedTuple):
 
 
 def packed(lab: str, members: Iterable[Member]) -> bytes:
-    """Build the zip archive. It has no timestamps or machine details, so the output is reproducible."""
+    """Build the ZIP archive. It contains no real timestamps or machine details, so it is reproducible."""
     ordered = sorted(members)
     files = [
         {"name": m.name, "kind": m.kind, "source": m.source, "sha256": hashlib.sha256(m.data).hexdigest()}
@@ -40,14 +40,14 @@ def packed(lab: str, members: Iterable[Member]) -> bytes:
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w") as archive:
         for name, data in [(MANIFEST, manifest.encode()), *((one.name, one.data) for one in ordered)]:
-            info = zipfile.ZipInfo(name)  # dated 1980-01-01
+            info = zipfile.ZipInfo(name)  # the timestamp defaults to 1980-01-01
             info.create_system, info.external_attr = 3, 0o100644 << 16  # a regular Unix file
             archive.writestr(info, data, zipfile.ZIP_DEFLATED)
     return buffer.getvalue()
 
 
 def is_manifest(data: bytes) -> bool:
-    """Whether a file is the manifest of a hand-in file."""
+    """Whether `data` is the manifest of a submission archive."""
     try:
         content = json.loads(data) if len(data) <= MANIFEST_BYTES_MAX else None
     except (ValueError, RecursionError):

@@ -49,7 +49,7 @@ def hint(exercise: str, number: int | None = None) -> Any:
 
 
 def advice_when_stuck(lab: Lab, exercise: str) -> str:
-    """The line that points a learner to an exercise's hints, or "" if it has none."""
+    """Return a message that refers the learner to an exercise's hints, or "" if there are no hints."""
     hints, notice = _available(lab, exercise)
     return f'Stuck? Try hint("{exercise}"). {notice}'.strip() if hints else notice
 
@@ -104,7 +104,7 @@ def solution(exercise: str) -> Any:
 
 
 def progress() -> Any:
-    """Show which exercises you have passed in each lab, and suggest the next step along the prerequisites."""
+    """Show the exercises that you have passed, and suggest a next step based on the labs' prerequisites."""
     labs: dict[str, Lab] = {}
     for folder in sorted((course_root() / "labs").glob("[0-9][0-9]_*/")):
         # If the learner duplicated a lab's folder, use the original, whose name sorts first.
@@ -140,12 +140,12 @@ def _progress_in(lab: Lab, listing: Listing, places: dict[str, tuple[str, int]])
 
 
 def _places(lab: Lab) -> dict[str, tuple[str, int]]:
-    """Return the notebook that has each question's check cell, and the cell's offset in that file.
+    """Map each question to the notebook that contains its check cell, and the cell's offset in that file.
 
-    If several notebooks have the cell, use the shortest file name, since copies have longer names.
+    If several notebooks contain the cell, use the shortest file name, since copies have longer names.
     """
     paths = sorted(lab.folder.glob(f"{lab.id}*.ipynb"), key=lambda path: (len(path.name), path.name))
-    paths += sorted(set(lab.folder.glob("*.ipynb")) - set(paths))  # renamed by the learner
+    paths += sorted(set(lab.folder.glob("*.ipynb")) - set(paths))  # include notebooks that were renamed
     texts = {}
     for path in paths:
         with suppress(OSError):  # skip unreadable files, such as an editor's dangling lock symlink

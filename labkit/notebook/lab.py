@@ -37,12 +37,12 @@ WITHHELD_KEY = "withheld"
 
 
 class CourseError(Exception):
-    """The course's files are missing or unusable. The message says what to do."""
+    """Raised if course files are missing or unusable. The message explains how to fix the problem."""
 
 
 @dataclass(frozen=True, slots=True)
 class Lab:
-    """A lab's folder under ``labs/``; `id` is its two digits."""
+    """A lab's folder under ``labs/``. `id` is the two-digit lab number."""
 
     id: str
     folder: Path
@@ -58,7 +58,7 @@ class Lab:
 
     @property
     def root(self) -> Path:
-        """The course's root, which holds ``labs/``."""
+        """The course's root folder, which contains ``labs/``."""
         return self.folder.parent.parent
 
     @property
@@ -81,7 +81,7 @@ class Lab:
         return checks_in(self.load_checks_modules(given).values())
 
     def load_checks_modules(self, given: types.ModuleType | None) -> dict[str, types.ModuleType]:
-        """The modules of the public checks, by name."""
+        """Load the modules that define the public checks, and return them by name."""
         return load_modules(self.files("checks"), given)
 
     def files(self, name: str) -> list[Path]:
@@ -94,7 +94,7 @@ class Lab:
         return list(dict.fromkeys(named))
 
     def hints(self) -> Mapping[str, tuple[str, ...]]:
-        """The three hints of each exercise. A withheld hint has a placeholder as its text."""
+        """Map each exercise id to its hints. Withheld hints are replaced by placeholder text."""
         return {name: texts for name, texts in self._hints_file().items() if name != WITHHELD_KEY}
 
     def withheld_hints(self) -> list[int]:
@@ -111,7 +111,7 @@ class Lab:
 
 
 def _by_exercise(path: Path, kind: type, remedy: str) -> dict[str, Any]:
-    """Read an optional JSON object whose values are of one `kind`. Raises CourseError if it is damaged."""
+    """Read an optional JSON object with values of type `kind`. Raise CourseError if the file is corrupt."""
     try:
         found = json.loads(path.read_bytes()) if path.exists() else {}
     except ValueError as error:
@@ -158,7 +158,8 @@ def lab_of(exercise: str, root: Path | None = None) -> Lab:
 def course_root(*places: Path) -> Path:
     """Return the folder that contains ``labs/``.
 
-    This is the course at `places` or the working directory, or else the copy that comes with the kit.
+    Search near `places` first, then near the working directory. If no course is found, use the copy that
+    comes with the kit.
     """
     found = course_around(*places, Path.cwd())
     if found is None and len(copies := copies_in(Path.cwd())) == 1:
@@ -182,7 +183,7 @@ def course_around(*places: Path) -> Path | None:
 
 
 def renamed_course(parent: Path) -> Path | None:
-    """The copy of the course directly inside `parent`. Raises CourseError if there are several."""
+    """Return the course folder directly inside `parent`, or None. Raise CourseError if there are several."""
     copies = copies_in(parent)
     if len(copies) > 1:
         raise CourseError(
@@ -242,7 +243,7 @@ def load_modules(
 ) -> dict[str, types.ModuleType]:
     """Load these files as modules, and return them by name.
 
-    Each can import `given`, the `known` modules and the files before it, as in ``from checks import ...``.
+    Each file can import `given`, the `known` modules and earlier files, as in ``from checks import ...``.
     """
     before = dict(known or {}) | ({"given": given} if given is not None else {})
     loaded: dict[str, types.ModuleType] = {}

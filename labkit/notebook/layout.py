@@ -32,7 +32,7 @@ class Line:
 
 @dataclass(frozen=True)
 class Field:
-    """A label and its text, such as "what happened"."""
+    """A row that consists of a label, such as "what happened", and a text value."""
 
     label: str
     text: str
@@ -40,7 +40,7 @@ class Field:
 
     def __str__(self) -> str:
         head = f"  {self.label:<{LABEL_COLUMNS}}"
-        if self.is_list:  # one line for each item, however long
+        if self.is_list:  # list items are never wrapped
             return head + self.text.replace("\n", "\n" + " " * len(head))
         return _wrapped(head, self.text)
 
@@ -51,7 +51,7 @@ class Field:
 
 @dataclass(frozen=True)
 class Steps:
-    """The `last` steps of a counterexample, or all of them."""
+    """The steps of a counterexample. If `last` is set, only that many steps from the end are shown."""
 
     counterexample: Counterexample
     last: int | None = None

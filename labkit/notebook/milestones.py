@@ -38,7 +38,7 @@ def load_project() -> types.ModuleType:
 
 
 def check_project(*, budget: str = "") -> None:
-    """Check every milestone of the project. Shows one line for each, and then the first failure."""
+    """Check every milestone of the project. Show a summary line for each, then the first failure."""
     reports = []
     for milestone in _current()[1].milestones:
         reports.append(report := check(milestone, budget=budget))
@@ -49,7 +49,7 @@ def check_project(*, budget: str = "") -> None:
 
 
 def _current() -> tuple[Lab, Project]:
-    """The project of this notebook."""
+    """Return the current notebook's lab and project. Raise CourseError if the lab is not a project."""
     id = lab_in(ran.cell for ran in recorder.executed()) or Path.cwd().resolve().name[:2]
     if id.isdigit() and (project := project_of(lab := load_lab(id))):
         return lab, project

@@ -1,4 +1,4 @@
-"""Suggest where a learner should continue, from the checks that they have passed and the prerequisites."""
+"""Suggest a learner's next lab, based on the checks passed so far and the labs' prerequisites."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class LabProgress:
 
     @property
     def ahead(self) -> Sequence[str]:
-        """The questions after the last one that has passed. Earlier gaps count as skipped on purpose."""
+        """The questions after the last passed question. Earlier unsolved questions count as skipped."""
         last = max((n for n, id in enumerate(self.questions, 1) if id in self.passed), default=0)
         return self.questions[last:]
 

@@ -61,5 +61,5 @@ def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:
 
 
 def _written(sources: Iterable[str]) -> list[str]:
-    """The exercises that these cells answer with something other than the stub."""
+    """Return the ids of the exercises in `sources` whose stubs have been replaced with code."""
     return [id for source in sources for id in answered_in(source) if id not in STUB.findall(source)]

@@ -81,7 +81,7 @@ class _WorkerPool:
             self._send(process, None, [sys.path, *given])
 
     def result(self, index: int) -> dict[str, Any] | None:
-        """Wait for the encoded verdict on the check at index `index`. Return None if no worker is left."""
+        """Wait for check number `index` and return its encoded verdict, or None if no workers remain."""
         while index not in self._results and self._busy:
             for key, _ in self._ready.select():
                 self._receive(key.data, index)
@@ -126,7 +126,7 @@ def _started() -> Any:
 
 
 def serve(judge_of: Callable[..., tuple[Sequence[Check], RunCheck]]) -> None:
-    """A worker's main loop: read the program and then check indexes from stdin; write verdicts to stdout."""
+    """Run a worker: read the program and then check indexes from stdin, and write verdicts to stdout."""
     from queue import SimpleQueue
     from threading import Thread
 
@@ -149,7 +149,7 @@ def serve(judge_of: Callable[..., tuple[Sequence[Check], RunCheck]]) -> None:
 
 
 def _read_requests(requests: Any) -> None:
-    """Queue the requests from stdin. Exit when it closes, even if the main thread is in an infinite loop."""
+    """Queue requests from stdin. Exit the process at EOF, even if the main thread is in an infinite loop."""
     for line in sys.stdin:
         requests.put(json.loads(line))
     os._exit(0)

@@ -35,7 +35,7 @@ class Pending:
             self._needs.pop(name, None)
             if needed and is_computed:
                 self._needs[name] = needed
-        for name in flow.inputs:  # a run that an earlier cell started may have stopped in this one
+        for name in flow.inputs:  # this cell may have advanced an earlier simulation until it hit a stub
             if stopped and name not in flow.assigned and _has_stopped(variables.get(name)):
                 self._needs[name] = stopped
         if not needed or kind_of(cell_id) not in RESULT_KINDS:
@@ -82,7 +82,7 @@ def _notice(exercises: list[str], cell_id: str, variable: str, is_not_run: Calla
 
 
 def _other_notebook(exercise: str, cell_id: str) -> str:
-    """Return the name of the notebook with `exercise`, or "" if `cell_id` is in the same notebook."""
+    """Return the name of the notebook that contains `exercise`, or "" if it also contains `cell_id`."""
     with suppress(CourseError, OSError, ValueError):
         lab = lab_of(exercise)
         exercise_id = f'"ex-{lab.id}-{exercise.partition(".")[2]}"'
