@@ -111,7 +111,7 @@ class Trace:
 
     @classmethod
     def from_encoded(cls, nodes: Iterable[NodeId], events: Any, classes: Mapping[str, type]) -> Trace:
-        """The inverse of ``encoded``, with messages from `classes`. Raise ValueError for malformed input."""
+        """Decode the output of ``encoded`` with the message `classes`. Raise ValueError if it is invalid."""
         try:
             return cls(nodes, [_row(*line, classes=classes) for line in events])
         except (KeyError, TypeError) as error:

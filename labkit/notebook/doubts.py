@@ -1,8 +1,8 @@
 """Warnings for code that works in this kernel, but that the grader would see differently.
 
-A check runs what the kernel has executed, whereas the grader reads the saved notebook alone. A cell
-may have been deleted or edited since it ran, two cells may define the same name, or a cell may
-import a file that is not handed in.
+A check uses the code that the kernel has executed, whereas the grader reads only the saved notebook. A cell
+may have been deleted or edited since it ran, two cells may define the same name, or a cell may import a file
+that is not submitted.
 """
 
 from __future__ import annotations

@@ -199,7 +199,7 @@ def current_bundle(lab: Lab) -> Bundle:
 
 
 def current_code(lab: Lab) -> Code | None:
-    """Return a project lab's code, from the learner's file or the executed cells; None for other labs."""
+    """Return a project's code from the learner's file or executed cells, or None for a non-project lab."""
     if (project := project_of(lab)) is None:
         return None
     shell, saved = notebook_shell(), []

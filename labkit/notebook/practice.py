@@ -1,7 +1,7 @@
-"""Practice questions: show one that is new to the student, check the answers, and explain them.
+"""Show a student new practice questions, check the answers, and explain the solutions.
 
-The questions are precomputed, in each core lab's ``practice.json``. The student's saved record lists the
-questions that were shown, by fingerprint, so it stays valid when an update changes that file.
+The questions are precomputed and stored in each core lab's ``practice.json``. The student's history
+identifies questions by fingerprint, so it stays valid when a course update changes ``practice.json``.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ from labkit.notebook.question_format import (
 
 
 def practice(lab: str | int, number: int | None = None, *, answer: Any = None) -> Any:
-    """Ask an exam-style question on a core lab that you have not seen yet. Practice is never graded.
+    """Show a new exam-style question about a core lab. Practice does not count toward your grade.
 
-    Answer in the form, or, where widgets are not available, pass the question's `number` and one
-    answer for each part: ``practice("09", 3, answer=["S1, S2", 4])``. Without a number, the answers
-    are for the question that was shown last. A number without answers shows that question again.
+    Enter your answers in the form. If widgets are not available, pass the question's `number` and one answer
+    for each part: ``practice("09", 3, answer=["S1, S2", 4])``. Without `number`, the answers apply to the
+    most recently shown question. Pass only `number` to show a question again.
     """
     session = Practice(load_lab(lab))
     count = len(session.questions)
@@ -62,14 +62,14 @@ class _Seen:
 
 
 class Practice:
-    """The question that one cell shows, and the result of the latest attempt at it."""
+    """The state of a practice cell: its current question and the result of the latest attempt."""
 
     def __init__(self, lab: Lab) -> None:
         self.lab, self.questions = lab, _questions(lab)
         self.number, self.notice = 1, ""
         self.marks: list[Mark] = []
         self.problems: dict[int, str] = {}
-        """Why an answer could not be read, by the index of its part."""
+        """Maps the index of each unparsable answer to its error message."""
         self._keys = [question.fingerprint for question in self.questions]
         self._seen = dict.fromkeys(self._keys, _Seen())
 
@@ -83,7 +83,7 @@ class Practice:
         self._record(answered=False)
 
     def show_next(self) -> None:
-        """Switch to the first new question. If there is none, say so and repeat one."""
+        """Switch to the first unseen question. If all have been seen, repeat a question with a notice."""
         history = self._history()
         chosen, notice = min(history), ""
         if chosen.turn:
@@ -191,7 +191,7 @@ def _typed_answers(answer: Any, parts: Sequence[Part]) -> list[str]:
 
 
 def _as_typed(value: Any, part: Part) -> str:
-    """The text that a student would type for a Python value."""
+    """Convert a Python value to the text that a student would type for it."""
     if isinstance(value, list | tuple):
         return ", ".join(map(str, value)) or "none"
     if isinstance(value, set | frozenset):

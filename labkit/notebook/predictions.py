@@ -34,20 +34,20 @@ class Question:
     options: Mapping[Any, str]
 
     def guess(self) -> Any:
-        """The saved guess; None if there is none, or if that option is no longer offered."""
+        """Return the saved guess, or None if there is no guess or its option has been removed."""
         guess = _saved(self.lab, self.key)
         is_keyed = self.key.isidentifier()
         return None if is_keyed and self.options and guess not in list(self.options) else guess
 
     def save(self, guess: Any) -> Any:
-        """Save a guess, given as an option's key or text, and return what was saved."""
+        """Save a guess, given as an option's key or label, and return the stored value."""
         if self.key.isidentifier():
             guess = self.option(guess)
         answers.remember(self.lab, "predictions", self.key, guess)
         return guess
 
     def option(self, value: Any) -> Any:
-        """The key of the option with this key or text. A question without options accepts any value."""
+        """Return the key of the option whose key or label is `value`. Without options, return `value`."""
         found = [key for key in self.options if str(key) == str(value)]
         found += [key for key, text in self.options.items() if text == str(value)]
         if self.options and not found:
@@ -55,7 +55,7 @@ class Question:
         return found[0] if found else value
 
     def label(self, value: Any) -> str:
-        """The text of an option, or a free-form value as text."""
+        """Return the label of the option with key `value`, or ``str(value)`` for a free-form answer."""
         return next((text for key, text in self.options.items() if key == value), str(value))
 
 
@@ -73,8 +73,9 @@ def predict(
 ) -> Any:
     """Ask for a guess before a run, and save it. Guesses are never graded.
 
-    Click an option, or pass it as ``answer=`` where widgets are not available. `key` names the
-    question within its lab, for ``reveal``. `options` is a list of texts, or maps keys to texts.
+    Click an option, or pass it as ``answer=`` if widgets are not available. `key` identifies the question
+    within its lab, so that ``reveal`` can find it. `options` is a list of labels, or a mapping from option
+    keys to labels.
     """
     if key is not None and not (isinstance(key, str) and re.fullmatch(r"[A-Za-z_]\w*", key, re.ASCII)):
         raise ValueError(f'key={key!r} is not a name; use letters, digits and _, such as "stale_read"')
@@ -107,7 +108,7 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
 
 
 def saved_guess(lab: str, key: str) -> Any:
-    """The option key, or free-form value, that was saved for a question of a lab; None if there is none."""
+    """Return the saved guess (an option key or a free-form value) for a lab's question, or None."""
     return _saved(load_lab(lab), key)
 
 
@@ -149,7 +150,7 @@ class Text:
 
 
 class _Outcome(Text):
-    """Text that wraps between words in a narrow window. JupyterLab breaks plain text anywhere."""
+    """Text that wraps at word boundaries. By default, JupyterLab may break lines in the middle of a word."""
 
     def _repr_html_(self) -> str:
         style = "white-space: pre-wrap; word-break: normal; overflow-wrap: anywhere; margin: 0"

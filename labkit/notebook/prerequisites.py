@@ -35,7 +35,7 @@ class Listing:
 
 
 def read_listing(folder: Path) -> Listing:
-    """Read a lab's listing. A lab without one has no prerequisites."""
+    """Read a lab's ``lab.toml``. If the file is missing, return a listing without prerequisites."""
     path = folder / LISTING_FILE
     try:
         listing = Listing(**tomllib.loads(path.read_text(encoding="utf-8-sig")))
@@ -50,9 +50,9 @@ def read_listing(folder: Path) -> Listing:
 
 
 def read_listings(folders: Mapping[str, Path]) -> dict[str, Listing]:
-    """Read the listings by lab id.
+    """Read the listing in each folder, and return the listings by lab id.
 
-    Old copies of the course have no ``lab.toml`` files. In those, each lab requires the previous one.
+    Old copies of the course have no ``lab.toml`` files. In that case, each lab requires the previous lab.
     """
     listings = {id: read_listing(folder) for id, folder in folders.items()}
     if not any((folder / LISTING_FILE).exists() for folder in folders.values()):

@@ -42,7 +42,7 @@ class ProjectError(CourseError):
 
 @dataclass(frozen=True, slots=True)
 class Code:
-    """A student's project code. `cells` is empty if their file is unreadable or conflicts with a cell."""
+    """A student's project code. `cells` is empty if the source file is unreadable or a cell conflicts."""
 
     cells: Sequence[Cell] = ()
     file_text: str = ""
@@ -50,7 +50,7 @@ class Code:
     problem: str = ""
     """Why the program cannot be run, and what to do about it."""
     unwritten: str = ""
-    """If the student has not started, the message that says so. `cells` then holds the starter code."""
+    """The message to show if the student has not started. In that case, `cells` holds the starter code."""
 
     def bundle(self, given: str, bases: tuple[tuple[str, Bundle], ...] = ()) -> Bundle:
         """Bundle the program with `given`, the lab's provided code. Raises ProjectError if it cannot run."""
@@ -97,7 +97,7 @@ class Project:
         return replace(self._program([Cell(self.file, self.starter)]), unwritten=NOT_WRITTEN)
 
     def is_started(self, source: str) -> bool:
-        """Whether a file or the answer cell has more than imports, comments and the starter code."""
+        """Whether `source` contains anything other than imports, comments and the starter code."""
         starter = {ast.dump(use.statement) for use in parsed(self.starter).every}
         own = (use.statement for use in parsed(source).every if not isinstance(use.statement, IMPORTS))
         return bool(_syntax_error(source)) or any(
@@ -105,7 +105,7 @@ class Project:
         )
 
     def is_in_both(self, cells: Iterable[Cell], file_text: str) -> bool:
-        """Whether the cells define a required class, and the file has a different program."""
+        """Whether the cells define a required class while the student's file contains a different program."""
         return self.is_started(file_text) and any(
             _dump(cell.source) != _dump(file_text) for cell in self.defining(cells)
         )
@@ -183,7 +183,7 @@ class Project:
 
 
 def project_of(lab: Lab) -> Project | None:
-    """The lab's project, or None for a lab of exercises."""
+    """Return the lab's project definition, or None if the lab is not a project."""
     path = lab.folder / PROJECT_FILE
     try:
         return Project(**json.loads(path.read_text(encoding="utf-8"))) if path.exists() else None
@@ -202,9 +202,10 @@ def program_bundle(lab: Lab, text: str, bases: tuple[tuple[str, Bundle], ...] = 
 
 
 def in_dependency_order(cells: Iterable[Cell], known: Iterable[str] = ()) -> list[Cell]:
-    """Sort cells topologically, so that definitions precede their uses. `known` names are already defined.
+    """Sort cells topologically, so that definitions precede their uses.
 
-    Execution order is not enough: a base class's cell may have been rerun after the cell with its subclass.
+    `known` lists the names that are already defined. Execution order is not enough, because the cell that
+    defines a base class may have been rerun after the cell that defines its subclass.
     """
     waiting, ordered, defined = [], [], set(known)
     for cell in cells:
@@ -220,7 +221,7 @@ def in_dependency_order(cells: Iterable[Cell], known: Iterable[str] = ()) -> lis
 
 
 def _syntax_error(source: str) -> str:
-    """Describe the first syntax error, beginning with its line; "" if there is none."""
+    """Return the line number and description of the first syntax error, or "" if there is none."""
     try:
         if not parsed(source).every:
             compile(statements(source), "program", "exec", dont_inherit=True)

@@ -19,7 +19,7 @@ from labkit.notebook.project import Code, Project
 
 FILE_BYTES_MAX = 200_000
 CANDIDATES_MAX = 100
-"""How many files of a folder are searched for a program that has the wrong name."""
+"""The maximum number of files per folder to examine when searching for a misnamed program."""
 EMBEDDED = "# Embedded by hand_in(): "
 """The prefix of the cell that embeds the file. It is a raw cell, so it never runs or overrides newer code."""
 
@@ -27,8 +27,8 @@ EMBEDDED = "# Embedded by hand_in(): "
 def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere: Path) -> Code:
     """Return the project code from the student's file in `folder`, the `cells`, or an embedded file.
 
-    If there is none, search `folder` and `elsewhere` for a misnamed or misplaced file, and mention it in the
-    result's message.
+    If no code is found, search `folder` and the folders in `elsewhere` for a misnamed or misplaced file, and
+    mention that file in the result's message.
     """
     path = folder / project.file
     try:
@@ -53,7 +53,7 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
 
 
 def programs_in(project: Project, folder: Path) -> Iterator[Path]:
-    """The files in a folder that look like the student's program, whatever they are called."""
+    """Yield the Python files in `folder` that look like the student's program, regardless of their names."""
     for path in sorted(islice(folder.glob("[!.]*.[pP][yY]*"), CANDIDATES_MAX)):
         with suppress(ValueError):
             text = read_file(path) if may_be_program(path.name) and not path.is_symlink() else ""
@@ -72,7 +72,7 @@ def may_be_program(name: str) -> bool:
 
 
 def read_file(path: Path) -> str:
-    """The text of a student's file. Raises ValueError, with the cause, if it cannot be used."""
+    """Read a student's source file. Raise ValueError, with an explanation, if the file is unusable."""
     try:
         if not path.is_file():
             raise ValueError(f"{path.name} is not a regular file")
@@ -86,7 +86,7 @@ def read_file(path: Path) -> str:
 
 
 def _decoded(data: bytes) -> str:
-    """Decode as Python does, and also accept the two encodings that Windows editors use by default."""
+    """Decode source code as Python does. Also accept UTF-16 and cp1252, which Windows editors may use."""
     if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return data.decode("utf-16")
     with suppress(SyntaxError, UnicodeError, LookupError):
@@ -108,7 +108,7 @@ def embedded_in(cells: Iterable[Cell]) -> str:
 
 
 def embedded_cell(project: Project, text: str) -> Cell:
-    """The cell that holds a student's file."""
+    """Create a raw cell that embeds `text`, the content of a student's source file."""
     return Cell("embedded-file", f"{EMBEDDED}{project.file}\n{text}", "raw")
 
 

@@ -1,6 +1,6 @@
-"""Practice and exam questions: their structure, their file format, and how a typed answer is compared.
+"""Data structures, file format and answer checking for practice and exam questions.
 
-The generators are in the grader. Students receive only precomputed questions.
+The question generators are part of the grader. Students receive only precomputed questions.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ Answer = str | int | tuple[str, ...] | tuple[int, ...]
 
 
 class UnreadableAnswer(ValueError):
-    """The typed text is not an answer of the type that the part asks for."""
+    """Raised if a student's input cannot be parsed as the expected type of answer."""
 
 
 @dataclass(frozen=True)
@@ -148,7 +148,7 @@ def _words(text: str) -> list[str]:
 
 
 def _named_options(part: Part, text: str) -> set[str] | None:
-    """The options that the text lists, or None if it contains anything else."""
+    """Return the options named in `text`, or None if `text` is not a list of options."""
     words = _words(re.sub("-+>|→", " to ", text))
     if part.type == "subset" and (words == ["none"] or text.replace(" ", "") in ("{}", "[]", "()", "∅")):
         return set()
@@ -185,7 +185,7 @@ def practice_text(lab: str, questions: Iterable[Question]) -> str:
 
 
 def read_practice(path: str | Path) -> list[Question]:
-    """The questions in a practice file. Raises `ValueError` if it is damaged or has another format."""
+    """Read the questions in a practice file. Raise ValueError for a corrupt or unsupported file."""
     content = Path(path).read_bytes()
     try:
         stored = json.loads(content)

@@ -1,7 +1,7 @@
 """Format the verdicts of a check as a report, in text and in HTML with a space-time diagram.
 
-The first counterexample is shown with its last steps; other failures get only their message. An exception in
-the learner's code is reported once, however many checks it stops.
+The first counterexample is shown with its last steps. For other failures, the steps are omitted. An exception
+in the learner's code is reported only once, even if it stops several checks.
 """
 
 from __future__ import annotations
@@ -28,14 +28,14 @@ BEFORE_STEPS, AFTER_STEPS = (MINIMIZED, FAULTS), (LAST_PROGRESS, FINAL_STATE)
 WHAT_MAX = 600
 """The maximum length of a failure message, which can be very long if it compares two node states."""
 PRINTING_STEPS = 5
-"""The number of steps whose ``print`` output ``check`` lists if no counterexample shows such output."""
+"""If no counterexample shows printed output, a report lists the output of at most this many steps."""
 LINES_MAX, PASSED_MAX = 60, 110
 """A report longer than LINES_MAX lines omits details and steps.
 
 A passing check's evidence is collapsed if its line would exceed PASSED_MAX characters.
 """
 LONG_FROM = 160
-"""Failure messages longer than this omit field names, so that the differing values stand out."""
+"""Failure messages longer than this many characters omit field names, so that the values stand out."""
 
 
 @dataclass(frozen=True)
@@ -69,7 +69,7 @@ class Report:
 
     @property
     def summary(self) -> str:
-        """One line with the result, and the first check that did not pass."""
+        """A one-line summary of the result, which describes the first check that did not pass, if any."""
         first = next((verdict for verdict in self.verdicts if not verdict.passed), None)
         if first is None:
             return f"✓ {self.exercise}"
@@ -160,7 +160,7 @@ class Report:
     def _picture(self) -> str:
         found = self._drawn.counterexample if self._drawn else None
         if found is None or (origin(found.what) and len(found.steps) == 1):
-            return ""  # an exception at the first step has nothing to draw
+            return ""  # there is nothing to draw if the first step raised an exception
         from labkit.figures import spacetime  # imported late: most reports have no diagram
 
         figure = spacetime(found, last=None if self.whole else SHOWN)
@@ -226,7 +226,7 @@ def _advice(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
     have the same cause as the first.
     """
     check, what = verdict.check, verdict.what
-    places = [name.partition(",")[0] for name in traceback_files(what)]  # as in "exercise 1.2, cell 7"
+    places = [name.partition(",")[0] for name in traceback_files(what)]  # e.g. "exercise 1.2, cell 7"
     names_it = not check.exercise[-1].isdigit() or f"exercise {check.exercise}" in places
     is_said = verdict.status in ("passed", "unwritten", "waits") or (origin(what) and names_it)
     if check.look_at and is_first and not is_said:

@@ -1,7 +1,7 @@
 """Determine which definitions a check sees when its notebook is run from top to bottom.
 
-A cell below a check cannot change the names that the check has already used. A saved notebook is therefore
-graded without such changes first, and with them only if that fails.
+In that order, a cell below a check cannot affect the check. A saved notebook is therefore graded first
+without the changes that later cells make. If the check fails, it is repeated with those changes.
 
 A *question* is the id that a check cell passes to ``check``, such as "9.1" or "9.E".
 """
@@ -74,8 +74,9 @@ def without_scratch_code(bundle: Bundle) -> tuple[Bundle, str] | None:
 class RunOrder:
     """Static analysis of how a notebook's cell order affects its checks.
 
-    `given` holds the names that the lab's provided code defines. `milestones` lists the questions of a
-    project lab. They all grade the same program, so they all use the position of the last one's check cell.
+    `given` contains the names that the lab's provided code defines. `milestones` lists the questions of a
+    project lab. All milestones grade the same program, so they share the position of the last milestone's
+    check cell.
     """
 
     def __init__(self, cells: Sequence[Cell], given: Collection[str], milestones: Sequence[str] = ()) -> None:
@@ -84,7 +85,7 @@ class RunOrder:
         self._changes: dict[str, list[Change]] = {}
 
     def last_question(self) -> str:
-        """Return the question of the last check cell, or "" if there is none."""
+        """Return the question id of the notebook's last check cell, or "" if there is none."""
         checks = (exercise_of(cell.id) for cell in reversed(self.cells) if kind_of(cell.id) == "check")
         return next(filter(None, checks), "")
 
@@ -99,7 +100,7 @@ class RunOrder:
         return cells
 
     def later_changes(self, question: str) -> list[Change]:
-        """The statements below a question's check that change a name which an answer needs."""
+        """Return the statements below a question's check cell that change a name needed by an answer."""
         if question not in self._changes:
             self._changes[question] = list(self._changes_below(self._check_place(question)))
         return self._changes[question]
@@ -188,7 +189,7 @@ class RunOrder:
         return max([place, *(n for n, c in self._program.items() if n > place and answers & written_in(c))])
 
     def _changes_below(self, check: int) -> Iterator[Change]:
-        own: set[str] = set()  # defined above the check, other than by an import
+        own: set[str] = set()  # names defined above the check, excluding imports
         imported: set[str] = set()
         for place, use, affected in self._statements if check < len(self.cells) else ():
             is_import = isinstance(use.statement, IMPORTS)

@@ -17,7 +17,7 @@ STATE = "application/vnd.jupyter.widget-state+json"
 
 
 def drop_dead_widgets(model: dict[str, Any], **_: Any) -> None:
-    """Pre-save hook: in a course notebook, keep only the picture and text of a widget that has no state."""
+    """Before a course notebook is saved, replace each widget that has no state with its static fallback."""
     notebook = model.get("content")
     if model.get("type") != "notebook" or not isinstance(notebook, dict) or not _is_course(notebook):
         return
@@ -44,5 +44,5 @@ def _jupyter_server_extension_points() -> list[dict[str, str]]:
 
 
 def _load_jupyter_server_extension(server: Any) -> None:
-    """Add the hook after any others.  Setting ``pre_save_hook`` would replace the user's hook."""
+    """Register the pre-save hook. Assigning to ``pre_save_hook`` would replace the user's own hook."""
     server.contents_manager.register_pre_save_hook(drop_dead_widgets)

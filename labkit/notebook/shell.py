@@ -31,7 +31,7 @@ def cell_id(shell: Any) -> str:
 
 
 def notebook_file(shell: Any) -> Path | None:
-    """Return the notebook's file if it exists and is known. Jupyter Server and VS Code provide its name."""
+    """Return the notebook's path as reported by Jupyter Server or VS Code, or None if unknown or missing."""
     name = shell.user_ns.get("__vsc_ipynb_file__") or os.environ.get("JPY_SESSION_NAME", "")
     return Path(name) if name.endswith(".ipynb") and Path(name).exists() else None
 

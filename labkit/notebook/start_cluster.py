@@ -67,7 +67,7 @@ _last: list[Any] = []
 
 
 def _close_last() -> None:
-    """Close the previous cluster. A notebook runs one at a time, because students have limited resources."""
+    """Close the previous cluster. A notebook runs one cluster at a time, to save memory and CPU."""
     while _last:
         _last.pop().close()
 
@@ -125,7 +125,7 @@ class Recorded:
     def __init__(self, recording: Any) -> None:
         self._recording, self.system, self.trace = recording, recording.system, recording.trace
         self.history, self.violation, self.finished = recording.history, recording.violation, True
-        self.now_ms, self.network = 0.0, Network("recorded")  # the control panel reads these
+        self.now_ms, self.network = 0.0, Network("recorded")  # used by the control panel
         self.lag_ms, self.is_closed = 0.0, True
 
     @waiting
@@ -147,7 +147,7 @@ class Recorded:
         return self._recording.observations.get(id, {})
 
     def observations(self, *ids: str) -> dict[str, dict[str, Any]]:
-        """Return the final observable states of these nodes or clients; by default, of all."""
+        """Return the final observable states of the members in `ids`, or of all members by default."""
         return {id: self.observe(id) for id in ids or self._recording.observations}
 
     def recording(self) -> Any:

@@ -1,7 +1,7 @@
 """A progress indicator for slow checks, which is removed from the output when the check ends.
 
-Only interactive front ends get progress: nbval and nbclient would record it. A check keeps the kernel's main
-thread busy, so a second thread updates the progress line.
+Progress is shown only in interactive front ends, because nbval and nbclient would record it as output. A
+check keeps the kernel's main thread busy, so a second thread updates the progress line.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ DELAY_S, INTERVAL_S = 2.0, 1.0
 
 
 class Ticker:
-    """Progress output for the duration of a ``with`` block; outside one, it shows nothing.
+    """A context manager that displays progress. It displays nothing outside a ``with`` block.
 
     Jupyter can only clear a cell's whole output, which is safe only if the cell contains nothing but the
     check. In any other cell, the progress line is replaced with empty output instead.
@@ -40,7 +40,7 @@ class Ticker:
         request = kernel.get_parent("shell").get("content", {}) if hasattr(kernel, "get_parent") else {}
         self._is_live = bool(request.get("allow_stdin"))
         self._owns_cell = self._is_live and _is_one_check(request.get("code", ""))
-        if self._owns_cell:  # hold back what the program prints until the output has been cleared
+        if self._owns_cell:  # buffer the program's output until the cell has been cleared
             held = io.StringIO()
             self._cleanup.callback(lambda: held.getvalue() and sys.stdout.write(held.getvalue()))
             self._cleanup.enter_context(redirect_stdout(held))
@@ -58,7 +58,7 @@ class Ticker:
         self._cleanup.close()
 
     def running(self, number: int, total: int, title: str) -> None:
-        """Name the check that is running now; `number` counts from 1."""
+        """Set the check that the progress line describes. `number` starts at 1."""
         self._current, self._minimizing = f"check {number} of {total}: {title}", ""
 
     def minimizing(self, percent: int) -> None:
@@ -66,7 +66,7 @@ class Ticker:
         self._minimizing = f" (failed; minimizing the counterexample, {percent}%)"
 
     def show(self, report: Any) -> None:
-        """Show the results so far, in place of the earlier ones."""
+        """Replace the cell's output with `report`, which contains the results so far."""
         if self._owns_cell:
             from IPython.display import clear_output, display
 
@@ -112,7 +112,7 @@ def _is_one_check(cell: str) -> bool:
     """
     try:
         body = ast.parse(cell).body
-    except SyntaxError:  # such as an IPython magic
+    except SyntaxError:  # the cell may contain an IPython magic
         return False
     match body:
         case [ast.Expr(ast.Call(ast.Name("check" | "replay") | ast.Attribute(attr="check" | "replay")))]:

@@ -21,14 +21,14 @@ class _NotWritten(AssertionError, Unwritten):
 
 
 def verify(check: Callable[[Program], object], *classes: type[Node], seed: object = 0) -> str:
-    """Run `check` on the program made of these node and client classes, as in a pytest test.
+    """Run `check` on a program made of the given node and client classes, for example in a pytest test.
 
-    `check` gets the program, and calls ``walks``, ``scenarios``, ``all_orders`` or ``by_hand`` on it.
-    Returns a summary of what was explored. Unless the check passes, raises AssertionError with the
-    violated invariant and a short counterexample. The same `seed` always gives the same result.
-    A check that runs nothing, or whose model checking is skipped, does not pass.
+    `check` receives the program, and passes it to ``walks``, ``scenarios``, ``all_orders`` or ``by_hand``. If
+    the check passes, return a summary of the explored runs. Otherwise, raise AssertionError with the violated
+    invariant and a short counterexample. The same `seed` always gives the same result. A check that runs
+    nothing, or whose model checking is skipped, does not pass.
     """
-    __tracebackhide__ = True  # pytest shows the caller's line instead
+    __tracebackhide__ = True  # hide this frame from pytest's tracebacks
     if not classes or not all(isinstance(cls, type) and issubclass(cls, Node) for cls in classes):
         raise TypeError("verify(check, *classes) needs the check first, and then one or more Node subclasses")
     raised: list[Exception] = []

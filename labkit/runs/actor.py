@@ -25,11 +25,12 @@ from labkit.runs.frozen import freeze, thaw
 
 
 class Key(NamedTuple):
-    """A hashable snapshot of a member's local state. Equal keys respond identically to the same event.
+    """A hashable snapshot of a member's local state, which determines its response to any event.
 
-    ``waiting`` is the index of a client's next operation, and ``free`` says whether it can invoke it now.
-    ``rng`` is the state of the random number generator: (incarnation, number of draws). The incarnation
-    stays at 1 if the class does not use ``random``, so that restarts do not create needless states.
+    ``waiting`` is the index of a client's next operation, and ``free`` is true if the client can invoke that
+    operation now. ``rng`` is the state of the random number generator: (incarnation, number of draws). The
+    incarnation stays at 1 if the class does not use ``random``, so that restarts do not create needless
+    states.
     """
 
     attributes: tuple[Any, ...]
@@ -48,7 +49,7 @@ class Done(NamedTuple):
 
 
 class Actor:
-    """Runs the handlers of one member from any of its local states."""
+    """Runs one member's handlers, starting from any snapshot of its local state."""
 
     def __init__(self, program: Program, system: System, id: NodeId, role: str, seed: object = 0) -> None:
         members = [member for member, _ in system.members]

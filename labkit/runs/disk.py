@@ -19,7 +19,7 @@ that suffix is half written. ``wiped``: everything is lost.
 
 
 class Disk:
-    """One node's stable storage. ``fields`` has the current values, including unsynced ones."""
+    """One node's stable storage. ``fields`` contains the current values, including unsynced writes."""
 
     __slots__ = ("_synced", "_unsynced", "fields")
 
@@ -60,7 +60,10 @@ class Disk:
 
 
 def _torn(fields: dict[str, Any]) -> dict[str, Any]:
-    """Simulate a torn write: keep the first half of the fields, or of a single str, bytes or tuple value."""
+    """Simulate a torn write by keeping only the first half of the fields.
+
+    A single field is truncated to half its length if it is a str, bytes or tuple, and is lost otherwise.
+    """
     names = list(fields)
     if len(names) > 1:
         return {name: fields[name] for name in names[: len(names) // 2]}

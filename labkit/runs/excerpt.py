@@ -23,12 +23,12 @@ from labkit.runs.subjects import NOTHING, Subjects
 from labkit.runs.watched import RunStep
 
 NODES_MAX = 7
-"""The maximum number of nodes in an excerpt. A space-time diagram with more is unreadable."""
+"""The maximum number of nodes in an excerpt. A space-time diagram with more nodes is unreadable."""
 PATH_MAX = 60
 FEW_FAULTS = 4
 """Steps are chosen for being near a fault only in runs with at most this many faults.
 
-In a run with more, any single fault is probably irrelevant.
+In a run with more faults, any single fault is probably irrelevant.
 """
 
 
@@ -41,7 +41,7 @@ class Excerpt:
     def __init__(self, run: ScriptedSimulation, steps: Sequence[RunStep], subjects: Subjects) -> None:
         self._run, self.all, self.subjects = run, steps, subjects
         self._rows, self.servers = [step.row for step in steps], frozenset(run.system.node_ids)
-        # If the servers did nothing but boot, the clients' states are the ones to explain.
+        # If the servers did nothing but boot, analyze the clients' states too.
         if not any(step.previous for step in steps if step.node in self.servers):
             self.servers = frozenset(run.trace.nodes)
         self._chosen: set[RunStep] = set()
@@ -53,7 +53,7 @@ class Excerpt:
         self.steps = sorted(self._chosen, key=lambda step: step.number)
 
     def step_at(self, row: int) -> RunStep:
-        """The last step that began at or before this row of the trace."""
+        """Return the last step that began at or before index `row` of the trace."""
         return self.all[max(0, bisect_right(self._rows, row) - 1)]
 
     def dropped_by(self, step: RunStep) -> list[object]:
@@ -70,8 +70,8 @@ class Excerpt:
     def path_of(self, operation: Operation) -> list[RunStep]:
         """Return the steps that belong to a client operation, in order.
 
-        For a successful operation, they are the causal chain from its invocation to its response. For any
-        other, they are up to PATH_MAX steps that its invocation caused.
+        For a successful operation, return the causal chain from its invocation to its response. Otherwise,
+        return up to PATH_MAX steps that its invocation caused.
         """
         first = next((s for s in self.all if s.event.kind == "invoke" and s.event.id == operation.id), None)
         if first is None:
@@ -137,7 +137,7 @@ class Excerpt:
                 self._chosen.add(step)
 
     def _reserve_lanes(self, steps: Iterable[RunStep]) -> None:
-        """Reserve places among the NODES_MAX nodes of the diagram for the nodes of these steps."""
+        """Reserve a diagram lane for each node involved in `steps`, up to a total of NODES_MAX lanes."""
         for step in steps:
             if len(lanes := self._lanes | {step.node, step.event.peer or step.node}) <= NODES_MAX:
                 self._lanes = lanes
@@ -160,7 +160,7 @@ class Excerpt:
         return step in self.moves or bool(self._carried([step.event, *step.effects]))
 
     def _first_statement(self) -> list[RunStep]:
-        """If the violation is a conflict with an earlier claim, return the step that made that claim."""
+        """If the violation contradicts an earlier fact, return a list with the step that asserted it."""
         row = self._run.violation.earlier if self._run.violation else None
         return [] if row is None else [self.step_at(row)]
 
@@ -236,7 +236,7 @@ class Excerpt:
             yield from sorted(steps, key=lambda step: (not step.changes_state, -step.number))
 
     def _restarts(self) -> list[RunStep]:
-        """List the restarts of the nodes involved, those most relevant to the chosen steps first."""
+        """Return the restarts of the nodes involved, sorted by their relevance to the chosen steps."""
         numbers = [step.number for step in self._chosen]
         last = max(numbers, default=len(self.all))
         nodes = {step.node for step in self._chosen} | set(self.subjects.nodes)
@@ -254,7 +254,7 @@ class Excerpt:
         return _interleaved([reversed(inner[half:]), inner[:half]])
 
     def _stalled(self) -> list[Operation]:
-        """Return at most one operation that was its client's last and got no result.
+        """Return a list of at most one stalled operation: a client's last operation, if it got no result.
 
         If the failure names clients, only their operations are considered.
         """

@@ -1,12 +1,12 @@
 """Randomized schedule exploration: random walks and schedule replay.
 
-A *schedule* is an order of deliveries, timeouts, client invocations and restarts, without times.
+A *schedule* is a sequence of deliveries, timeouts, client invocations and restarts, without timestamps.
 
 Random walks are cheap and good at finding unusual interleavings. A walk chooses each step either uniformly
 from the enabled events, or by priority as in probabilistic concurrency testing (PCT, Burckhardt et al. 2010).
-Each channel and timer then has a random priority, the highest one runs, and at a few random points the one
-that ran drops to the lowest priority. PCT's probability bound needs event chains of known length, which nodes
-do not guarantee, so here it is only a heuristic.
+With PCT, each channel and timer has a random priority, and the enabled event with the highest priority runs.
+At a few random steps, the chosen channel or timer drops to the lowest priority. PCT's probability bound needs
+event chains of known length, which nodes do not guarantee, so here PCT is only a heuristic.
 """
 
 from __future__ import annotations
@@ -42,10 +42,10 @@ class Experiment:
     The ``derive`` functions extract facts from events for invariant checking (see ``nodes.facts``), and
     ``judge`` checks the finished run.
 
-    The last four fields restrict the replay of a failure from the timed simulator. ``pace`` has that run's
-    timing bounds, which a shrunk schedule must satisfy. ``copies_max`` limits the number of duplicate
-    deliveries. With ``duplicates``, only the listed messages may be duplicated. With ``gaps``, a FIFO link
-    may skip messages.
+    The last four fields restrict the replay of a failure from the timed simulator. ``pace`` contains the
+    original run's timing bounds, which a shrunk schedule must satisfy. ``copies_max`` limits the number of
+    duplicate deliveries. With ``duplicates``, only the listed messages may be duplicated. With ``gaps``, a
+    FIFO link may skip messages.
     """
 
     program: Program | type[Node]
@@ -67,7 +67,7 @@ class Experiment:
         return run.violation or (self.judge(run) if self.judge else None)
 
     def world(self) -> World:
-        """Start a run of this experiment: a ``World``, in which the caller chooses each step."""
+        """Start a run of this experiment, and return a ``World`` in which the caller chooses each step."""
         return World(
             self.program,
             self.system,
@@ -106,7 +106,7 @@ def _play(world: World, schedule: Iterable[Step]) -> Iterator[Step]:
 
 @dataclass(frozen=True, slots=True)
 class Walk:
-    """Limits for a random schedule: its length, restarts, crashes inside handlers (``cuts``), duplicates.
+    """Limits on a random schedule's length, restarts, crashes inside handlers (``cuts``) and duplicates.
 
     At most ``timers`` timers fire in one schedule, and usually fewer, because constant timeouts would
     prevent any progress. Steps are chosen uniformly at random. With ``demotions``, they are chosen by
