@@ -1,4 +1,4 @@
-"""Flags: the verdicts that an instructor should look at before releasing a grade."""
+"""Derive flags from verdicts. A flag asks the instructor to review a grade before releasing it."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ CAUSES = (
     (f"({ENDED})", "{}"),
     (rf"({NOT_LOADED}[^\n]*)", "{}"),
 )
-"""(regex, flag template) pairs for failures that may come from how the work was saved or run, not a bug."""
+"""(regex, flag template) pairs for failures that may indicate a saving or execution problem, not a bug."""
 
 
 def flags_for(verdicts: Iterable[Verdict]) -> list[str]:
-    """Return one flag per cause, listing the questions that it affects."""
+    """Return one flag for each cause of failure that needs review, listing the affected questions."""
     questions: dict[str, dict[str, None]] = {}
     for verdict in verdicts:
         if cause := _cause(verdict):

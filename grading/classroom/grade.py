@@ -40,7 +40,7 @@ __all__ = ["REVIEW", "Grading", "Record", "answers_digest", "save_counterexample
 
 @dataclass(frozen=True)
 class Grading:
-    """Grades submissions, and writes their counterexample files below `out`.
+    """Grades submissions, and writes their counterexample files to the folder `out`.
 
     `host` says where student code runs: "sandbox", "process" or "local". `budget` selects how many runs each
     check makes.
@@ -64,7 +64,7 @@ class Grading:
         try:
             record = self._judged(record, submission, submission.lab)
             save_counterexamples(record, self.out)
-        except (Exception, HostFailed):  # a grader error: report it and continue with the class
+        except (Exception, HostFailed):  # report the grader error, and continue with the next submission
             traceback.print_exc(file=sys.stderr)
             details = traceback.format_exc(limit=-1).strip()
             record["flags"].append(f"the grader failed; run grade again to retry. {details}")
@@ -151,8 +151,9 @@ class Grading:
     ) -> bool:
         """Return True if the question's passed checks should earn their points.
 
-        They earn nothing if some checks failed and an empty answer passes the others too. A part also earns
-        nothing unless one of its exercises is in `credited`, the set of questions that have earned points.
+        No points are awarded if some checks failed and an empty answer would pass all the remaining checks. A
+        part also earns nothing unless one of its exercises is in `credited`, the set of questions that have
+        earned points.
         """
         if question not in lab.exercises and credited.isdisjoint(lab.exercises_of(question)):
             return False
@@ -188,7 +189,7 @@ class Grading:
 
 
 def save_counterexamples(record: Record, out: Path) -> None:
-    """Write each counterexample of a record to the file that its replay command names."""
+    """Write each of a record's counterexamples to the file named in its replay command, under `out`."""
     folder = out / "counterexamples" / record["student"] / record["assignment"]
     for _, check in checks_of(record):
         if "counterexample" in check:

@@ -1,4 +1,4 @@
-"""The ``withhold_hints`` setting of ``course.toml``, which removes hints from the students' course copy."""
+"""The ``withhold_hints`` setting in ``course.toml``, which removes hints from the student handout."""
 
 from __future__ import annotations
 
@@ -11,7 +11,11 @@ LEVELS = ("none", "last", "all")
 
 @dataclass(frozen=True, slots=True)
 class HintPolicy:
-    """The hints to withhold, as one of ``LEVELS``: an optional course-wide default and per-lab overrides."""
+    """Specifies which hints to withhold.
+
+    `course` is the optional course-wide default, and `labs` contains per-lab overrides. Each value is one of
+    ``LEVELS``.
+    """
 
     course: str | None = None
     labs: Mapping[str, str] = field(default_factory=dict)
@@ -37,7 +41,7 @@ class HintPolicy:
         return {"none": [], "last": numbers[-1:], "all": numbers}[self.level(lab)]
 
     def over(self, earlier: HintPolicy) -> HintPolicy:
-        """Merge two policies: use this one where it sets a level, and `earlier` for all other labs.
+        """Merge this policy with `earlier`. Levels that this policy sets take precedence.
 
         This keeps hints withheld when a handout is updated without the instructor's ``course.toml``.
         """

@@ -1,4 +1,4 @@
-"""Student identity: the metadata of a submission, and lookup of students by name, email address or ID."""
+"""Read submission metadata, and look up students by name, email address or ID."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Origin:
     """Warnings from comparing the submission with an earlier one."""
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "known_as", tuple(self.known_as))  # JSON has only lists
+        object.__setattr__(self, "known_as", tuple(self.known_as))  # JSON decodes this field as a list
 
     @property
     def doubts(self) -> list[str]:
@@ -60,7 +60,7 @@ def origin_path(folder: Path) -> Path:
 
 
 def read_origin(folder: Path) -> Origin:
-    """Read the origin of the submission in `folder`. It is empty unless ``collect`` wrote one."""
+    """Read the metadata of the submission in `folder`. Return an empty Origin if ``collect`` wrote none."""
     path = origin_path(folder)
     try:
         return Origin(**json.loads(path.read_bytes())) if path.is_file() else Origin()
@@ -93,7 +93,7 @@ class Directory:
         return self._best(text)[0] == Strength.NAME
 
     def is_guess(self, text: str) -> bool:
-        """Return True if the best match is uncertain, because its words are in a different order."""
+        """Return True if the best match is uncertain because it requires reordering the words of `text`."""
         return self._best(text)[0] == Strength.GUESS
 
     def _best(self, text: str) -> tuple[Strength, list[str]]:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 
 class Lateness(NamedTuple):
-    """How many days late a submission is, how many of them slip days cover, and the points it loses."""
+    """A submission's lateness in days, the number of slip days used, and the penalty in points."""
 
     days: int = 0
     slip_days: int = 0
@@ -41,7 +41,7 @@ class LatePolicy:
         return Lateness(days, used, self.penalty(days - used, score))
 
     def days(self, due: datetime, submitted: datetime) -> int:
-        """Return the days late, rounded up to whole 24-hour periods, or 0 within the grace period."""
+        """Return the number of days late, rounded up to whole 24-hour periods, or 0 in the grace period."""
         delay = submitted.astimezone(UTC) - due.astimezone(UTC)
         return math.ceil(delay / timedelta(days=1)) if delay.total_seconds() > 60 * self.grace_minutes else 0
 

@@ -1,9 +1,9 @@
-"""Keep reference solutions out of the feedback that a student gets back.
+"""Keep reference solutions out of student feedback.
 
 The process that runs student code also holds the compiled reference solutions of earlier exercises, though
-not their source. Student code could inspect them, or read them from disk if there is no sandbox, and put them
-in an error message. A failure's details are therefore withheld if the submission uses introspection, or if
-the details contain a line of a reference solution.
+not their source. Student code could inspect these solutions, or read them from disk if there is no sandbox,
+and then quote them in an error message. A failure's details are therefore withheld if the submission uses
+introspection, or if the details contain a line of a reference solution.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ BY_NAME = r"(\w+\.)*(__import__|import_module|modules)\b"
 A string counts as a module name only inside such an import. Elsewhere, "gc" could just be a timer's name.
 """
 LINE_CHARS_MIN = 20
-"""The minimum length of a line that counts as a leak. Short ones, like ``return None``, occur in any code."""
+"""The minimum number of characters in a leaked line. Shorter lines, like ``return None``, are common."""
 WITHHELD = "details withheld: "
 
 
@@ -60,7 +60,7 @@ class LeakFilter:
 
     @cached_property
     def _secret_lines(self) -> list[str]:
-        """Lines of reference solutions that the student has neither been shown nor written."""
+        """The reference solution lines that appear in neither the handout, the checks nor the submission."""
         lab = self._lab
         solutions = [*map(lab.solution, lab.exercises), *(s for _, base in lab.bases for s in base.sections)]
         shown = [*lab.released.values(), lab.lab.given_source, *(base.given for _, base in lab.bases)]

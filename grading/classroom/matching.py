@@ -36,7 +36,7 @@ class Person:
 
     @classmethod
     def of(cls, pairs: Iterable[tuple[str, str]]) -> Person:
-        """Build a Person, dropping empty values. Any value that contains "@" is an email address."""
+        """Build a Person, dropping empty values. A value that contains "@" is treated as an email."""
         typed = (("email" if "@" in value else kind, value.strip()) for kind, value in pairs)
         return cls(tuple(dict.fromkeys(pair for pair in typed if pair[1] not in ("", "-"))))
 
@@ -77,7 +77,7 @@ class Match:
     rows: tuple[int, ...] = ()
     """The indexes of the best-matching rows, excluding any that match someone else better."""
     row: int | None = None
-    """The person's row, if the evidence points to exactly one."""
+    """The index of the person's row, or None if there is no unique match."""
     strength: Strength = Strength.NONE
     doubt: str = ""
     """Why `row` may be wrong, or why a similar row was rejected."""
@@ -119,7 +119,7 @@ def compare(one: Person, other: Person) -> Evidence:
 
 
 def match(people: Sequence[Person], rows: Sequence[Person]) -> list[Match]:
-    """Return a Match per person. Two people share a row only if both match it by ID or alias."""
+    """Match each person to a roster row. Two people share a row only if both match it by ID or alias."""
     index: dict[str, set[int]] = {}
     for at, row in enumerate(rows):
         for key in _keys(row):
@@ -182,7 +182,10 @@ def _with_known_ids(people: Sequence[Person], rows: Sequence[Person], near: list
 
 
 def _has_lookalike_id(person: Person, row: Person) -> bool:
-    """Return True if the row has a different ID in the same format, which suggests a different person."""
+    """Return True if the row's ID has the same format as the person's ID but a different value.
+
+    This suggests that the row describes someone else.
+    """
     own = person.values("canvas", "brightspace", "student")
     return any(len(a) == len(b) and a.isdigit() == b.isdigit() for a in own for b in row.values("id") - own)
 

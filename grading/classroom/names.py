@@ -37,7 +37,7 @@ def folded(text: str) -> str:
 
 
 def keys(texts: Iterable[str]) -> set[str]:
-    """Return lookup keys for names that ignore case, accents, punctuation and rotation of the words.
+    """Return lookup keys for names. The keys ignore case, accents, punctuation and word rotation.
 
     >>> bool(keys(["Müller, Zoë"]) & keys(["zoe muller"]) & keys(["mullerzoe"]))
     True

@@ -1,7 +1,7 @@
 """``grade --nbval``: also run the submission in a real Jupyter kernel, without a sandbox.
 
-These results never affect the score. They cross-check the public checks, and a submission is flagged if they
-disagree with the grader's verdicts.
+The kernel's results never affect the score. A submission is flagged for review if the kernel and the grader
+disagree about a public check.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ WHOLE_TIMEOUT_S = 1800
 
 
 def run_nbval(submission: Submission, lab: CourseLab, questions: dict[str, Any], out: Path) -> list[str]:
-    """Run the notebooks with nbval, and return a flag per question where it disagrees with the grader."""
+    """Run the notebooks with nbval. Return a flag for each question on which nbval and the grader differ."""
     out = out.resolve()
     table = out / "nbval" / f"{submission.student}-{submission.assignment}.csv"
     table.parent.mkdir(parents=True, exist_ok=True)

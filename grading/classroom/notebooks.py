@@ -39,7 +39,7 @@ class Notebook:
 
 
 class _Storage:
-    """A temporary folder that is deleted when the last reference to this object is gone."""
+    """A temporary folder that is deleted when this object is garbage-collected."""
 
     def __init__(self) -> None:
         self.folder = Path(mkdtemp(prefix="labkit-hand-in-"))
@@ -47,7 +47,7 @@ class _Storage:
 
 
 def read(lab: CourseLab, path: Path) -> Notebook:
-    """Read and identify one notebook. Raises ValueError, with the cause, if it is not one of this lab's."""
+    """Read and identify one notebook. Raises ValueError if it is unusable or belongs to another lab."""
     if not stat.S_ISREG(path.lstat().st_mode):
         raise ValueError(f"{path.name} is not a regular file; hand in the notebook itself")
     cells = read_notebook(path)
@@ -72,7 +72,7 @@ def choose(lab: CourseLab, folder: Path) -> tuple[list[Notebook], list[str]]:
     """Select one submitted file for each of the lab's notebooks, and return (notebooks, flags).
 
     If there are several copies of a notebook, the one with the most answers is graded. Raises ValueError if
-    the folder has no usable notebook.
+    the folder contains no usable notebook.
     """
     paths = gradable_files(folder)
     flags = [f"only the first {NOTEBOOKS_MAX} of {len(paths)} notebooks were read"] * (
@@ -105,7 +105,7 @@ def choose(lab: CourseLab, folder: Path) -> tuple[list[Notebook], list[str]]:
 
 
 def notebook_files(folder: Path, suffixes: Container[str] = (".ipynb",)) -> list[Path]:
-    """Return the notebooks in a folder, sorted by name."""
+    """Return the non-hidden files in `folder` whose extension is in `suffixes`, sorted by name."""
     return sorted(
         path for path in folder.iterdir() if path.suffix.lower() in suffixes and path.name[0] != "."
     )
@@ -117,7 +117,10 @@ def gradable_files(folder: Path) -> list[Path]:
 
 
 def _unpacked(paths: Iterable[Path], problems: list[str]) -> Iterator[tuple[Path, _Storage | None]]:
-    """Yield the files, replacing each hand-in archive with its notebooks. Bad archives go to `problems`."""
+    """Yield (path, temporary storage) for each file, replacing hand-in archives with their notebooks.
+
+    An error message is appended to `problems` for each invalid archive.
+    """
     for path in paths:
         if path.suffix.lower() != ".zip" or not stat.S_ISREG(path.lstat().st_mode):
             yield path, None
@@ -135,7 +138,7 @@ def _unpacked(paths: Iterable[Path], problems: list[str]) -> Iterator[tuple[Path
 
 
 def lab_of_folder(folder: Path) -> str | None:
-    """Return the lab of the notebooks in a folder, or None unless they all belong to the same one."""
+    """Return the id of the lab that a folder's notebooks belong to, or None if there is no unique lab."""
     labs = set()
     paths = gradable_files(folder)[:NOTEBOOKS_MAX] if folder.is_dir() and not folder.is_symlink() else ()
     for path, _storage in _unpacked(paths, []):
@@ -148,7 +151,7 @@ def lab_of_folder(folder: Path) -> str | None:
 
 
 def _number(lab: CourseLab, content: Repaired) -> int | None:
-    """Return the index of the lab notebook that shares the most cells and answers with this one."""
+    """Return the index of the lab notebook that shares the most cells and answers with `content`."""
     ids = [cell.id for cell in content.cells]
     ids += [f"ex-{lab.id}-{exercise.partition('.')[2]}" for exercise, _ in content.written]
     votes = Counter(lab.notebook_numbers[id] for id in ids if id in lab.notebook_numbers)

@@ -31,7 +31,7 @@ __all__ = ["PER_STUDENT", "Policy"]
 class Policy:
     """Applies the settings to grade records, matching each extension and adjustment to one of `students`.
 
-    Raises CourseError if an entry could mean several students, or two entries mean the same one.
+    Raises CourseError if an entry matches several students, or if conflicting entries match the same student.
     """
 
     def __init__(self, settings: Settings, students: Directory) -> None:
@@ -51,7 +51,7 @@ class Policy:
         return [*self._entries.warnings, *self._incomplete_settings()]
 
     def register(self, record: Record) -> None:
-        """Store a submission's time and score, from which slip days are computed. `apply` also does this."""
+        """Store a submission's time and score for the slip day calculation. `apply` stores them too."""
         self._adjusted(record)
 
     def apply(self, record: Record, previous: Record | None = None) -> Record:
@@ -116,14 +116,14 @@ class Policy:
         return max(due, extension) if due and extension else due
 
     def _labs_before(self, lab: str) -> list[str]:
-        """Return the labs that allow slip days and are due before this one, ordered by due date."""
+        """Return the labs that allow slip days and are due before `lab`, ordered by due date."""
         dated = sorted((due, id) for id, _ in self._settings.labs if (due := self._settings.due(id)))
         order = [id for _, id in dated]
         earlier = order[: order.index(lab)] if lab in order else []
         return [id for id in earlier if self._settings.max_slip_days(id)]
 
     def _lateness(self, lab: str, student: str) -> tuple[Lateness, int]:
-        """Return a submission's lateness, and the student's remaining slip days after it."""
+        """Return the submission's lateness, and the number of slip days that remain after this lab."""
         late, lateness = self._settings.late_policy, Lateness()
         left = late.slip_days
         for id in (*self._labs_before(lab), lab):

@@ -60,12 +60,15 @@ class Entries:
         return entry.value if entry else None
 
     def adjustment(self, lab: str, student: str) -> Adjustment:
-        """A student's adjustment, which is empty if there is none."""
+        """Return the student's adjustment for a lab, or an empty dict if there is none."""
         entry = self._resolved.get((lab, ADJUSTMENTS, student))
         return entry.value if entry else {}
 
     def adjustments(self, lab: str) -> Iterator[tuple[str, Adjustment]]:
-        """Yield (student, adjustment) for a lab. An entry that matches nobody keeps its name as written."""
+        """Yield a lab's (student, adjustment) pairs.
+
+        If an entry matches no student, the name written in the entry is yielded as the student.
+        """
         resolved = [(student, entry) for (_, _, student), entry in self._resolved.items()]
         for student, entry in (*resolved, *((entry.text, entry) for entry in self._unmatched)):
             if (entry.lab, entry.kind) == (lab, ADJUSTMENTS):
@@ -78,7 +81,11 @@ class Entries:
                 yield f"Warning: {entry} is for {student}, who has no record of this lab.{ROSTER_ONLY}"
 
     def flags(self, record: Record) -> Iterator[str]:
-        """Yield warnings about entries that were applied on an uncertain match, or may misspell this name."""
+        """Yield warnings about entries that may or may not refer to this record's student.
+
+        This covers entries that were applied after an uncertain name match, and unmatched entries that
+        resemble the student's name.
+        """
         lab, origin = lab_of(record), record.get("origin", {})
         for kind in PER_STUDENT:
             entry = self._resolved.get((lab, kind, record["student"]))

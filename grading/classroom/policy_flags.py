@@ -9,12 +9,12 @@ from grading.classroom.record import Record, earned_score, final_score, has_grad
 from grading.classroom.settings import ASSUMED_UTC, Settings
 
 PLAUSIBLE = timedelta(days=180)
-"""A submission further than this from its due date is flagged, because one date may have the wrong year."""
+"""The largest plausible gap between submission time and due date. A larger gap suggests a mistyped year."""
 UTC_OFFSETS = (timedelta(hours=-12), timedelta(hours=14))
 
 
 def submitted_at(record: Record) -> datetime | None:
-    """The submission's time, if it is known."""
+    """Return the submission time, or None if it is unknown."""
     return datetime.fromisoformat(record["timestamp"]) if record["timestamp"] else None
 
 

@@ -66,12 +66,12 @@ def with_project_file(project: Project, content: Repaired, folder: Path) -> Repa
 
 
 def python_files(folder: Path) -> list[Path]:
-    """The files of a submission that may be a project's program."""
+    """Return the files in a submission folder that may contain a project's program."""
     return sorted(path for path in folder.glob("[!.]*") if may_be_program(path.name))[:CANDIDATES_MAX]
 
 
 def copy_python_files(folder: Path, target: Path) -> None:
-    """Copy a submission's Python files next to a notebook that was unpacked from its hand-in archive."""
+    """Copy the Python files in `folder` to `target`, where a hand-in archive's notebook was unpacked."""
     for path in python_files(folder):
         if path.is_symlink() or not path.is_file() or not os.access(path, os.R_OK):
             # Create a folder in place of an unusable file, so that grading reports it as not a regular file.

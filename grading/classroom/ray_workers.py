@@ -41,7 +41,9 @@ def on_ray(
     address: str,
     say: Callable[[str], None],
 ) -> Generator[Record, None, None]:
-    """Grade on Ray, and yield the records in completion order. Ray retries the tasks of a failed machine.
+    """Grade submissions on Ray, and yield the records in completion order.
+
+    Ray retries the tasks of a failed machine.
 
     `checks` maps each lab to a digest of its checks. A machine whose installation has a different digest
     refuses to grade.
@@ -79,7 +81,10 @@ def on_ray(
 
 
 def require_token(modes: Iterable[tuple[str, str]]) -> None:
-    """Raise CourseError unless every host requires a token. `modes` has (host, RAY_AUTH_MODE) pairs."""
+    """Raise CourseError unless every host requires an authentication token.
+
+    `modes` contains (host, RAY_AUTH_MODE) pairs.
+    """
     if hosts := sorted({host for host, mode in modes if mode.lower() != "token"}):
         raise CourseError(
             f"Ray on {', '.join(hosts)} does not require a token, so anyone on its network could read the "
@@ -91,7 +96,8 @@ def require_token(modes: Iterable[tuple[str, str]]) -> None:
 def _authentication_modes() -> list[tuple[str, str]]:
     """Return (host name, RAY_AUTH_MODE) for each host of the cluster.
 
-    Connecting with a token proves nothing, because a cluster without authentication accepts it too.
+    Connecting with a token proves nothing, because a cluster without authentication also accepts such a
+    connection.
     """
     import ray
     from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy as OnNode
@@ -133,7 +139,7 @@ def _result(reference: Any) -> tuple[str, Any]:
 
 
 def _grade(job: Job, location: Location, files: Mapping[str, bytes]) -> tuple[str, Record]:
-    """Grade one submission on a host of the cluster, and return the host's name with the record."""
+    """Grade one submission on a cluster host, and return (host name, grade record)."""
     host = socket.gethostname()
     if job.grading.host == "sandbox" and sandbox.lacking():
         raise CourseError(f"{host} cannot sandbox submissions: {sandbox.lacking()}")

@@ -115,7 +115,7 @@ class Record(PolicyFields):
 
 
 def lab_of(record: Record) -> str:
-    """The lab's two-digit number."""
+    """Return the two-digit number of the record's lab."""
     return record["assignment"][:2]
 
 
@@ -131,12 +131,12 @@ def question_points(record: Record) -> dict[str, float]:
 
 
 def earned_score(record: Record) -> float:
-    """The score before the late penalty and the adjustment."""
+    """Return the score, including overrides, before the late penalty and the adjustment are applied."""
     return round(sum(question_points(record).values()), 6) if "overrides" in record else record["score"]
 
 
 def final_score(record: Record) -> float:
-    """The score after the late penalty and the adjustment. It is never negative."""
+    """Return the score after the late penalty and the adjustment are applied. It is never negative."""
     return round(max(0.0, earned_score(record) - record.get("penalty", 0.0) + record.get("adjustment", 0)), 6)
 
 
@@ -146,7 +146,10 @@ def has_manual_points(record: Record) -> bool:
 
 
 def has_grade(record: Record) -> bool:
-    """Return True if the score is a real grade, not the 0 of an unreadable submission or a grader error."""
+    """Return True if the score is a real grade.
+
+    Unreadable submissions and grader errors receive a placeholder score of 0, which is not a grade.
+    """
     return not record.get("failed") and (bool(record["questions"]) or has_manual_points(record))
 
 

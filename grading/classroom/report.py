@@ -1,8 +1,8 @@
 """Write the grading output: an append-only log of records, and the CSV and JSON files derived from it.
 
 ``grades.jsonl`` is the log. ``summary.csv`` has one column per question, and ``checks.csv`` has one row per
-check. ``grades.csv`` has nbgrader's columns and then one per check, with headings that never change.
-``grades.json`` has the full results, including failure messages and counterexamples.
+check. ``grades.csv`` has nbgrader's columns followed by one column per check, with headings that never
+change. ``grades.json`` contains the full results, including failure messages and counterexamples.
 """
 
 from __future__ import annotations
@@ -98,7 +98,7 @@ def question_order(id: str) -> tuple[str, bool, str]:
 
 @contextmanager
 def replacing(path: Path) -> Iterator[IO[str]]:
-    """Open a text file for atomic replacement, so that an interruption leaves the previous version."""
+    """Open a text file for atomic replacement. An interrupted write leaves the previous version intact."""
     try:
         with open_atomic(path, "w", encoding="utf-8", errors="backslashreplace", newline="") as file:
             yield file
@@ -143,7 +143,7 @@ def lateness_text(record: Record) -> str:
 
 
 def comments(record: Record) -> Iterator[str]:
-    """The instructor's comments on the whole submission and on its questions."""
+    """Yield the instructor's comments on the whole submission and on individual questions."""
     if comment := record.get("comment"):
         yield comment
     yield from (

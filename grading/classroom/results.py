@@ -32,7 +32,10 @@ class RunDetails:
 
     @classmethod
     def read(cls, out: Path) -> RunDetails:
-        """Read the details from a grades folder. They are empty if an earlier release wrote the folder."""
+        """Read the run details from a grades folder.
+
+        Return empty details if the file is missing, as it is in folders written by earlier releases.
+        """
         try:
             return cls(**json.loads((out / DETAILS).read_bytes()))
         except FileNotFoundError:
@@ -58,7 +61,7 @@ def note_run(out: Path, settings: Path, submissions: Path, *, is_complete: bool)
 def read_results(out: Path, lab: str = "") -> list[Record]:
     """Return the records in ``grades.json`` for all labs of the course, or only for `lab`.
 
-    Raises CourseError if there are none, or if any of them is out of date.
+    Raises CourseError if there are no such records, or if any record is out of date.
     """
     submissions = _require_current(out)
     try:
@@ -105,7 +108,10 @@ def students_of(records: list[Record]) -> Directory:
 
 
 def one_student(students: Directory, text: str) -> str:
-    """Resolve a command-line argument to a student. Raises CourseError unless exactly one matches."""
+    """Return the student that a command-line argument identifies.
+
+    Raises CourseError unless exactly one student matches.
+    """
     found = students.find(text)
     if len(found) != 1:
         raise CourseError(

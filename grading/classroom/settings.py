@@ -1,4 +1,8 @@
-"""Parse and validate ``course.toml``: the seed secret, due dates, late policy, adjustments, limits, hints."""
+"""Parse and validate ``course.toml``.
+
+The file configures the secret for random seeds, due dates, the late policy, manual adjustments, time limits
+and hints.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +66,7 @@ class Settings:
         return self.secret != NO_SECRET
 
     def seed(self, *names: str) -> str:
-        """The seed for one check, derived from the secret."""
+        """Return a random seed that is derived from the secret and `names`."""
         return hmac.new(self.secret, "/".join(names).encode(), hashlib.sha256).hexdigest()[:16]
 
     def scale(self, lab: str) -> float:
@@ -79,14 +83,14 @@ class Settings:
         return int(dict(self.labs).get(lab, {}).get("max_slip_days", self.late_policy.slip_days))
 
     def penalty(self, lab: str, handed_in: datetime | None, score: float) -> float:
-        """The late penalty of a student who has no extension and no slip days."""
+        """Return the late penalty in points, assuming that the student has no extension or slip days."""
         return self.late_policy.assess(self.due(lab), handed_in, score).penalty
 
 
 def read_settings(root: Path, seed_file: Path | None = None, file: Path | None = None) -> Settings:
     """Read the settings from `file` or the default ``course.toml``. `seed_file` overrides the secret file.
 
-    Raises CourseError for anything invalid, including a key that is not known.
+    Raises CourseError if the file is unreadable, or contains an invalid value or an unknown key.
     """
     path = file or settings_file(root)
     try:
@@ -143,14 +147,17 @@ def _may_have_hint_policy(path: Path) -> bool:
 
 
 def settings_file(root: Path) -> Path:
-    """Return the path of ``course.toml`` in the current folder. A Git clone falls back to ``grading/``."""
+    """Return the path of ``course.toml`` in the current folder.
+
+    If that file does not exist and the grader runs from a source checkout, return ``grading/course.toml``.
+    """
     here, own = Path("course.toml"), sources_of(root) / "course.toml"
     return here if root == PACKED or (here.is_file() and here.resolve() != own.resolve()) else own
 
 
 def named_secret(root: Path, file: Path) -> Path | None:
-    """Return the path of the secret file that the settings name, or None."""
-    read_settings(root, file=file)  # reports any mistake in the file
+    """Return the path of the secret file configured in the settings `file`, or None if none is set."""
+    read_settings(root, file=file)  # raises CourseError if the file is invalid
     name = tomllib.loads(file.read_text(encoding="utf-8-sig")).get("grading", {}).get("secret")
     return _secret_path(root, file, name) if name else None
 
@@ -255,7 +262,7 @@ def _validate_manual_points(where: str, entry: dict[str, Any]) -> None:
 
 
 def _require_questions(root: Path, lab: str, about: dict[str, Any]) -> None:
-    """Check that each manual override names a question of the lab and is within its points range."""
+    """Raise ValueError if a manual override names an unknown question or its points are out of range."""
     entries = {
         name: one["questions"] for name, one in about.get("adjustments", {}).items() if "questions" in one
     }
@@ -273,7 +280,10 @@ def _require_questions(root: Path, lab: str, about: dict[str, Any]) -> None:
 
 
 def _due_datetime(name: str, due: Any, zone: tzinfo) -> datetime:
-    """Convert a due date to an aware datetime, in `zone` by default. A bare date means the end of the day."""
+    """Convert a due date to a timezone-aware datetime.
+
+    `zone` is used if `due` has no time zone. A date without a time means the end of that day.
+    """
     if isinstance(due, date) and not isinstance(due, datetime):
         due = datetime.combine(due, time.max)
     if not isinstance(due, datetime):

@@ -1,4 +1,4 @@
-"""Detect stale records: those graded with different settings or checks, as after a partial regrade."""
+"""Detect records that were graded with outdated settings or checks, for example after a partial regrade."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ CAUSES = {
 
 
 def settings_digest(settings: Settings) -> str:
-    """Return a digest of the course-wide settings whose change requires a regrade."""
+    """Return a digest of the course-wide settings that affect grading. A new digest requires a regrade."""
     return fingerprints.digest([settings.secret, str(settings.timezone), repr(settings.limits)])
 
 

@@ -55,7 +55,7 @@ class Store:
         self._index(record, offset)
 
     def is_current(self, key: Key, inputs: str) -> bool:
-        """Whether the submission's last record was computed from the same inputs."""
+        """Return True if the submission's latest record has the input digest `inputs`."""
         return key in self.history and self.history[key][-1].inputs == inputs
 
     def read(self, key: Key, version: int = -1) -> Record:
@@ -81,7 +81,8 @@ class Store:
 def exclusive_run(out: Path) -> Iterator[None]:
     """Lock a grades folder, and keep all temporary files in one folder that is removed afterwards.
 
-    The lock file stores the temporary folder's name, so that the next run can clean up if this one is killed.
+    The lock file stores the temporary folder's name, so that the next run can clean up if the current run is
+    killed.
     """
     try:
         out.mkdir(parents=True, exist_ok=True)

@@ -43,7 +43,7 @@ class Submission:
 
 @dataclass(frozen=True, slots=True)
 class Location:
-    """Where a submission is, before it has been read. `lab` is the lab's number, if it is known."""
+    """The location of a submission that has not been read yet. `lab` is the lab number, or "" if unknown."""
 
     student: str
     assignment: str
@@ -62,7 +62,7 @@ def find_submissions(folder: Path, labs: Iterable[CourseLab], only: str = "") ->
 
 
 def locate(folder: Path, labs: Iterable[CourseLab], only: str = "") -> list[Location]:
-    """Like ``find_submissions``, but without reading the notebooks."""
+    """Return the location of each submission that ``find_submissions`` would read."""
     folder = folder / "submitted" if (folder / "submitted").is_dir() else folder
     if not folder.is_dir():
         raise CourseError(f"there are no submissions: {folder} is not a folder")

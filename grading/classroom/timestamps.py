@@ -33,7 +33,10 @@ def submission_time(folder: Path, zone: tzinfo | None = None) -> tuple[datetime 
 
 
 def parse_time(text: str, zone: tzinfo | None = None) -> tuple[datetime | None, str]:
-    """Return the time in UTC, and a warning if it is invalid or uncertain. `zone` is the default time zone.
+    """Parse `text`, and return (time in UTC, warning).
+
+    The time is None if `text` is invalid. The warning is empty unless the time is invalid or its time zone is
+    uncertain. `zone` is the default time zone.
 
     nbgrader writes "%Y-%m-%d %H:%M:%S.%f %Z" in a configurable time zone (nbgrader/exchange/abc/exchange.py),
     so the last word may be UTC, CEST or America/New_York.

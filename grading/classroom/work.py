@@ -9,8 +9,8 @@ part runs with the student's own answers to its whole notebook.
 Reference solutions of later exercises are left out, because an answer could simply call them. However, if
 later exercises define other methods of a node class that the checks run, their solutions are included.
 
-Reference solutions load after the student's code, so that it cannot override them. If the student's top-level
-code calls one of them, they are also loaded before it.
+Reference solutions load after the student's code, so that the student cannot override them. If the student's
+top-level code calls a reference solution, the solutions are also loaded before the student's code.
 
 An answer that is a whole node class runs with the cells of its own notebook only, because other notebooks may
 define message classes with the same names. A project runs with the student's program and no reference
@@ -60,7 +60,7 @@ class Work:
         }
 
     def is_blank(self, question: str) -> bool:
-        """Whether nothing was written for an exercise, or for any exercise of a part."""
+        """Return True if the student attempted none of the exercises that `question` grades."""
         if self.code:
             return bool(self.code.unwritten)
         return not _attempted(self.sections) & self.lab.exercises_of(question)
@@ -93,7 +93,7 @@ class Work:
         return Bundle(lab.lab.given_source, tuple(one for one in sections if one.source), lab.bases)
 
     def relies_on_later_change(self, question: str) -> str:
-        """Return a warning if a cell below the question's check changes a definition it uses, or else "".
+        """Return a warning if a later cell changes a definition that the question's check uses, or "".
 
         The caller reports the warning only if the program built with ``whole=True`` scores higher.
         """
@@ -123,8 +123,8 @@ class Work:
     def _visible(self, notebooks: Mapping[int, list[Section]], number: int, mine: set[str]) -> list[Section]:
         """Return the student's sections to load when grading the exercises `mine` of notebook `number`.
 
-        They come from that notebook and, unless the answers are whole node classes, from earlier ones. If the
-        student moved an answer to some other notebook, all sections are returned.
+        The sections come from that notebook and, unless the answers are whole node classes, from earlier
+        ones. If the student moved an answer to some other notebook, all sections are returned.
         """
         first = number if self.lab.are_classes(mine) else 0
         sections = [section for n in sorted(notebooks) if first <= n <= number for section in notebooks[n]]
@@ -146,7 +146,10 @@ class Work:
         return called
 
     def _only(self, section: Section, exercises: set[str]) -> Section:
-        """Remove answers to other exercises from a section, and stubs of answers written elsewhere."""
+        """Return a copy of `section` that keeps only the answers to `exercises`.
+
+        A stub is also removed if the student wrote that answer elsewhere.
+        """
         # Keep a cell that does not parse, so that its syntax error is reported, unless it belongs only to
         # other exercises.
         if not parsed(section.source).every:
@@ -182,7 +185,7 @@ def reference_work(lab: CourseLab) -> Work:
 
 
 def _solved_for(lab: CourseLab, question: str) -> list[str]:
-    """The exercises whose reference solutions are loaded while a question is graded."""
+    """Return the exercises whose reference solutions are loaded when `question` is graded."""
     order, mine = list(lab.exercises), lab.exercises_of(question)
     first = min(map(order.index, mine), default=0)
     graded = [method for id in mine for method in _methods(lab, id)]
@@ -198,7 +201,7 @@ def _solved_for(lab: CourseLab, question: str) -> list[str]:
 
 
 def _methods(lab: CourseLab, exercise: str) -> Iterator[tuple[type | None, str]]:
-    """Yield (class, name) for each function of an exercise. The class is None unless it is a method."""
+    """Yield (class, name) for each function in an exercise. The class is None for a standalone function."""
     for name, function in exercise_functions(lab.exercises[exercise]).items():
         into = re.search(r"into=(\w+)", ast.unparse(function.decorator_list[0]))
         yield getattr(lab.given, into[1], None) if into else None, name

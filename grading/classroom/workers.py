@@ -76,7 +76,7 @@ _worker: Worker
 def _start(worker: Worker, scratch: str) -> None:
     global _worker
     _worker, tempfile.tempdir = worker, scratch
-    # Ignore Ctrl-C in the workers. The parent process also receives it, and stops them.
+    # Ignore Ctrl-C in the workers. The parent process also receives the signal, and stops the workers.
     signal.signal(signal.SIGINT, lambda *_: None)
     threading.Thread(target=_exit_with_parent, daemon=True).start()
 

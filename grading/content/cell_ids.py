@@ -21,7 +21,7 @@ from labkit.notebook.cells import OUTCOME_SUFFIX, Cell, exercise_of, kind_of, re
 
 KINDS = {"markdown": "text", "exercise": "ex", "hints": "hint"}
 SIMILARITY_MIN = 0.5
-"""Two texts whose word sequences are at least this similar count as versions of one cell."""
+"""The minimum word-level ``SequenceMatcher`` ratio at which two texts count as versions of one cell."""
 
 Notebooks = Mapping[str, Sequence[SourceCell]]
 """The cells of each notebook of a lab, by file name."""
@@ -77,7 +77,7 @@ def previous_history(folder: Path) -> dict[str, CellHistory]:
 
 
 def extended_history(notebooks: Notebooks, ids: Ids, folder: Path) -> dict[str, CellHistory]:
-    """The lab's cell history with this build added."""
+    """Return the lab's cell history, extended with the cells of the current build."""
     history = previous_history(folder)
     for name, cells in notebooks.items():
         old = history.get(name, CellHistory([ids[cell] for cell in cells]))
@@ -112,7 +112,10 @@ def _match_moved(cells: Sequence[SourceCell], known: Mapping[str, Sequence[str]]
 
 
 def _match_similar(cells: Sequence[SourceCell], previous: Sequence[Cell], ids: Ids) -> None:
-    """Match edited cells, the most similar pair first. A notebook's setup cell always keeps its id."""
+    """Match edited cells to their previous versions, starting with the most similar pair.
+
+    A notebook's setup cell always keeps its id.
+    """
     taken = set(ids.values())
     pairs = [
         (SequenceMatcher(None, old.source.split(), cell.released.split(), autojunk=False).ratio(), cell, old)
@@ -144,7 +147,10 @@ def _match_rewritten(cells: Sequence[SourceCell], previous: Sequence[Cell], ids:
 
 
 def _gaps(cells: Sequence[tuple[str, str]], is_matched: Callable[[str], bool]) -> dict[str, list[int]]:
-    """The indexes of unmatched (id, kind) cells, grouped by the matched cell above them and by kind."""
+    """Return the indexes of the unmatched cells, grouped by the preceding matched cell and by kind.
+
+    `cells` contains (id, kind) pairs.
+    """
     gaps: dict[str, list[int]] = {}
     above = ""
     for index, (id, kind) in enumerate(cells):
@@ -156,7 +162,10 @@ def _gaps(cells: Sequence[tuple[str, str]], is_matched: Callable[[str], bool]) -
 
 
 def _built_cells(path: Path) -> list[Cell]:
-    """Read a built notebook's cells, except those added by hand. Return [] if it is missing or damaged."""
+    """Read a generated notebook's cells, omitting any that were added manually.
+
+    Return [] if the notebook is missing or damaged.
+    """
     with suppress(ValueError):
         return [cell for cell in read_notebook(path) if kind_of(cell.id) != "own"]
     return []
@@ -172,6 +181,6 @@ def _named_id(lab: str, cell: SourceCell) -> str:
 
 
 def _unused_id(lab: str, kind: str, used: Container[str]) -> str:
-    """The first id of this kind that the lab has never used."""
+    """Return the first cell id of the given kind that is not in `used`."""
     digests = (hashlib.sha256(f"{lab}/{kind}/{number}".encode()).hexdigest() for number in count(1))
     return next(id for digest in digests if (id := f"{kind}-{lab}-{digest[:8]}") not in used)

@@ -1,8 +1,9 @@
-"""Choose the cells to collapse, which students run but need not read: predictions, outcomes and charts.
+"""Collapse the cells that students run but need not read: predictions, outcomes and charts.
 
-JupyterLab shows only the first line of a collapsed cell, so each one gets a caption that says to run it.
+JupyterLab shows only the first line of a collapsed cell, so each collapsed cell starts with a caption that
+tells the student to run it.
 
-An experiment often ends with a call of ``reveal``, which compares the student's prediction with the outcome.
+An experiment often ends with a call to ``reveal``, which compares the student's prediction with the outcome.
 Only whole cells can collapse, so that call moves to a separate cell and the experiment stays visible.
 """
 
@@ -22,14 +23,15 @@ OUTCOME = "# Run this cell to compare your prediction with the outcome."
 CHART = "# Run this cell to show the results."
 REVEALS = ("reveal", "reveal_from")
 SHORT_CHART_LINES = 3
-"""A chart cell of up to this many lines stays visible, as an example of how to call the kit."""
+"""The maximum number of lines in a chart cell that stays expanded as an example of how to call the kit."""
 
 
 @lru_cache(maxsize=128)
 def collapsed(part: Part) -> Part:
-    """Return the notebook with captions on the cells to collapse, and final ``reveal`` calls split off.
+    """Return a copy of the notebook in which each cell to be collapsed has a caption.
 
-    If a cell is split, the author's assertions about its output (claims) run after the second half.
+    A trailing ``reveal`` call may be moved to a separate cell. If a cell is split in this way, the author's
+    assertions about its output (claims) run after the second half.
     """
     pieces = {cell: _pieces(cell) for cell in part.cells}
     claims = (replace(claim, about=claim.about and pieces[claim.about][-1]) for claim in part.claims)
@@ -67,7 +69,7 @@ def _has_comment(text: str) -> bool:
 
 
 def _called(node: ast.AST) -> str:
-    """The name of the function or method that a node calls, or an empty string."""
+    """Return the name of the function or method that an AST node calls, or "" if it is not a call."""
     call = node.value if isinstance(node, ast.Expr) else node
     return ast.unparse(call.func).rpartition(".")[2] if isinstance(call, ast.Call) else ""
 
@@ -77,7 +79,10 @@ def _reveals(statement: ast.stmt) -> bool:
 
 
 def _can_split(statements: list[ast.stmt]) -> bool:
-    """Whether the cell ends with a ``reveal`` that starts a line, and has more than imports above it."""
+    """Return True if the cell's last statement is a ``reveal`` call that can move to a separate cell.
+
+    The call must start its line and be preceded by at least one statement that is not an import.
+    """
     *experiment, last = statements
     only_imports = all(isinstance(one, ast.Import | ast.ImportFrom) for one in experiment)
     return _called(last) in REVEALS and last.col_offset == 0 and not only_imports

@@ -1,9 +1,9 @@
 """``CourseLab``: the instructor's view of one lab, with its source, notebooks, checks and solutions.
 
-A lab is two folders with the same name: one in ``labs/`` (what students get) and one in ``grading/`` (source,
-hidden checks, test answers). The *given code* is the code that the lab provides in ``given.py``. A *part* is
-one notebook; the checks with a part id, such as 9.E, test its exercises together. A *project* is a lab whose
-answer is one whole program, graded in milestones.
+A lab consists of two folders with the same name: one in ``labs/`` (the student handout) and one in
+``grading/`` (source, hidden checks, test answers). The *given code* is the code that the lab provides in
+``given.py``. A *part* is one notebook; the checks with a part id, such as 9.E, test its exercises together. A
+*project* is a lab whose answer is one whole program, graded in milestones.
 """
 
 from __future__ import annotations
@@ -58,12 +58,12 @@ class CourseLab:
         return [collapsed(part) for part in read_checked(self.files("source"))]
 
     def files(self, name: str) -> list[Path]:
-        """Return the lab's files of one kind: ``wrong.py``, or ``a_election/wrong.py`` and so on."""
+        """Return the lab's grading files called `name`, such as ``wrong.py`` or ``a_election/wrong.py``."""
         return files_of(self.own, name)
 
     @cached_property
     def ids(self) -> dict[SourceCell, str]:
-        """The id of each cell of the source."""
+        """A map from each source cell to its notebook cell id."""
         return assign_ids(self.id, self.cells_by_notebook, self.lab.folder)
 
     @cached_property
@@ -88,7 +88,10 @@ class CourseLab:
         return self.checks_over(self.given)
 
     def checks_over(self, given: types.ModuleType | None) -> list[Check]:
-        """Load the public and hidden checks with the classes of `given`. Only simulated ones are kept."""
+        """Load the public and hidden checks, bound to the classes in the module `given`.
+
+        Only checks that run in the simulator are returned.
+        """
         public = self.lab.load_checks_modules(given)
         hidden = load_modules(self.files("hidden"), given, public)
         return [c for c in checks_in([*public.values(), *hidden.values()]) if c.runtime == "simulation"]
@@ -99,7 +102,7 @@ class CourseLab:
         return first_titles(self.own, self.checks)
 
     def column(self, check: Check) -> str:
-        """The name of a check's column in ``grades.csv``."""
+        """Return the name of a check's column in ``grades.csv``."""
         return f"{check.exercise} {self.first_titles[check.name]}"
 
     def checks_called(self, key: str) -> frozenset[str]:
@@ -132,12 +135,12 @@ class CourseLab:
 
     @cached_property
     def exercises(self) -> dict[str, SourceCell]:
-        """The cell of each exercise, in order. All milestones of a project have the same cell."""
+        """A map from each exercise id to its cell, in order. A project's milestones all share one cell."""
         return {name: cell for part in self.parts for name, cell in part.exercises.items()}
 
     @cached_property
     def project(self) -> Project | None:
-        """The lab's project, or None for a lab of exercises."""
+        """The lab's project definition, or None if the lab consists of separate exercises."""
         for cell in (cell for cell in self.exercises.values() if cell.project):
             return Project(cell.project, [*exercise_functions(cell)], [*self.exercises], cell.released)
         return None
@@ -153,7 +156,7 @@ class CourseLab:
 
     @cached_property
     def history(self) -> dict[str, CellHistory]:
-        """The cells that each notebook has had in any release, by file name."""
+        """A map from each notebook's file name to the history of its cells across all releases."""
         return extended_history(self.cells_by_notebook, self.ids, self.lab.folder)
 
     @cached_property
@@ -169,7 +172,7 @@ class CourseLab:
         return {id: number for number, history in histories for id in history.digests}
 
     def notebooks(self, *, solved: bool = False) -> dict[str, str]:
-        """The text of each notebook, by file name."""
+        """Return {file name: notebook JSON}. If `solved` is true, include the reference solutions."""
         return {
             notebook_name(self.name, part, number): notebook_text(part, self.ids, self.points, solved=solved)
             for number, part in enumerate(self.parts)
@@ -184,7 +187,7 @@ class CourseLab:
         return found
 
     def part_of(self, exercise: str) -> Part:
-        """Return the notebook that has the check cell of this exercise or part."""
+        """Return the notebook that contains the check cell for an exercise or part."""
         for part in self.parts:
             if exercise in part.of_kind("check"):
                 return part
@@ -203,11 +206,11 @@ class CourseLab:
     # -- programs -----------------------------------------------------------------------------
 
     def program(self, own: Iterable[Section], exercises: Iterable[str]) -> Bundle:
-        """Build a program from the student's cells (`own`) for `exercises`, and solutions for the rest.
+        """Build a program from the answers to `exercises` in `own` and all other reference solutions.
 
-        The reference solutions come last, so that the student's cells cannot override them. They are left out
-        if the answers are whole node classes. Such answers are self-contained, and the solutions' message
-        classes could shadow the student's.
+        The reference solutions come last, so that the student's cells cannot override them. The solutions are
+        left out if the answers are whole node classes. Such answers are self-contained, and the solutions'
+        message classes could shadow the student's.
         """
         mine = set(exercises)
         kept = [s for s in own if (which := _exercise(s)) is None or which in mine]
@@ -225,7 +228,7 @@ class CourseLab:
     def submitted(self, cells: Iterable[Cell] = ()) -> list[Section]:
         """Extract the code to grade from `cells`: the original setup cells, answers, and added cells.
 
-        Deleted setup cells are restored at the start. With no cells, the result is just the setup.
+        Deleted setup cells are restored at the start. If `cells` is empty, only the setup cells are returned.
         """
         cells = list(cells)
         there = {cell.id for cell in cells}
@@ -266,16 +269,16 @@ def open_lab(id: str, root: Path = ROOT) -> CourseLab:
 
 
 def all_labs(root: Path = ROOT) -> list[str]:
-    """The numbers of all labs that have a source, in order."""
+    """Return the sorted numbers of all labs that have a source file."""
     return sorted(path.name[:2] for path in sources_of(root).glob("[0-9][0-9]_*") if files_of(path, "source"))
 
 
 def sources_of(root: Path) -> Path:
-    """The folder with the sources, hidden checks and settings of the course at `root`."""
+    """Return the folder that contains the sources, hidden checks and settings for the course at `root`."""
     return GRADING if root == PACKED else root / "grading"
 
 
 def _exercise(section: Section) -> str | None:
-    """Return the exercise that a section answers, from the name that ``program_cells`` gave it."""
+    """Return the exercise id in a section's name (see ``program_cells``), or None if there is none."""
     kind, _, rest = section.name.partition(" ")
     return rest.partition(",")[0] if kind == "exercise" else None

@@ -39,7 +39,10 @@ def notebook_text(
 
 
 def notebook_name(folder: str, part: Part, number: int) -> str:
-    """Return a file name: ``01_messages.ipynb``, or ``09a_election.ipynb`` for the first of several."""
+    """Return a notebook's file name, such as ``01_messages.ipynb``.
+
+    In a lab with several notebooks, a letter follows the lab number, as in ``09a_election.ipynb``.
+    """
     return f"{folder[:2]}{chr(97 + number)}_{part.name}.ipynb" if part.name else f"{folder}.ipynb"
 
 

@@ -34,7 +34,7 @@ HEADS = (
 
 @dataclass(frozen=True, slots=True)
 class SourceCell:
-    """One cell of a source: its kind, the exercise or name in its marker, its text, and its location."""
+    """One source cell: its kind, the exercise or name in its marker, its text, and its location."""
 
     kind: str
     name: str
@@ -49,11 +49,11 @@ class SourceCell:
     reference: str = ""
     """The reference solution of a project."""
     editable: bool = False
-    """Whether it is a Markdown cell in which the student writes."""
+    """Whether this is a Markdown cell that the student can edit."""
     caption: str = ""
     """If set, the cell's source is collapsed in JupyterLab, and this comment is its visible first line."""
     is_outcome: bool = False
-    """Whether the build split this cell off the one above, to hide the code that answers a prediction."""
+    """Whether the build split this cell from the preceding cell to hide a prediction's answer."""
 
     @property
     def place(self) -> tuple[str, int]:
@@ -62,12 +62,12 @@ class SourceCell:
 
     @property
     def is_code(self) -> bool:
-        """Whether it becomes a code cell in the notebook."""
+        """Whether this cell becomes a code cell in the notebook."""
         return self.kind not in ("markdown", "part")
 
     @property
     def is_class(self) -> bool:
-        """Whether it is an exercise whose answer is a whole node class, with its own messages."""
+        """Whether this cell is an exercise whose answer is a whole node class and its message classes."""
         return self.kind == "exercise" and bool(self.project or CLASS_EXERCISE.search(self.text))
 
     @property
@@ -92,7 +92,7 @@ class SourceCell:
 
     @property
     def hints(self) -> list[str]:
-        """The items of a hints cell, each on one line."""
+        """The hints in a hints cell, each joined into a single line."""
         text = _uncommented(self.text)
         items = re.split(r"^- ", text, flags=re.MULTILINE)[1:]
         return [" ".join(item.split()) for item in items]
@@ -110,13 +110,13 @@ class Claim:
 
     @property
     def needs_solutions(self) -> bool:
-        """Whether it holds only when the exercises are solved."""
+        """Whether the claim holds only when the exercises are solved."""
         return self.cell.name == "solved"
 
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """One notebook of a lab. `name` is empty if the lab has only one."""
+    """One notebook of a lab. `name` is empty if the lab has only one notebook."""
 
     name: str
     cells: tuple[SourceCell, ...]
@@ -243,7 +243,7 @@ def _without_solution(text: str, exercise: str, is_class: bool) -> str:
                 kept += [f"{indent}def on_start(self):", f"{indent}    {stub}"]
             else:
                 kept.append("# Define your message classes and helper functions here.")
-                continue  # this block has no placeholder, so keep the message for the next one
+                continue  # this block raises no NotImplementedError, so keep the message for the next block
             hint = DEFAULT_STUB_MESSAGE
         elif mark == END:
             inside = False

@@ -1,7 +1,7 @@
 """Record each check's original title, so that rewording a title does not rename a gradebook column.
 
-A check is identified by its function name, so its title can be reworded. The first title remains
-its column in ``grades.csv``, and stored wrong answers may still use it to name the check.
+A check is identified by its function name, so its title can be reworded. The first title remains the check's
+column heading in ``grades.csv``, and stored wrong answers may still use that title to name the check.
 ``python -m grading build`` adds new checks to the lab's ``check_titles.json``.
 """
 
@@ -18,7 +18,10 @@ TITLES_FILE = "check_titles.json"
 
 
 def first_titles(folder: Path, checks: Iterable[Check]) -> dict[str, str]:
-    """The titles recorded in a lab's grading folder, plus the current title of each new check."""
+    """Return each check's original title by function name, as recorded in the grading folder `folder`.
+
+    A check that has not been recorded yet maps to its current title.
+    """
     path = folder / TITLES_FILE
     try:
         recorded = json.loads(path.read_text(encoding="utf-8")) if path.exists() else {}

@@ -23,7 +23,7 @@ from labkit.notebook.lab import CourseError
 DEFAULT_TITLE = "Distributed Systems Exam"
 MAX_VERSIONS, MAX_MINUTES, MAX_TITLE_LENGTH, MAX_NAME_LENGTH = 26, 600, 120, 60
 BLANK_BYTES = b" \t\r\n\0" + codecs.BOM_UTF8 + codecs.BOM_UTF16
-"""Whitespace, NUL and byte order marks. A secret that consists only of these counts as empty."""
+"""Whitespace, NUL and byte order marks. A secret that consists only of these bytes counts as empty."""
 
 
 def add_to(commands: Any) -> None:
@@ -91,7 +91,7 @@ def _title(text: str) -> str:
 
 
 def _name(name: str | None, title: str | None, labs: Sequence[str]) -> str:
-    """The exam's name, in lower case because some file systems ignore case.
+    """Return the exam's name, in lower case because some file systems ignore case.
 
     >>> _name("Resit", "Final", []), _name(None, "CS 425: Midterm 2", []), _name(None, None, ["01", "02"])
     ('resit', 'cs-425-midterm-2', 'labs-01-02')
@@ -112,7 +112,7 @@ def _name(name: str | None, title: str | None, labs: Sequence[str]) -> str:
 
 
 def _ranges(labs: Sequence[str]) -> str:
-    """Abbreviate consecutive labs, for use in a name.
+    """Abbreviate consecutive lab numbers as ranges, for use in an exam name.
 
     >>> _ranges(["01", "02", "03", "05"])
     '01-03_05'
