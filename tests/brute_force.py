@@ -82,7 +82,7 @@ def small_history(
 ) -> History:
     """Generate a history by running clients on a random schedule, with occasional injected errors.
 
-    Each operation takes effect at one instant between its invocation and its response. One without a
+    Each operation takes effect at one instant between its invocation and its response. An operation without a
     response may never take effect. There are two kinds of error: a completed operation has no effect, or it
     returns the result of another operation.
     """

@@ -11,7 +11,7 @@ LAB = Path(__file__).resolve().parents[1] / "labs" / "07_cap_trade_offs"
 
 
 def load(module: str = "") -> ModuleType:
-    """Import the package or one of its modules, without leaving the lab's folder on the path."""
+    """Import ``explorer`` or one of its modules, without leaving the lab's folder on ``sys.path``."""
     sys.path.insert(0, str(LAB))
     try:
         return importlib.import_module(f"explorer.{module}".rstrip("."))

@@ -22,10 +22,10 @@ class Changes:
 
 
 def changes(root: Path, base: str = "") -> Changes:
-    """Compare the working tree with its merge base with `base`, or by default with the main branch.
+    """Compare the working tree with the merge base of HEAD and `base` (by default, the main branch).
 
-    The base is unknown in a checkout of origin's main branch without edits, which is how CI sees a
-    commit that was just pushed, and on the main branch of a repository without an origin.
+    The default base is unknown in an unmodified checkout of origin's main branch, which is how CI sees a
+    commit that was just pushed. It is also unknown on the main branch of a repository without an origin.
     """
     commit = _git(root, "rev-parse", "HEAD") if (root / ".git").exists() else None
     if not commit:

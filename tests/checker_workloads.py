@@ -15,7 +15,7 @@ Draw = Callable[[Random, int], tuple[str, Any]]
 
 
 def calls(*choices: Callable[[Random, int], tuple[str, Any]]) -> Draw:
-    """Return a workload that calls a random one of `choices` with the RNG and the operation's index."""
+    """Return a workload that generates each operation with a randomly chosen function from `choices`."""
     return lambda random, number: random.choice(choices)(random, number)
 
 

@@ -1,4 +1,4 @@
-"""Nodes for the tests of real clusters: a counter under load, and nodes that misbehave."""
+"""Nodes for real-cluster tests: a counter under load, and nodes that misbehave."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ class Counter(Node):
 
 
 class Asker(Client):
-    """Sends requests to the servers in round-robin order, and gives up on each after a timeout."""
+    """Sends requests to the servers in round-robin order, and abandons each request after a timeout."""
 
     def on_start(self) -> None:
         self.operation: Any = None
@@ -116,7 +116,7 @@ class Beat(Node):
 
 
 class Looping(Beat):
-    """One of n1's handlers never returns."""
+    """A node whose timer handler never returns on n1."""
 
     def on_timer(self, name: Any) -> None:
         while self.id == "n1":
@@ -125,7 +125,7 @@ class Looping(Beat):
 
 
 class Leaving(Beat):
-    """The process of n1 exits by itself."""
+    """A node whose timer handler exits the process on n1."""
 
     def on_timer(self, name: Any) -> None:
         if self.id == "n1":
@@ -141,14 +141,14 @@ class Loud(Beat):
 
 
 class Torn(Beat):
-    """Claims to be the leader, which violates the invariant that there is only one."""
+    """Claims to be the leader, which violates the invariant that there is only one leader."""
 
     def facts(self) -> Any:
         yield "leader", self.id
 
 
 class Alone(Beat):
-    """Sends numbers to itself, and finally one that exceeds the message size limit."""
+    """Sends numbers to itself, followed by a message that exceeds the size limit."""
 
     def on_timer(self, name: Any) -> None:
         self.send(self.id, Copied(self.got))

@@ -13,7 +13,7 @@ from tests import cluster_programs
 
 
 def make(role: type[Node], nodes: int = 2, **options: Any) -> Cluster:
-    """Start a cluster of `role` nodes as subprocesses."""
+    """Start a cluster whose nodes are instances of the class `role`, each in its own subprocess."""
     return Cluster(role, System.of(nodes, role.__name__), launcher="subprocess", **options)
 
 
@@ -23,7 +23,7 @@ def wait(cluster: Cluster, condition: Any) -> None:
 
 
 def heard(cluster: Cluster, id: str, more: int = 3) -> Any:
-    """Return a condition that holds once node `id` has received `more` further messages."""
+    """Return a condition that holds once node `id` has received `more` additional messages."""
     before = cluster.observe(id)["got"]
     return lambda: cluster.observe(id).get("got", 0) >= before + more
 

@@ -1,6 +1,7 @@
 """Shared test settings: fixed Hypothesis examples, and skips that name the missing tool.
 
-With ``make test PASSED=FILE``, tests that pass are recorded in the file, and those in it are not run.
+With ``make test PASSED=FILE``, passing tests are recorded in FILE, and tests already listed there are not
+run.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ hypothesis.settings.register_profile(
     derandomize=True,
     deadline=None,
     database=None,
-    suppress_health_check=[hypothesis.HealthCheck.too_slow],  # would fail tests on a busy machine
+    suppress_health_check=[hypothesis.HealthCheck.too_slow],  # this check can fail on a busy machine
 )
 hypothesis.settings.load_profile("labkit")
 os.environ["LABKIT_DATABASES"] = "recorded"  # only tests/labs/test_lab22_databases.py starts real databases
@@ -43,19 +44,19 @@ SIMULATED = (
     "tests/labs/test_projects.py",
     "tests/labs/test_wrong_answers.py",
 )
-"""Prefixes of the ids of long tests that use no real timeouts, so a busy machine cannot fail them."""
+"""The id prefixes of long tests that use no real timeouts, and are therefore reliable on a busy machine."""
 
 
 @pytest.fixture
 def offline() -> Iterator[bool]:
-    """Run a test with only a loopback network, if the machine allows it. Yield whether it does."""
+    """Restrict a test to the loopback network if possible. Yield whether the restriction is in effect."""
     with loopback_only() as is_offline:
         yield is_offline
 
 
 @pytest.fixture(scope="module")
 def offline_module() -> Iterator[bool]:
-    """Like ``offline``, for a whole module, including the servers and browsers of its fixtures."""
+    """Like ``offline``, but for a whole module, including the servers and browsers started by fixtures."""
     with loopback_only() as is_offline:
         yield is_offline
 
@@ -72,7 +73,7 @@ def _missing(marker: str) -> str | None:
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
-    """Record the tests that passed, including their setup and teardown."""
+    """Record the tests that passed and had no errors in setup or teardown."""
     if hasattr(config, "workerinput"):
         return  # a pytest-xdist worker, which reports to the main process
     stats = terminalreporter.stats
@@ -84,7 +85,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
 
 @pytest.hookimpl(tryfirst=True)  # must add the xdist_group markers before pytest-xdist's hook reads them
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Deselect tests that have passed, and skip those that are not selected or cannot run here."""
+    """Deselect tests that have already passed. Skip tests that are not selected or need a missing tool."""
     done = set(PASSED.read_text(encoding="utf-8").splitlines()) if PASSED.exists() else set()
     config.hook.pytest_deselected(items=[item for item in items if item.nodeid in done])
     items[:] = [item for item in items if item.nodeid not in done]

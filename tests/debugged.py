@@ -27,7 +27,7 @@ class Tally:
 
 
 class Store(Node):
-    """A key-value store whose state has many container types, and uses storage, the clock and the RNG."""
+    """A key-value store that uses many container types, stable storage, the clock and random numbers."""
 
     def on_start(self):
         self.data = dict(self.storage.get("data", ()))
@@ -99,7 +99,7 @@ class Grant:
 
 
 class Voter(Node):
-    """n1 and n2 ask n3 for its only vote, which n3 does not persist."""
+    """A node in a faulty election: n1 and n2 ask n3 for its only vote, which n3 does not persist."""
 
     def on_start(self):
         self.voted_for, self.is_leader = None, False

@@ -1,4 +1,4 @@
-"""HTTP requests to the servers that tests start on this machine."""
+"""Send HTTP requests to local test servers."""
 
 from __future__ import annotations
 

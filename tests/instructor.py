@@ -22,7 +22,7 @@ class Instructor:
         self.lab, self._capsys = copy_course(folder), capsys
 
     def run(self, *arguments, status=0):
-        """Run a command, and return everything that it printed."""
+        """Run a grader command, assert that it exits with `status`, and return its output."""
         self._capsys.readouterr()
         found = main(["--root", str(self.lab.lab.root), *map(str, arguments)])
         printed = "".join(self._capsys.readouterr())
@@ -33,7 +33,7 @@ class Instructor:
         return self.run("grade", folder, "--out", "grades", "--host", "local", *options, status=status)
 
     def notebook(self, **answers):
-        """The text of the lab's notebook with these exercise cells (ex1=..., ex2=...)."""
+        """Return the lab's notebook as JSON text, with `answers` (ex1=..., ex2=...) in its exercise cells."""
         notebook = json.loads(*self.lab.notebooks().values())
         for cell in notebook["cells"]:
             cell["source"] = answers.get(cell["id"].replace("-90-", ""), cell["source"])

@@ -32,7 +32,7 @@ c.ContentsManager.pre_save_hook = mark
 def notebook(cell_id: str) -> dict[str, Any]:
     """Return a notebook with a formula and a widget output whose model no longer exists.
 
-    `cell_id` determines whether the kit treats it as a course notebook.
+    `cell_id` determines whether the kit treats the notebook as a course notebook.
     """
     data = {VIEW: {"model_id": "dead"}, "text/plain": "a slider"}
     output = {"output_type": "display_data", "metadata": {}, "data": data}
@@ -45,13 +45,13 @@ def notebook(cell_id: str) -> dict[str, Any]:
 
 
 def write(path: Path, content: str | Mapping[str, Any]) -> None:
-    """Write text or JSON, creating the parent folders."""
+    """Write `content` to `path` as text or JSON, creating any missing parent folders."""
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(content if isinstance(content, str) else json.dumps(content))
 
 
 def environment(home: Path) -> dict[str, str]:
-    """Environment variables under which Jupyter sees none of the real user's files."""
+    """Return environment variables that make Jupyter ignore the real user's files."""
     return {"PATH": os.environ["PATH"], "HOME": str(home)}
 
 
@@ -63,25 +63,25 @@ class Server:
     log: Path
 
     def request(self, path: str, body: Any = None) -> str:
-        """GET `path`, or PUT `body` there."""
+        """Send a GET request for `path`, or a PUT request if `body` is given. Return the response text."""
         data, method = (None, "GET") if body is None else (json.dumps(body).encode(), "PUT")
         request = urllib.request.Request(self.url + path, data, {"Authorization": f"token {TOKEN}"})
         request.method = method
         return fetch(request, READY_S).decode()
 
     def save(self, name: str, cell_id: str) -> tuple[bool, bool]:
-        """Save a notebook.  Return whether its widget is still there, and whether OWN_HOOK ran."""
+        """Save a notebook. Return whether its widget output was preserved, and whether OWN_HOOK ran."""
         self.request(f"/api/contents/{name}", {"type": "notebook", "content": notebook(cell_id)})
         saved = json.loads(self.request(f"/api/contents/{name}"))["content"]
         return VIEW in saved["cells"][1]["outputs"][0]["data"], "marked" in saved["metadata"]
 
     def setting(self, plugin: str, name: str) -> Any:
-        """The effective value of a JupyterLab setting."""
+        """Return the effective value of a JupyterLab setting."""
         found = json.loads(self.request(f"/lab/api/settings/{plugin}"))
         return found["settings"].get(name, found["schema"]["properties"][name]["default"])
 
     def page_config(self) -> dict[str, Any]:
-        """The options that the server passes to JupyterLab's page."""
+        """Return the options that the server passes to JupyterLab's page."""
         after = self.request("/lab").partition('id="jupyter-config-data"')[2].partition(">")[2]
         return dict(json.loads(after.partition("</script>")[0]))
 

@@ -12,19 +12,22 @@ NO_LAB = re.compile(
     r"docs/.*|[^/]+\.md|LICENSE|(labs|datasets)/[^/]+\.md|labs/figures/.*"
     r"|grading/(exams|hub|lms|package|questions|skeleton|teaching)/.*|tests/(benchmarks|bugs)/.*|tests/.*/test_\w+\.py"
 )
-"""Matches files that affect no lab's slow tests. Tests in a changed file run anyway (tests/conftest.py)."""
+"""Matches files that do not affect the slow tests of any lab.
+
+Tests that are defined in a changed file always run (see tests/conftest.py).
+"""
 LOADS_A_LAB = re.compile(r"""\b(?:earlier_lab|load_lab|open_lab)\(\s*["']?(\d+)""")
 DATASET_READERS = {"region_round_trips": "one_way_ms"}
 """Maps a data set to the kit function that reads it. A lab that calls the function depends on the data."""
 
 
 def labs_in(root: Path) -> list[str]:
-    """The numbers of the labs."""
+    """Return the sorted two-digit numbers of the labs under `root`."""
     return sorted({path.name[:2] for path in root.glob("labs/[0-9][0-9]_*/")})
 
 
 def notebooks_in(root: Path) -> list[str]:
-    """The file names of the labs' notebooks, without scratch notebooks such as ``Untitled.ipynb``."""
+    """Return the file names of the lab notebooks, excluding scratch notebooks such as ``Untitled.ipynb``."""
     return sorted(path.name for path in root.glob("labs/[0-9][0-9]_*/[0-9][0-9]*.ipynb"))
 
 
@@ -35,7 +38,7 @@ def own_lab(path: str) -> str:
 
 
 def affected_labs(paths: Iterable[str], root: Path = ROOT) -> dict[str, str]:
-    """The labs that changes to these files affect, directly or through other labs, each with a reason."""
+    """Map each lab affected by changes to `paths`, directly or through other labs, to an explanation."""
     code = {lab: _code_of(lab, root) for lab in labs_in(root)}
     affected: dict[str, str] = {}
     for path in sorted(paths, key=lambda path: (not own_lab(path), not path.startswith("labkit/"), path)):

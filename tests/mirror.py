@@ -1,4 +1,4 @@
-"""Test support for lab 91, a small project lab: right and wrong programs, and notebooks that contain them."""
+"""Test support for lab 91, a small project lab: correct and faulty programs, and their notebooks."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def line_of(text, part):
 
 
 def copy_project(folder):
-    """Copy the course, build its lab, and return the lab."""
+    """Copy the test course into `folder`, build its only lab, and return the lab."""
     shutil.copytree(COURSE, folder / "course", ignore=shutil.ignore_patterns("__pycache__"))
     build(lab := open_lab("91", folder / "course"))
     return lab
@@ -32,7 +32,8 @@ def copy_project(folder):
 def notebook(lab, answer=None, *, above=(), below=()):
     """Return the notebook as JSON text, with `answer` in the project's cell.
 
-    `above` and `below` are the sources of extra cells, inserted before that cell and at the notebook's end.
+    `above` lists the sources of extra cells to insert before the project's cell. `below` lists the sources of
+    extra cells to append to the notebook.
     """
     content = json.loads(*lab.notebooks().values())
     cells = content["cells"]

@@ -47,7 +47,7 @@ def timed_facts(program):
 def make_lab(root: Path) -> Lab:
     """Create lab 05 in a new course at `root`, with two extra groups of checks.
 
-    Both require unique visitor numbers: 5.M by model checking, and 5.F by simulating a crash.
+    Both groups require unique visitor numbers: 5.M by model checking, and 5.F by simulating a crash.
     """
     list(write_skeleton("05_museum", root))
     lab = open_lab("05", root)
@@ -61,12 +61,12 @@ def make_lab(root: Path) -> Lab:
 
 
 def answer(*lines: str) -> str:
-    """Return the cell of exercise 5.1 with this body."""
+    """Return the cell source for exercise 5.1, with `lines` as the function body."""
     return '@exercise("5.1", into=Counter)\ndef on_enter(self, source):\n    ' + "\n    ".join(lines)
 
 
 def program(lab: Lab, *lines: str) -> Bundle:
-    """Return a program whose answer has this body."""
+    """Return a program whose answer to exercise 5.1 has `lines` as its function body."""
     return Bundle(lab.given_source, (Section("setup", SETUP), Section("exercise 5.1", answer(*lines))))
 
 

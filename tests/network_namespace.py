@@ -28,7 +28,7 @@ os.execvp(sys.argv[1], sys.argv[1:])
 
 
 def has_namespaces():
-    """May this user create a network namespace?"""
+    """Return whether the current user can create a network namespace."""
     return (
         bool(shutil.which("unshare"))
         and not subprocess.run([*UNSHARE, "true"], capture_output=True).returncode
@@ -36,7 +36,7 @@ def has_namespaces():
 
 
 def isolated(home):
-    """Return a command prefix that gives the command only a loopback interface, and `home` as its home.
+    """Return a command prefix that restricts a command to the loopback interface and sets HOME to `home`.
 
     This also writes an empty cluster configuration to `home`, which makes Ray skip its cloud metadata query.
     """
@@ -48,7 +48,8 @@ def isolated(home):
 def loopback_only():
     """Move this thread, and the processes it starts, to a network that has only a loopback interface.
 
-    Yield whether the move succeeded. It needs root on Linux; otherwise the block runs on the normal network.
+    Yield whether the move succeeded. The move requires root on Linux; otherwise the block runs on the normal
+    network.
     """
     if sys.platform != "linux":
         yield False

@@ -1,7 +1,7 @@
 """Three test hosts that form a Ray cluster, and a kernel to run code on them.
 
-Each host has its own network stack, host name, process ids, monotonic clock and temporary folder.
-They are joined by a bridge in a fourth namespace, and none has a route to anywhere else.
+Each host has its own network stack, host name, process ids, monotonic clock and temporary folder. The hosts
+are connected by a bridge in a fourth namespace, and have no route to any other network.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ for line in sys.stdin:
 
 
 def can_create_hosts() -> bool:
-    """Whether this user has the tools and the privileges for test hosts."""
+    """Return whether the current user has the tools and privileges needed to create test hosts."""
     has_tools = all(map(shutil.which, ("ip", "unshare", "nsenter", "mount")))
     return has_tools and not subprocess.run([*UNSHARE, "true"], capture_output=True).returncode
 
@@ -64,7 +64,7 @@ class Host:
         self.network = f"/proc/{self._init.pid}/ns/net"
 
     def prefix(self) -> list[str]:
-        """The prefix of a command that runs on this host."""
+        """Return the command prefix for running a command on this host."""
         spaces = f"/proc/{self._init.pid}/ns"
         enter = [f"--net={self.network}", f"--uts={spaces}/uts", f"--mount={spaces}/mnt"]
         enter += [f"--pid={spaces}/pid_for_children", f"--time={spaces}/time_for_children"]
@@ -127,7 +127,7 @@ class RayHosts:
         host.run("ip", "link", "set", "eth0", "up")
 
     def cut(self, address: str) -> None:
-        """Silently drop every packet to and from this host."""
+        """Silently drop every packet to and from the host at `address`."""
         self._switch.run("ip", "link", "set", self.hosts[address].name, "nomaster")
 
     def heal(self, address: str) -> None:
@@ -157,7 +157,7 @@ class Kernel:
 
 @contextmanager
 def kernel_on(prefix: Sequence[str]) -> Iterator[Kernel]:
-    """Run a kernel under this command prefix until the block ends."""
+    """Run a kernel, with `prefix` prepended to its command line, until the block ends."""
     pipe, command = subprocess.PIPE, [*prefix, sys.executable, "-c", KERNEL]
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, text=True, start_new_session=True) as process:
         try:

@@ -17,7 +17,10 @@ Relation = set[tuple[int, int]]
 
 
 def small_sessions(random: Random) -> History:
-    """Generate up to 8 reads and writes of two keys. A read may return any value, usually an earlier one."""
+    """Generate a history of up to 8 reads and writes on two keys.
+
+    A read may return any value of its key, but usually returns the initial value or that of an earlier write.
+    """
     history = History()
     processes = random.randrange(2, 4)
     calls = [

@@ -40,7 +40,7 @@ def resolve(name: str) -> Any:
 
 
 def imported_names(paths: Iterable[Path]) -> set[str]:
-    """The names that Python files, notebooks or Markdown pages import from labkit or grading."""
+    """Return the names that Python files, notebooks or Markdown pages import from labkit or grading."""
     names = set()
     for path in paths:
         text = path.read_text(encoding="utf-8")
@@ -61,7 +61,7 @@ def grader_files(root: Path) -> list[Path]:
 
 
 def grader_names(root: Path) -> Iterator[str]:
-    """Every module of ``grading``, and every public name that it defines."""
+    """Yield the name of every module in ``grading``, and every public name that those modules define."""
     for path in grader_files(root):
         module = ".".join(path.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
         yield module
@@ -88,7 +88,7 @@ def members(name: str) -> Iterator[str]:
 
 
 def parameters(function: Any) -> str:
-    """A signature without annotations or default values, such as ``(node, nodes=..., **link)``."""
+    """Format a signature without annotations or default values, such as ``(node, nodes=..., **link)``."""
     bare = [
         one.replace(annotation=one.empty, default=one.empty if one.default is one.empty else ...)
         for one in inspect.signature(function).parameters.values()
@@ -98,7 +98,7 @@ def parameters(function: Any) -> str:
 
 
 def names(root: Path) -> Iterator[str]:
-    """The lines of ``names.txt``: a module, a name, and its parameters if it is a function or a class."""
+    """Yield the lines of ``names.txt``: a module, a name and, for a function or class, its parameters."""
     of_labs = imported_names(
         path
         for pattern in (
@@ -129,7 +129,7 @@ def _is_ours(value: Any) -> bool:
 
 
 class _Parsing(BaseException):
-    """Stops a program when it is about to parse its arguments."""
+    """Raised to stop a program when it is about to parse its arguments."""
 
 
 def parser_of(program: str, arguments: list[str]) -> tuple[argparse.ArgumentParser, list[str]]:
@@ -148,7 +148,10 @@ def parser_of(program: str, arguments: list[str]) -> tuple[argparse.ArgumentPars
 
 
 def commands(root: Path) -> Iterator[str]:
-    """The lines of ``commands.txt``: each command in its shortest form, then with each flag and choice."""
+    """Yield the lines of ``commands.txt``.
+
+    Each command is listed in its shortest form, and then once for each flag and each permitted choice.
+    """
     for program in PROGRAMS:
         top, _ = parser_of(program, ["--help"])
         (subcommands,) = [action.choices for action in top._actions if action.nargs == argparse.PARSER]
@@ -167,7 +170,7 @@ def commands(root: Path) -> Iterator[str]:
 
 
 def make_interface(root: Path) -> list[str]:
-    """The targets of the Makefile, and the variables that a user may set."""
+    """Return the Makefile targets, and the Makefile variables that a user may set."""
     text = (root / "Makefile").read_text(encoding="utf-8")
     targets = set(re.findall(r"^([a-z][\w-]*):(?!=| export)", text, re.MULTILINE))
     fixed = set(re.findall(r"^(\w+) :=", text, re.MULTILINE))

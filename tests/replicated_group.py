@@ -80,7 +80,7 @@ A, B, C = "g1a", "g1b", "g1c"
 
 
 class Group:
-    """A simulated group. Every step asserts that no invariant is violated."""
+    """A simulated replica group. Each call to ``wait`` asserts that no invariant has been violated."""
 
     def __init__(self, size=3, seed=0, role="Replica"):
         self.ids = [A, B, C][:size]
@@ -109,7 +109,10 @@ class Group:
                 action(id)
 
     def applied(self, *ids):
-        """Wait for a heartbeat, and return the applied entries, which must be equal on these replicas."""
+        """Wait for a heartbeat, and return the applied entries.
+
+        The entries must be equal on all replicas in `ids` (by default, the whole group).
+        """
         self.wait(150)
         (applied,) = {self.node(id).applied for id in ids or self.ids}
         return applied

@@ -1,4 +1,4 @@
-"""Synthetic submissions of 20 students to three real labs, with their expected grades and review flags.
+"""Synthetic submissions by 20 students for three real labs, with their expected grades and review flags.
 
 To test another installation of the grader, or another user account, write the submissions, grade them, and
 compare the grades with the expected ones:
@@ -57,7 +57,7 @@ def vs_code(notebooks):
 
 
 def colab(notebooks):
-    """Save as Colab does: with new ids in the metadata, and without nbgrader's metadata."""
+    """Modify the notebooks as Colab does: put new cell ids in the metadata, and drop nbgrader's metadata."""
     for number, cell in enumerate(cells_of(notebooks)):
         del cell["id"]
         cell["metadata"] = {"id": f"Xq{number:010d}"}
@@ -156,7 +156,7 @@ def prefixed(answer, statement):
 
 
 def write(folder, name, id):
-    """Write one student's submission to one lab."""
+    """Write the submission of student `name` for lab `id` into `folder`."""
     student, lab = STUDENTS[name], open_lab(id)
     with tempfile.TemporaryDirectory() as old:
         if student.is_old_release:

@@ -26,7 +26,7 @@ TIMEOUT_S = 60
 
 
 def differs_in_another_process(bundle: Bundle, system: System, *, seed: object = 0) -> str | None:
-    """Run one simulation with faults, both here and in a process with another hash seed.
+    """Run one simulation with faults, both in this process and in a process with a different hash seed.
 
     Return None if the runs are equal, or else a message that says where they diverge and how to fix it.
     """

@@ -1,7 +1,7 @@
 """Select the slow tests that ``make check-all`` runs, based on the changed files (see docs/contributing.md).
 
-``python -m tests.selection`` prints each selected lab with the reason. ``make test`` never depends on
-the selection: it applies only to tests that are marked slow.
+``python -m tests.selection`` prints each selected lab with the reason. ``make test`` never depends on the
+selection: the selection applies only to tests that are marked slow.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ class Selection:
 
     @cached_property
     def labs(self) -> dict[str, str]:
-        """The selected labs, each with the reason."""
+        """A mapping from each selected lab to the reason for selecting it."""
         every = labs_in(self.root)
         if self.is_full or self.changes.paths is None:
             return dict.fromkeys(every, "FULL=1" if self.is_full else "the base is unknown")
@@ -46,13 +46,19 @@ class Selection:
         return dict(sorted((affected | dict.fromkeys(rotating, "in rotation")).items()))
 
     def rotate(self, names: Iterable[str], count: int) -> set[str]:
-        """Return a sample of `count` names, seeded by the commit; all names with FULL=1 or no commit."""
+        """Return a random sample of `count` names, seeded by the commit hash.
+
+        Return all names if FULL=1 is set or the commit is unknown.
+        """
         commit = self.changes.commit
         shuffled = sorted(names, key=lambda name: sha256(f"{commit} {name}".encode()).digest())
         return set(shuffled if self.is_full or not commit else shuffled[:count])
 
     def has_changed(self, *prefixes: str, apart_from: tuple[str, ...] = ()) -> bool:
-        """Whether a file with one of these prefixes may have changed."""
+        """Return whether any path that starts with one of `prefixes` may have changed.
+
+        Paths that start with a prefix in `apart_from` are ignored.
+        """
         if self.is_full or self.changes.paths is None:
             return True
         return any(
@@ -64,7 +70,7 @@ class Selection:
         return self.has_changed("labkit/", "tests/bugs/", apart_from=OUTSIDE_THE_ENGINE)
 
     def live(self, notebooks: Iterable[str]) -> set[str]:
-        """Choose the notebooks to run in the browser: those of edited labs, then a sample of the rest."""
+        """Choose a sample of notebooks to run in the browser, giving priority to notebooks of edited labs."""
         edited = set(map(own_lab, self.changes.paths or ()))
         notebooks = set(notebooks)
         first = self.rotate((name for name in notebooks if name[:2] in edited), LIVE_NOTEBOOKS)
@@ -89,22 +95,26 @@ class Selection:
 
 @cache
 def selection() -> Selection:
-    """The selection for this checkout, given the Makefile's BASE and FULL."""
+    """Return the test selection for this checkout, based on the Makefile variables BASE and FULL."""
     is_full = os.environ.get("LABKIT_FULL", "") not in ("", "0")
     return Selection(changes(ROOT, os.environ.get("LABKIT_BASE", "")), is_full=is_full)
 
 
 def selected(is_selected: bool, *values: Any, marks: Iterable[pytest.MarkDecorator] = ()) -> Any:
-    """Return a slow ``pytest.param``, which is skipped unless `is_selected` or its test file has changed."""
+    """Return a ``pytest.param`` that is marked as slow.
+
+    The test is skipped unless `is_selected` is true or the test file has changed.
+    """
     return pytest.param(
         *values, marks=[pytest.mark.slow, *marks, *([] if is_selected else [pytest.mark.unselected])]
     )
 
 
 def long(id: str, *more: str, quick: Container[str] = ()) -> Any:
-    """Return a ``pytest.param`` for a test of the lab whose number `id` begins with.
+    """Return a ``pytest.param`` for a lab's test. The first two characters of `id` are the lab number.
 
-    For a lab in `quick`, the test always runs. Otherwise it is slow, and runs only if the lab is selected.
+    For a lab in `quick`, the test always runs. Otherwise it is marked as slow, and runs only if the lab is
+    selected.
     """
     if id[:2] in quick:
         return pytest.param(id, *more)

@@ -66,8 +66,9 @@ class Student:
     def processes(self) -> list[int]:
         """Return the pids of the server and of all processes that it started, including orphans.
 
-        A process matches if its HOME variable is this student's, or if its parent matches. The second rule
-        finds Ray's workers, which overwrite their environment when they change their process title.
+        A process matches if its HOME variable is this student's home folder, or if its parent matches. The
+        second rule finds Ray's workers, which overwrite their environment when they change their process
+        title.
         """
         parents, found = {}, []
         for entry in Path("/proc").glob("[0-9]*"):

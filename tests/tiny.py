@@ -21,7 +21,7 @@ DOUBLE = '@exercise("90.2")\ndef double(number):\n    return 2 * number\n'
 
 
 def copy_course(folder: Path) -> CourseLab:
-    """Copy the course, build its lab, and return the lab."""
+    """Copy the test course into `folder`, build its only lab, and return the lab."""
     shutil.copytree(COURSE, folder / "course", ignore=shutil.ignore_patterns("build", "__pycache__"))
     lab = open_lab("90", folder / "course")
     build(lab)
@@ -31,7 +31,7 @@ def copy_course(folder: Path) -> CourseLab:
 def hand_in(lab: CourseLab, folder: Path, student: str, *own: str, **written: str) -> Path:
     """Submit the lab's notebook with the exercise cells in `written` (ex1=..., ex2=...). Return its path.
 
-    `own` has the sources of extra cells, which are inserted before the first exercise.
+    `own` contains the sources of extra cells, which are inserted before the first exercise.
     """
     (name,) = lab.notebooks()
     notebook = json.loads(lab.notebooks()[name])

@@ -125,7 +125,7 @@ GRADED = {
     "%%time with a loop": ["%%time\nPARTS = []\nfor _ in 'ab':\n    PARTS.append(1)", SUMMED],
     "a function named like the notebook API": ["def predict():\n    return 2\nFACTOR = predict()", TIMES],
 }
-"""Answers that must be graded as correct. Each is a list of cells; the last goes in the exercise cell."""
+"""Answers that must be graded as correct. Each answer is a list of cells, ending with the exercise cell."""
 
 BELOW = {
     "a helper": ([TWICE, CALLS], "def twice(x):\n    return str(x)"),
@@ -135,7 +135,10 @@ BELOW = {
     "a builtin": (["PARTS = [2]", SUMMED], "sum = 0"),
     "the answer's name": ([DOUBLE], "double = 2.0"),
 }
-"""Pairs of a correct answer's cells and a final cell, below all checks, that changes a name they use."""
+"""Pairs of (cells of a correct answer, final cell).
+
+The final cell comes after all checks, and changes a variable or function that the answer uses.
+"""
 
 SPOILED = {
     "a loop variable": (["FACTOR = 2", TIMES], "for FACTOR in range(5):"),
@@ -143,9 +146,10 @@ SPOILED = {
     "a call": (["PARTS = [2]", SUMMED], "if PARTS.append(5):"),
     "an assignment": (["PARTS = [2]", SUMMED], "last = PARTS.pop();"),
 }
-"""Pairs of a correct answer's cells and the start of a scratch statement that changes a name they use.
+"""Pairs of (cells of a correct answer, beginning of a scratch statement).
 
-The statement goes between the answer and its check.
+The statement is placed between the answer and its check. It changes a variable or function that the answer
+uses.
 """
 
 PLAY = SIMULATE + "def play():\n    return simulate(Counter, nodes=1)\n"
@@ -216,4 +220,4 @@ NAMED = {
     "exec": (["exec('FACTOR = 2')", TIMES], "`exec('FACTOR = 2')` is left out of the program: names that"),
     "%run": (["%run tools.py", CALLS], "`%run tools.py` is left out of the program: IPython magics"),
 }
-"""Pairs of cells that cannot be graded and the message that both ``check`` and the grader must show."""
+"""Pairs of (cells that cannot be graded, message that both ``check`` and the grader must show)."""

@@ -22,7 +22,7 @@ NOTEBOOK = f"{LAB}/01_messages_and_failures.ipynb"
 
 
 class Killed(BaseException):
-    """Simulates the death of the process: no exception handler in the updater catches it."""
+    """Raised to simulate killing the process. No exception handler in the updater catches this exception."""
 
 
 def text_cell(text):
@@ -83,7 +83,7 @@ def killed_at_write(number):
 
 @contextmanager
 def editing(path):
-    """Yield the notebook as JSON, and then save it with sorted keys, as Jupyter does."""
+    """Yield the notebook as a dict, and then save it with sorted keys, as Jupyter does."""
     notebook = json.loads(path.read_bytes())
     yield notebook
     path.write_text(json.dumps(notebook, indent=1, sort_keys=True))
@@ -129,6 +129,6 @@ def strip(notebook, *, ids=True, metadata=True):
 
 
 def snapshot(folder):
-    """The content of every file in a folder."""
+    """Map the relative path of every file under `folder` to the file's contents."""
     found = (path for path in sorted(folder.rglob("*")) if path.is_file())
     return {path.relative_to(folder).as_posix(): path.read_bytes() for path in found}

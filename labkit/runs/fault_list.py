@@ -1,4 +1,4 @@
-"""Format the faults of a failing timed run, with their times, for its report."""
+"""Format the faults of a failed simulation, with timestamps, for the failure report."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def _described(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
 
 
 def _outage(run: ScriptedSimulation, fault: Injected) -> str:
-    """Describe how a node crashed, and until when it was down or paused."""
+    """Describe a crash or pause: how the node failed, and when it recovered."""
     event, ending = run.trace[fault.row], "start" if fault.kind == "crash" else "resume"
     later = islice(run.trace.rows, fault.row + 1, None)
     time_us = next((one[0] for one in later if one[1:3] == (ending, event.node)), None)

@@ -29,7 +29,7 @@ NAMES = {
 
 
 def plural(kind: str) -> str:
-    """Return the plural display name of a kind of fault, or `kind` itself if a lab defined it."""
+    """Return the plural display name of a kind of fault, or `kind` itself for a lab-specific kind."""
     return NAMES[kind][1] if kind in NAMES else kind
 
 

@@ -18,7 +18,7 @@ from labkit.runs.runtime import Ends, is_disconnected
 from labkit.runs.states import Edge, Global, Local, Space
 
 Queues = tuple[tuple[Ends, tuple[Any, ...]], ...]
-"""The messages in flight on each link that has any, sorted by link."""
+"""The messages in flight on each non-empty link, sorted by link."""
 
 
 class Move(NamedTuple):

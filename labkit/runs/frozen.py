@@ -19,11 +19,11 @@ _EXACT = frozenset(_ATOMS)
 """The immutable types as a set. Looking up a value's exact type here is faster than ``isinstance``."""
 _MUTABLE = frozenset({list, set, dict})
 _new = tuple.__new__
-"""Creates a named tuple in half the time that its constructor takes."""
+"""A function that creates a named tuple twice as fast as the normal constructor."""
 
 
 class NotComparable(TypeError):
-    """A node holds a value that cannot be snapshotted, so it cannot be model-checked."""
+    """Raised if a node cannot be model-checked because it holds a value that cannot be snapshotted."""
 
 
 class _Made(NamedTuple):
@@ -41,7 +41,7 @@ class _Nested(NamedTuple):
 
 
 def freeze(attributes: dict[str, Any], owner: object) -> tuple[Any, ...]:
-    """Snapshot the `attributes` of `owner`. Raise NotComparable, naming the attribute, if one is rejected."""
+    """Return a snapshot of the `attributes` of `owner`. Raise NotComparable for an unsupported value."""
     seen = {id(owner): owner}  # keeps temporary objects alive, so that their ids are not reused
     frozen = []
     for name in sorted(attributes):

@@ -1,7 +1,7 @@
 """Faults that depend on a message's content: drop it, hold it back, or crash its sender.
 
-Some bugs need one particular message to be lost or late, which random faults rarely arrange. A scenario adds
-a *rule* with a predicate over messages instead. Rules draw no random numbers, so they do not change the
+Some bugs need one particular message to be lost or late, which random faults rarely cause. A test scenario
+adds a *rule* with a predicate over messages instead. Rules draw no random numbers, so they do not change the
 delays of other messages.
 """
 
@@ -16,24 +16,24 @@ from labkit.nodes.node import Effect
 from labkit.runs.runtime import Member, Runtime
 
 Predicate = Callable[[NodeId, NodeId, Any], object]
-"""A function of a message's source, its destination and the message. A true result selects the message."""
+"""A function that takes (source, destination, message) and returns true to select the message."""
 
 Delivery = tuple[NodeId, NodeId, int]
 """One arrival of a message: its source, its destination, and its sequence number on that link."""
 
 DROP, HOLD, COPY, CRASH = "drop", "hold", "copy", "crash"
 INTERCEPTION = "interception"
-"""The key in ``Simulation.faults`` that counts the messages that rules dropped, held or copied."""
+"""The key in ``Simulation.faults`` for the number of messages dropped, held or copied by rules."""
 LIFTED = "no longer {}"
-"""The text of the trace event that ends a rule."""
+"""The text template for the trace event that is recorded when a rule is lifted."""
 
 
 @dataclass(eq=False)
 class Rule:
-    """A fault that applies to the messages that a predicate selects, until it is lifted.
+    """A fault that affects every message selected by a predicate, until ``lift`` is called.
 
-    ``messages`` lists the (source, destination, message) triples that it has selected so far. For
-    a rule that crashes a node, ``node`` is the node that crashed, or None until one has.
+    ``messages`` lists the (source, destination, message) triples selected so far. For a rule that crashes a
+    node, ``node`` is the id of the crashed node, or None before the crash.
     """
 
     _run: Interception = field(repr=False)
@@ -46,7 +46,7 @@ class Rule:
     _saves: int = field(default=0, repr=False)
 
     def lift(self) -> None:
-        """Stop selecting messages. Those already held stay held until ``release``."""
+        """Stop selecting messages. Messages that are already held remain so until ``release`` is called."""
         if self in self._run._rules:
             self._run._rules.remove(self)
             if self._action != CRASH:
@@ -75,16 +75,16 @@ class Interception(Runtime):
         self._is_intercepting = False
 
     def drop(self, selects: Predicate, what: str = "selected messages") -> Rule:
-        """Lose every arriving message for which ``selects(source, destination, message)`` is true.
+        """Drop every arriving message for which ``selects(source, destination, message)`` is true.
 
-        This includes messages that are already in flight. `what` describes them in reports.
+        This includes messages that are already in flight. `what` describes the selected messages in reports.
         """
         return self._add(Rule(self, DROP, selects, f"dropping {what}"))
 
     def hold(self, selects: Predicate, what: str = "selected messages", *, copy: bool = False) -> Rule:
         """Like ``drop``, but keep the messages, so that the rule's ``release`` can deliver them late.
 
-        With `copy`, they are also delivered on time, and ``release`` delivers duplicates.
+        If `copy` is true, the messages are also delivered on time, and ``release`` delivers duplicates.
         """
         if self.system.fifo:
             raise ValueError("FIFO links never reorder or duplicate messages; use drop or slow instead")
@@ -93,7 +93,7 @@ class Interception(Runtime):
         return self._add(Rule(self, HOLD, selects, f"holding back {what}"))
 
     def crash_after_sending(self, id: NodeId | None, selects: Predicate) -> Rule:
-        """Crash node `id`, or any server if it is None, right after it sends a selected message.
+        """Crash node `id`, or any server if `id` is None, right after the node sends a selected message.
 
         The rest of that handler's effects, such as a later save, are lost. The rule applies only once.
         """
@@ -102,9 +102,10 @@ class Interception(Runtime):
         return self._add(Rule(self, CRASH, lambda source, *rest: source in ids and selects(source, *rest)))
 
     def crash_between_saves(self, id: NodeId | None, saves: int = 1) -> Rule:
-        """Crash node `id`, or any server if it is None, in its next handler with over `saves` saves.
+        """Crash node `id`, or any server if `id` is None, between two writes to stable storage.
 
-        The first `saves` saves take effect, and the others are lost. The rule applies only once.
+        The crash occurs in the next handler that saves more than `saves` times. The first `saves` writes take
+        effect, and the others are lost. The rule applies only once.
         """
         if saves < 1:
             raise ValueError(
@@ -122,7 +123,7 @@ class Interception(Runtime):
         return rule
 
     def _intercepts(self, delivery: Delivery, send_row: Any) -> bool:
-        """Apply the rules to a message that is about to arrive. Return whether it must not be delivered.
+        """Apply the rules to a message that is about to arrive. Return True if it is dropped or held.
 
         `send_row` is the message's "send" row, in the format of the trace.
         """
@@ -201,5 +202,5 @@ class Interception(Runtime):
         raise NotImplementedError
 
     def _announce(self, text: str) -> None:
-        """Record a change of the network's conditions in the trace."""
+        """Record a change in network conditions in the trace."""
         raise NotImplementedError

@@ -18,7 +18,7 @@ from labkit.runs.network import Stream
 from labkit.runs.simulation import Simulation
 
 Target = Callable[[Simulation], NodeId | None]
-"""Returns the node to target now, such as the leader, primary or coordinator."""
+"""A function that returns the node to target now, such as the leader, primary or coordinator."""
 
 RECENT = 80
 
@@ -35,7 +35,7 @@ class Nemesis:
     """Repeatedly injects a random fault from `kinds` until `until_ms`. Call ``calm`` afterwards.
 
     ``aim`` is the probability that a fault hits the node that `target` returns instead of a random one.
-    `every_ms` and `lasting_ms` are the (min, max) time between faults and duration of a fault.
+    `every_ms` is the (min, max) time between faults, and `lasting_ms` is the (min, max) duration of a fault.
     """
 
     def __init__(
@@ -210,7 +210,7 @@ def swarm(
 
 
 def on_leaders(run: Simulation, until_ms: float, *, target: Target = busiest) -> Nemesis:
-    """Repeatedly partition or crash the leader. Some seeds also lose or delay a few messages."""
+    """Repeatedly partition or crash the leader. With some seeds, also drop or delay a few messages."""
     chance = Stream(run.seed, "on leaders")
     run.network.set_link(loss=chance.choice((0, 0.05)), tail=chance.choice((0, 0.1)))
     few = chance.some(ON_LEADERS)
@@ -220,7 +220,8 @@ def on_leaders(run: Simulation, until_ms: float, *, target: Target = busiest) ->
 def calm(run: Simulation, only: Sequence[NodeId] = ()) -> None:
     """End all faults: heal the links, zero their fault rates, and resume or restart the nodes.
 
-    With `only`, crash all other nodes instead, to test that a system stays live with just a majority.
+    If `only` lists any nodes, recover those nodes and crash all others. This tests that a system stays live
+    with just a majority.
     """
     nodes = only or run.system.node_ids
     run.network.set_link(loss=0, duplication=0, tail=0, corruption=0)

@@ -28,10 +28,10 @@ T = TypeVar("T")
 class Link:
     """One direction of a network link. Delays are in milliseconds, probabilities between 0 and 1.
 
-    Each message gets its own random delay in the range ``delay_ms``, so messages can be reordered.
-    ``loss`` and ``duplication`` drop and duplicate messages, and ``corruption`` changes one field.
-    A fraction ``tail`` of the messages takes up to ``tail_ms`` instead. Set that above your timeouts:
-    many bugs only appear when a message arrives after its sender has timed out.
+    Each message gets its own random delay in the range ``delay_ms``, so messages can be reordered. ``loss``
+    and ``duplication`` drop and duplicate messages, and ``corruption`` changes one field. A fraction ``tail``
+    of the messages is delayed by up to ``tail_ms`` instead. Set ``tail_ms`` higher than your timeouts: many
+    bugs only appear when a message arrives after its sender has timed out.
     """
 
     delay_ms: tuple[float, float] = (1, 10)
@@ -59,23 +59,23 @@ class Stream:
         self.bits = random.Random(f"{seed}/{name}").getrandbits
 
     def below(self, limit: int) -> int:
-        """A number from 0 to `limit` - 1."""
+        """Return a random integer from 0 to `limit` - 1."""
         return self.bits(53) * limit >> 53
 
     def between(self, least: int, most: int) -> int:
-        """A number from `least` to `most`, both included."""
+        """Return a random integer from `least` to `most`, inclusive."""
         return least + (self.bits(53) * (most - least + 1) >> 53)
 
     def chance(self, probability: float) -> bool:
-        """Return True with this probability. A probability of 0 does not consume a random number."""
+        """Return True with the given probability. A probability of 0 does not consume a random number."""
         return probability > 0 and self.bits(53) < int(probability * (1 << 53))
 
     def choice(self, options: Sequence[T]) -> T:
-        """A random element of `options`."""
+        """Return a random element of `options`."""
         return options[self.bits(53) * len(options) >> 53]
 
     def some(self, options: Sequence[T]) -> list[T]:
-        """A random subset of `options`, at least one of them, in a random order."""
+        """Return a random non-empty subset of `options`, in random order."""
         left = list(options)
         return [left.pop(self.below(len(left))) for _ in range(self.between(1, len(left)))]
 
@@ -113,7 +113,10 @@ class Channel:
 
 @lru_cache(maxsize=256)
 def _in_integers(least_ms: float, most_ms: float, tail_ms: float, *rates: float) -> tuple[list[int], ...]:
-    """Convert delays to microseconds and rates to 53-bit thresholds. Cached, as most channels are alike."""
+    """Convert delays to microseconds and rates to 53-bit thresholds.
+
+    The result is cached because most channels have the same settings.
+    """
     least, most, tail = (int(limit * 1000) for limit in (least_ms, most_ms, tail_ms))
     return [least, most, most - least + 1, max(most, tail)], [int(rate * (1 << 53)) for rate in rates]
 
@@ -135,7 +138,10 @@ class Network:
     def set_link(
         self, source: NodeId | None = None, destination: NodeId | None = None, **changes: Any
     ) -> None:
-        """Change the settings of one directed link, or of all if no nodes are given: ``loss=0.1``."""
+        """Change the settings of one directed link, or of all links if no nodes are given.
+
+        The keyword arguments are fields of ``Link``, such as ``loss=0.1``.
+        """
         if source is None or destination is None:
             self._default = replace(self._default, **changes)
             self._links = {ends: replace(link, **changes) for ends, link in self._links.items()}
@@ -143,10 +149,10 @@ class Network:
         else:
             ends = source, destination
             self._links[ends] = replace(self._links.get(ends, self._default), **changes)
-            self._tune(ends)  # updating all channels here would make setting every link quadratic
+            self._tune(ends)  # updating all channels here would make per-link setup take quadratic time
 
     def slow(self, id: NodeId, delay_ms: tuple[float, float]) -> None:
-        """Every message to or from this node takes `delay_ms`, until ``heal``."""
+        """Delay every message to or from node `id` by `delay_ms`, a (min, max) pair, until ``heal``."""
         self._slow[id] = delay_ms
         self._tune_all()
 
@@ -162,7 +168,11 @@ class Network:
         self._tune_all()
 
     def heal(self, source: NodeId | None = None, destination: NodeId | None = None) -> None:
-        """Restore one directed link, all links of `source` if it is the only argument, or else all links."""
+        """Restore the link from `source` to `destination`.
+
+        If only `source` is given, restore all links to and from that node. With no arguments, restore every
+        link.
+        """
         if source is None:
             self.cut_links.clear()
             self._slow.clear()
@@ -174,7 +184,7 @@ class Network:
         self._tune_all()
 
     def is_cut(self, source: NodeId, destination: NodeId) -> bool:
-        """Return whether this directed link is currently cut."""
+        """Return whether the link from `source` to `destination` is currently cut."""
         return (source, destination) in self.cut_links
 
     @property
@@ -183,7 +193,7 @@ class Network:
         return frozenset(self.cut_links)
 
     def channel(self, source: NodeId, destination: NodeId) -> Channel:
-        """The channel between two nodes, made when it is first used."""
+        """Return the channel from `source` to `destination`, creating it on first use."""
         ends = source, destination
         found = self.channels.get(ends)
         if found is None:
@@ -193,7 +203,10 @@ class Network:
         return found
 
     def arrivals(self, channel: Channel, message: Any) -> list[tuple[int, Any]]:
-        """List a message's deliveries as (delay in µs, content): none if lost, two if duplicated."""
+        """Return a message's deliveries as (delay in µs, content) pairs.
+
+        A lost message has no deliveries, and a duplicated message has two.
+        """
         if channel.is_cut:
             self.faults["cut"] += 1
             return []
@@ -233,7 +246,10 @@ class Network:
 
 
 def corrupted(value: Any, stream: Stream, names: Sequence[NodeId] = ()) -> Any:
-    """Return `value` with one part changed, keeping its type. A node id in `names` becomes another one."""
+    """Return a value of the same type as `value`, with one part changed if possible.
+
+    A node id that is listed in `names` is replaced by another id from `names`.
+    """
     kind = type(value)
     if is_message(value):
         return _with_one_changed(value, stream, names)

@@ -26,7 +26,7 @@ from labkit.runs.disk import Damage, Disk
 from labkit.runs.network import Stream
 
 Derive = Callable[[Event], Iterable[tuple[Any, Any]]]
-"""Derives facts from an event, such as a send or a response, so that a check need not trust ``Node.facts``.
+"""A function that derives facts from an event (such as a send), so that checks need not trust ``Node.facts``.
 
 It must be pure, because the model checker reuses its results. If it has a ``kinds`` attribute, a runtime only
 calls it for events of those kinds.
@@ -47,7 +47,7 @@ def by_kind(derive: Iterable[Derive]) -> dict[str, list[Derive]]:
 
 
 def is_disconnected(ends: Ends, crashed: NodeId, *, is_within_handler: bool) -> bool:
-    """Whether a crash loses the messages on a FIFO link.
+    """Return whether the messages on the FIFO link `ends` are lost when the node `crashed` crashes.
 
     Outgoing messages survive a crash inside a handler. Otherwise, no test could catch a node that sends a
     reply before it saves the corresponding state.
@@ -107,7 +107,7 @@ class Runtime:
         self.facts = FactBook()
         self.faults: Counter[str] = Counter()
         self.fault_details: dict[int, Any] = {}
-        """Maps a fault's trace index to a crash's disk damage, or else to the cut links and clock skews."""
+        """Details by trace index: disk damage for a crash; cut links and clock skews for other faults."""
         self.violation: Violation | None = None
         self.events = 0
         self._rows = self.trace.rows
@@ -221,7 +221,7 @@ class Runtime:
             self._rare_effect(member, kind, *effect[1:])
 
     def _rare_effect(self, member: Member, kind: str, what: Any = None) -> None:
-        if kind == "fault":  # from a byzantine wrapper, never from a learner's node
+        if kind == "fault":  # emitted by a Byzantine wrapper, never by a student's node
             self.faults[what] += 1
             return
         if kind == "sync":

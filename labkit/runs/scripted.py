@@ -1,8 +1,9 @@
 """A simulation that records its scenario's faults and operations as a script, and can omit some of them.
 
-A *scenario* is the test code that drives a simulation. To minimize a failure, it is run again with some
-faults and operations omitted. They are identified by kind and time interval, because a scenario reacts to the
-nodes and may make different calls in the new run. The run is unchanged up to the first omission.
+A *scenario* is the test code that drives a simulation. To minimize a failure, the scenario is run again with
+some faults and operations omitted. The omitted events are identified by kind and time interval, because a
+scenario reacts to the nodes and may make different calls in the new run. The run is unchanged up to the first
+omission.
 
 The recorded script repeats the run without the scenario's code, which a student does not have for a hidden
 check.
@@ -26,7 +27,7 @@ from labkit.runs.runtime import Derive, Member
 from labkit.runs.simulation import CONTROL, Simulation
 
 Omission = tuple[str, int, int]
-"""(FAULTS, OPERATIONS or a single kind, first microsecond, last microsecond): what to omit, and when."""
+"""A set of events to omit: (FAULTS, OPERATIONS or a single kind, first microsecond, last microsecond)."""
 
 FOREVER = 1 << 52
 POLL_COST = 5
@@ -106,15 +107,15 @@ class ScriptedSimulation(Simulation):
         return super().run(until_ms)
 
     def injected_of(self, group: str) -> list[Injected]:
-        """Return the events of `group`, FAULTS or OPERATIONS, that took place."""
+        """Return the injected events that belong to `group`, which is FAULTS or OPERATIONS."""
         return [one for one in self.injected if group_of(one.kind) == group]
 
     def storage(self, id: NodeId) -> dict[str, Any]:
-        """Return the contents of this node's stable storage."""
+        """Return the contents of the stable storage of node `id`."""
         return self._members[id].disk.fields
 
     def timers(self, id: NodeId) -> list[Any]:
-        """The names of this node's pending timers."""
+        """Return the names of the pending timers of node `id`."""
         return list(self._members[id].timers)
 
     def script(self) -> dict[str, Any]:
@@ -150,7 +151,7 @@ class ScriptedSimulation(Simulation):
         return bool((self._heap[0][0], so_far) < (time_us, played))
 
     def _position(self) -> tuple[int, int]:
-        """The time, and how many events have been processed at exactly this time."""
+        """Return the current time in microseconds, and the number of events processed at that instant."""
         return self.now_us, self._played if self._instant_us == self.now_us else 0
 
     def _recording(self, name: str, method: Callable[..., None]) -> Callable[..., None]:
@@ -248,12 +249,12 @@ class ScriptedSimulation(Simulation):
 
 
 def group_of(kind: str) -> str:
-    """Return the group of a kind: FAULTS or OPERATIONS."""
+    """Return the group, FAULTS or OPERATIONS, to which the event kind `kind` belongs."""
     return OPERATIONS if kind.startswith(OPERATIONS) else FAULTS
 
 
 def link_of(script: Mapping[str, Any]) -> Link:
-    """The link settings with which the run of a script began."""
+    """Return the initial link settings recorded in `script`."""
     return Link(**{name: _plain(value) for name, value in json.loads(script["link"]).items()})
 
 

@@ -33,12 +33,12 @@ Goal = Callable[[Mapping[NodeId, Mapping[str, Any]]], bool]
 """A predicate on a global state. It receives each node's and client's observable state, by id."""
 
 COVERS_MAX = 32
-"""The limit on message sets kept for subsumption per tuple of local states. Eviction only costs time."""
+"""The limit on message sets stored for subsumption per tuple of local states. It affects only speed."""
 
 WORK_MAX = 2
 """A search stops once its handler calls and their effects (sends, saves, ...) total WORK_MAX * states_max.
 
-Most need a tenth of that. Without the limit, nodes that reply to each other forever would take minutes.
+Most searches need a tenth of this limit. Without it, an endless exchange of replies would take minutes.
 """
 
 COMPLETE, INCOMPLETE = "search complete within the bounds", "search incomplete"
@@ -46,7 +46,7 @@ COMPLETE, INCOMPLETE = "search complete within the bounds", "search incomplete"
 
 @dataclass(frozen=True, slots=True)
 class Stage:
-    """One stage of a search: it ends at `goal`, and only the nodes in `only` take steps (all, if empty)."""
+    """A search stage that ends at `goal`. If `only` is not empty, only the listed nodes take steps."""
 
     goal: Goal
     only: tuple[NodeId, ...] = ()
@@ -56,7 +56,7 @@ class Stage:
 class Bounds:
     """Limits for model checking: restarts, crashes inside handlers (``cuts``), and states.
 
-    ``within(id, state)`` says whether a node in this state may continue, for example to bound its term.
+    ``within(id, state)`` returns whether a node may enter `state`, for example to bound its term.
     ``queue_max`` limits the messages in flight on one FIFO link.
     """
 
@@ -107,7 +107,7 @@ class Search:
     def run(
         self, states_max: int, goal: Goal | None = None, only: Sequence[NodeId] = (), work_max: float = inf
     ) -> bool:
-        """Search until a violation, the goal, a limit or exhaustion. Return whether the goal was reached."""
+        """Search for `goal` and return whether it was reached. Stop early at a violation or a limit."""
         places = [p for p, m in enumerate(self.space.members) if not only or m.id in only]
         if goal and goal(self._views(0)):
             return True
@@ -120,7 +120,7 @@ class Search:
         return False
 
     def schedule(self) -> tuple[Step, ...]:
-        """The steps that led to the state at which the search ended."""
+        """Return the steps that led to the state at which the search ended."""
         steps, index = [], self.end
         while self._parents[index][1] is not None:
             index, edge = self._parents[index]
@@ -135,7 +135,7 @@ class Search:
         for place in places:
             edges, loops = options(place, locals_[place], said)
             for edge in loops:
-                if edge.said | said != said:  # the successor subsumes this state, so expand only that
+                if edge.said | said != said:  # expand only this successor, which subsumes the current state
                     larger = said | edge.said
                     is_new = self._is_new(covers[locals_], larger)
                     return is_new and self._reach(index, edge, (locals_, larger), goal)
@@ -268,7 +268,7 @@ def stuck(
 ) -> tuple[Step, ...] | None:
     """Find a dead state: one from which `goal` is unreachable even without further faults.
 
-    Return the schedule that leads there, or None. With `only`, just those members may act after that state,
+    Return the schedule that leads to it, or None. If `only` is given, only those nodes act after that state,
     which tests whether the goal depends on the others.
 
     This is a liveness check for terminating protocols, and needs no fairness assumption. It searches for the

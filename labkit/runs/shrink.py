@@ -2,12 +2,12 @@
 
 This is delta debugging (Zeller & Hildebrandt 2002) on untimed schedules. It deletes chunks from the end
 backwards, from halves down to single steps. If a step's message no longer exists, a replay delivers another
-one of the same type (see ``world``). Requiring equal messages would prevent most deletions: removing one
+message of the same type (see ``world``). Requiring equal messages would prevent most deletions: removing one
 election changes the term in every later message. The result is short, but not necessarily the shortest.
 
-Shrinking adds no fault. Crashes can only be deleted, and only messages of a link and type that the original
-run duplicated may be duplicated. If the original run was timed and lost no message, the result may not leave
-a message undelivered for longer than its link's maximum delay.
+Shrinking adds no fault. Crashes can only be deleted, and a message may be duplicated only if the original run
+duplicated a message of the same type on the same link. If the original run was timed and lost no message, the
+result may not leave a message undelivered for longer than its link's maximum delay.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ from labkit.runs.world import World
 
 REPLAYS_MAX = 3_000
 STEPS_MAX = 5_000
-"""The longest schedule to shrink. Longer ones usually come from endless runs, and would take hours."""
+"""The maximum number of steps to shrink. Longer schedules, usually from endless runs, would take hours."""
 TIMED_MAX, STORY_MAX = 400, 60
-"""The maximum lengths of the input and the result of a second attempt at shrinking.
+"""The maximum numbers of steps in the input and in the result of a second shrinking attempt.
 
-That attempt respects the original run's timing. It is made if the first result is impossible in that timing.
+The second attempt respects the original run's timing bounds. It is made if the first result violates them.
 """
 TAIL = 15
 """The number of steps to show if a run cannot be shrunk."""
@@ -68,8 +68,8 @@ def shrink(
     """Return the shortest schedule found that still violates `rule`.
 
     Return None if `schedule` has more than STEPS_MAX steps, if the failure depends on timing and does not
-    reproduce untimed, or if no short schedule satisfies the timing bounds in ``experiment.pace``. With
-    `cause`, the failure must also be the same exception at the same line, as formatted by ``origin``.
+    reproduce untimed, or if no short schedule satisfies the timing bounds in ``experiment.pace``. If `cause`
+    is given, the failure must also be the same exception at the same line, as formatted by ``origin``.
     """
     experiment = _with_own_duplicates(experiment, schedule)
     goal = _Goal(replace(experiment, pace=None), rule, cause)
@@ -86,7 +86,7 @@ def shrink(
 
 
 def _with_own_duplicates(experiment: Experiment, schedule: Sequence[Step]) -> Experiment:
-    """Allow only the duplicate deliveries that `schedule` has, unless `experiment` already limits them."""
+    """Return `experiment` limited to the duplicate deliveries in `schedule`, unless it is already limited."""
     if experiment.duplicates is not None or len(schedule) > STEPS_MAX:
         return experiment
     return replace(experiment, duplicates=duplicates_of(experiment.replay(schedule)[0].trace))
@@ -151,7 +151,7 @@ def _calls(schedule: list[Step]) -> list[int]:
 
 
 def _without_cuts(goal: _Goal, best: list[Step]) -> list[Step]:
-    """Remove each crash inside a handler that the failure does not need."""
+    """Remove each crash inside a handler that is not needed to reproduce the failure."""
     for place, step in enumerate(best):
         if step.cut is not None:
             whole = [*best[:place], replace(step, cut=None), *best[place + 1 :]]
@@ -185,7 +185,7 @@ def _in_causal_order(goal: _Goal, best: list[Step]) -> list[Step]:
 
 
 def _causes(experiment: Experiment, schedule: list[Step]) -> list[list[int]]:
-    """List each step's happens-before predecessors: its node's previous step, and its message's send."""
+    """List each step's happens-before predecessors: the node's previous step and the sending step."""
     world = experiment.world()
     last: dict[str, int] = {}
     sender: dict[tuple[str, str, object], int] = {}

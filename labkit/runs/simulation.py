@@ -59,7 +59,7 @@ class Simulation(Interception):
     # -- running --------------------------------------------------------------------------------
 
     def run(self, until_ms: float) -> Simulation:
-        """Process events until `until_ms` of virtual time or the first violation. Returns the simulation."""
+        """Process events until `until_ms` of virtual time or the first violation. Return the simulation."""
         heap, limit = self._heap, round(until_ms * 1000)
         play = self._play
         with without_collection():
@@ -95,16 +95,16 @@ class Simulation(Interception):
     # -- faults ---------------------------------------------------------------------------------
 
     def crash(self, id: NodeId, *, disk: Damage = "kept") -> None:
-        """Crash a node. It loses its attributes and timers; `disk` says what happens to its storage.
+        """Crash a node. It loses its attributes and timers; `disk` specifies the damage to its storage.
 
-        ``kept``: it is intact. ``lost``: some of the latest saves since the last ``sync`` are lost.
-        ``torn``: in addition, the first of those is half written. ``wiped``: everything is lost.
+        ``kept``: no damage. ``lost``: some of the latest saves since the last ``sync`` are lost. ``torn``: in
+        addition, the first lost save is half written. ``wiped``: everything is lost.
         """
         if self._members[id].up:
             self._crash(self._members[id], None, disk)
 
     def crash_within(self, id: NodeId, effects: int | None) -> None:
-        """Crash the node in its next handler, after this many effects (sends, saves, ...); None cancels."""
+        """Crash the node after `effects` effects (sends, saves) of its next handler. Pass None to cancel."""
         self._members[id].crash_after = effects
 
     def restart(self, id: NodeId) -> None:
@@ -112,11 +112,11 @@ class Simulation(Interception):
         if not self._members[id].up:
             self.faults["restart"] += 1
             self._members[id].crash_after = None
-            self._disconnect(id, is_within_handler=True)  # FIFO links lose what was sent while it was down
+            self._disconnect(id, is_within_handler=True)  # drop FIFO messages sent while the node was down
             self._boot(id)
 
     def pause(self, id: NodeId) -> None:
-        """Freeze the node until ``resume``. Its messages and timers are queued."""
+        """Freeze the node until ``resume`` is called. Its incoming messages and expired timers are queued."""
         member = self._members[id]
         if member.up and not member.paused:
             member.paused = True
@@ -156,7 +156,7 @@ class Simulation(Interception):
         self._fault("slow", f"{id} takes up to {delay_ms[1]:g} ms")
 
     def set_link(self, *ends: NodeId, **changes: Any) -> None:
-        """Change one direction of a link, or all: ``set_link("n1", "n2", loss=0.1, delay_ms=(5, 9))``."""
+        """Change one directed link or all links: ``set_link("n1", "n2", loss=0.1, delay_ms=(5, 9))``."""
         self.network.set_link(*ends, **changes)
         what = ", ".join(f"{name}={value}" for name, value in changes.items())
         self._fault("link", f"{' → '.join(ends) or 'all links'}: {what}")
@@ -216,7 +216,7 @@ class Simulation(Interception):
     def _should_fire(self, member: Member, name: Any, serial: int) -> bool:
         """Return whether a timer's heap entry should fire. If the timer was postponed, requeue it.
 
-        ``member.timers`` has each timer's current deadline, and ``member.alarms`` has its entry in the heap.
+        ``member.timers`` stores each timer's current deadline, and ``member.alarms`` stores its heap entry.
         Postponing or cancelling a timer leaves that entry in place until it is popped.
         """
         alarm = member.alarms.get(name)

@@ -28,7 +28,7 @@ from labkit.runs.runtime import by_kind
 REPEATABLE = "the same state and event give the same result"
 
 REPEATED, THEN_EACH = 50, 8
-"""Run the first REPEATED transitions of each kind twice, and after that one in every THEN_EACH.
+"""Run the first REPEATED transitions of each kind twice, and then one in every THEN_EACH transitions.
 
 A kind is a node class with a message type, timer or operation. Sampling is enough, because nondeterminism
 usually affects every call of a handler rather than one state in a thousand.
@@ -42,10 +42,10 @@ Within = Callable[[NodeId, Mapping[str, Any]], bool]
 class Edge:
     """A transition from one local state to the local state ``after``.
 
-    ``need`` is the bit of the message that it receives, or 0. ``said`` has the bits of the messages that it
-    sends and the facts that it asserts, and ``facts`` has only the latter. ``cost`` is 1 if it uses up a
-    restart; ``need`` then also has the lowest bit, which is set while restarts remain. ``broken`` is set if
-    the handler raised or was nondeterministic.
+    ``need`` is the bit of the message that it receives, or 0. ``said`` contains the bits of the messages that
+    it sends and the facts that it asserts, and ``facts`` contains only the facts. ``cost`` is 1 if the
+    transition uses up a restart; ``need`` then also includes the lowest bit, which is set while restarts
+    remain. ``broken`` is set if the handler raised an exception or was nondeterministic.
     """
 
     need: int
@@ -61,9 +61,9 @@ class Local:
     """One local state of one member. Its transitions are computed lazily.
 
     ``loops`` are the self-loops, which only send messages or assert facts, and ``edges`` are the others.
-    ``known`` has the bits of the messages tried in this state, and ``heeded`` has the bits of those that had
-    an effect. ``options`` caches the enabled (edges, loops) for each subset of ``heeded``, because many
-    global states have the same subset.
+    ``known`` is the bit set of messages tried in this state, and ``heeded`` is the subset that had an effect.
+    ``options`` caches the enabled (edges, loops) for each subset of ``heeded``, because many global states
+    have the same subset.
     """
 
     __slots__ = ("edges", "heeded", "is_within", "key", "known", "loops", "options", "view")
@@ -145,7 +145,7 @@ class Space:
             self._add(place, local, self._deliveries[bit.bit_length() - 1], bit)
 
     def clash(self, new: int, said: int) -> Violation | None:
-        """Return a violation for the first of the `new` facts that contradicts one in `said`, or None."""
+        """Return a violation if a fact in the bit set `new` contradicts a fact in `said`, or else None."""
         while new:
             bit = new & -new
             new ^= bit
@@ -258,7 +258,7 @@ class Space:
 def _enabled(local: Local, heard: int) -> tuple[list[Edge], list[Edge]]:
     """Return the (edges, self-loops) of `local` that the messages in the bit set `heard` enable.
 
-    A self-loop is left out if earlier ones already produce all of its messages and facts.
+    A self-loop is omitted if earlier self-loops already produce all of its messages and facts.
     """
     missing, loops, said = local.heeded ^ heard, [], 0
     for edge in local.loops:
@@ -269,7 +269,7 @@ def _enabled(local: Local, heard: int) -> tuple[list[Edge], list[Edge]]:
 
 
 def _row(id: NodeId, effect: Effect) -> tuple[Any, ...] | None:
-    """Convert an effect to a trace row, for deriving facts. Only sends, saves and responses have one."""
+    """Convert a send, save or response to a trace row, for deriving facts. Return None for other effects."""
     kind = effect[0]
     if kind == "send":
         return None, "send", id, effect[1], effect[2], 0

@@ -25,7 +25,8 @@ WORD_MAX = 16
 class Subjects:
     """The nodes, operations and values that a failure concerns.
 
-    They come from the violation's ``about`` or, if that is empty, from the text of its message.
+    They come from the violation's ``about`` field. If that field is empty, they are parsed from the
+    violation's message.
     """
 
     def __init__(self, run: Runtime, violation: Violation) -> None:
@@ -69,7 +70,10 @@ class Subjects:
         return self._known[id(value)][1]
 
     def held_in(self, state: Mapping[str, Any]) -> dict[str, frozenset[Any]]:
-        """Map each attribute to the subject values in it. Skip ints, which are usually unrelated counters."""
+        """Map each attribute name to the subject values that the attribute contains.
+
+        Integer attributes are skipped, because they are usually unrelated counters.
+        """
         found = ((name, self.within(value)) for name, value in state.items() if type(value) is not int)
         return {name: values for name, values in found if values}
 

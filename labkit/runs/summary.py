@@ -1,6 +1,7 @@
-"""Describe a failed simulation: selected steps, where progress stopped, and the final state.
+"""Describe a failed simulation: selected steps, the point at which progress stopped, and the final state.
 
-An ``Excerpt`` selects the steps. Its *subject values* are those that the failure is about, such as a key.
+An ``Excerpt`` selects the steps. Its *subject values* are the values that the failure is about, such as a
+key.
 """
 
 from __future__ import annotations
@@ -171,7 +172,7 @@ def state_lines(run: ScriptedSimulation, excerpt: Excerpt, final: dict[str, Stat
 
 
 def _attribute(name: str, value: Any, excerpt: Excerpt) -> str:
-    """Format an attribute. For a map, show only the entry that holds a value the failure is about."""
+    """Format an attribute. For a map that contains a subject value, show only the first matching entry."""
     for key, item in (as_map(value) or {}).items():
         if excerpt.subjects.within((key, item)):
             return f"{name}[{brief(key, 24)}] = {brief(item)}"

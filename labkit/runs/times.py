@@ -2,7 +2,7 @@
 
 Each message's delay must be within the range of the timed run, each timer must fire within its delay range,
 and a pending timer must not be overdue when its node takes a step. These are difference constraints of the
-form t(b) >= t(a) + w. They are unsatisfiable exactly if their graph has a cycle of positive weight, which
+form t(b) >= t(a) + w. They are unsatisfiable if and only if their graph has a cycle of positive weight, which
 Bellman-Ford detects (Cormen et al., "Difference constraints and shortest paths").
 """
 
@@ -21,9 +21,10 @@ Constraint = tuple[int, int, int]
 class Pace(NamedTuple):
     """The timing bounds of a run: its range of message delays, and how early or late its timers fired.
 
-    ``gap_us`` is the shortest time between the end of a client's operation and its next one. ``links`` has
-    (source, destination, min, max) for each link used, covering both configured and observed delays. If the
-    run was ``lossless``, a schedule must end before any undelivered message exceeds its maximum delay.
+    ``gap_us`` is the shortest time between the end of a client's operation and the start of its next
+    operation. ``links`` contains (source, destination, min, max) for each link used, covering both configured
+    and observed delays. If the run was ``lossless``, a schedule must end before any undelivered message
+    exceeds its maximum delay.
     """
 
     least_us: int
@@ -36,7 +37,7 @@ class Pace(NamedTuple):
 
 
 def pace_of(trace: Trace, channels: Mapping[tuple[str, str], Channel] | None = None) -> Pace:
-    """Measure a run's timing bounds. Slow links, clock drift and pauses can exceed the configured ones."""
+    """Measure a run's timing bounds, which slow links, clock drift and pauses can widen."""
     configured = (channels or {}).items()
     links = {ends: (one.least_us, one.tail_us if one.tail else one.most_us) for ends, one in configured}
     sent: dict[tuple[Any, int], int] = {}

@@ -1,4 +1,4 @@
-"""Record the steps of a timed run, with their causal links and the node's state after each.
+"""Record the steps of a timed run, with their causal links and the node's state after each step.
 
 Runs are deterministic, so states are only recorded when a failed run is repeated.
 """
@@ -80,11 +80,11 @@ class _Recorder:
 class RunStep:
     """One handler call. `number` counts from 1, and `row` is its index in the trace.
 
-    `cause` is the step that sent its message or set its timer, and `previous` is the node's step before it.
-    `intended` lists all effects (sends, saves, ...) that the handler returned; if the node crashed in this
-    step, only the first `cut` were applied. `after` has the node's attributes after the step, or is empty if
-    they were not recorded. `deliveries` and `timeouts` are the steps that this one caused, and `lost` has the
-    drop events of its messages that never arrived.
+    `cause` is the step that sent its message or set its timer, and `previous` is the same node's preceding
+    step. `intended` lists all effects (sends, saves, ...) that the handler returned; if the node crashed in
+    this step, only the first `cut` effects were applied. `after` contains the node's attributes after the
+    step, or is empty if they were not recorded. `deliveries` and `timeouts` are the steps that this step
+    caused, and `lost` lists the drop events of its messages that never arrived.
     """
 
     number: int
@@ -108,7 +108,7 @@ class RunStep:
 
     @property
     def before(self) -> State:
-        """The node's attributes before the step. For a restart, those before the crash."""
+        """The node's attributes before the step or, if the step is a restart, before the crash."""
         return self.previous.after if self.previous else {}
 
     @property

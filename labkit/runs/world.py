@@ -5,8 +5,8 @@ restart are one step, because for safety a node that is down is equivalent to a 
 *loose matching*: it delivers the recorded message if that is in flight, and otherwise the newest one of the
 same type on the same channel. This lets a schedule be shrunk, or replayed on changed code.
 
-On FIFO links, only the oldest message may be delivered. With `gaps`, which is used to replay a timed run that
-lost messages, a later one may be delivered instead, and those before it are then lost.
+On FIFO links, only the oldest message may be delivered. If `gaps` is true, a later message may be delivered
+instead, and the earlier messages are then lost. This option is used to replay a timed run that lost messages.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ The first three fields identify it, so sorting never compares the messages thems
 
 
 def _oldest(deliveries: list[Option]) -> list[Option]:
-    """Return the first delivery of each link."""
+    """Return the delivery of the oldest message on each link."""
     return [next(queue) for _, queue in groupby(deliveries, key=itemgetter(1, 2))]
 
 
@@ -96,7 +96,7 @@ class World(Runtime):
         return "deliver", link[1], link[0], self._delivered[link][place][4]
 
     def options(self, *, timers: bool = True) -> list[Option]:
-        """Return the enabled deliveries, invocations and (if `timers`) timers, in a deterministic order."""
+        """Return the enabled events in a deterministic order. Include timers only if `timers` is true."""
         deliveries = _oldest(self._deliveries) if self.system.fifo else self._deliveries
         if not (timers or self._free):
             return deliveries.copy()

@@ -19,7 +19,7 @@ ANSWER = """async code => {
 
 
 def write_notebook(path: Path, *sources: str) -> None:
-    """Write a notebook that has only code cells."""
+    """Write a notebook that contains only code cells."""
     cells = [nbformat.v4.new_code_cell(source) for source in sources]
     kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
     notebook = nbformat.v4.new_notebook(cells=cells, metadata={"kernelspec": kernel})

@@ -11,7 +11,7 @@ UNWANTED = shutil.ignore_patterns(".ipynb_checkpoints", "__pycache__", ".labkit"
 
 
 def copy_course(folder: Path) -> Path:
-    """Copy a student's files, without saved answers, into `folder`. Return the copy's labs folder."""
+    """Copy the student-facing course files into `folder`, without saved answers. Return the labs folder."""
     (folder / "labs").mkdir()
     for name in ("labs", "datasets"):
         if (ROOT / name).is_dir():

@@ -1,4 +1,4 @@
-"""Checks on the page of an executed notebook: every output is displayed, and no figure is blank."""
+"""Rendering checks for an executed notebook: every output is displayed, and no figure is blank."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from playwright.sync_api import Page, TimeoutError
 
 INK = 0.01
-"""The minimum fraction of an image that must differ from its background. An axis alone exceeds it."""
+"""The minimum fraction of an image's pixels that must differ from the background. One axis is enough."""
 # Returns a message for each badly rendered output. Marks each figure's largest image with `data-judged`.
 FAULTS = """() => {
   const faults = [];
@@ -81,7 +81,7 @@ def set_theme(page: Page, theme: str) -> None:
 
 
 def faults(page: Page, patience_s: float = 30) -> list[str]:
-    """Return the open notebook's rendering problems, waiting up to `patience_s` for it to render."""
+    """Return the open notebook's rendering problems. Allow up to `patience_s` seconds for rendering."""
     try:
         page.wait_for_function(f"() => ({FAULTS})().length === 0", timeout=patience_s * 1000, polling=100)
     except TimeoutError:

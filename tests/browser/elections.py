@@ -48,7 +48,7 @@ class Done:
 
 
 class Elected(Node):
-    """A server that takes part in elections, and sends its whole log to its peers while it leads."""
+    """A server that takes part in elections, and sends its whole log to its peers while it is the leader."""
 
     def on_start(self) -> None:
         self.current_term = self.storage.get("current_term", 0)
@@ -141,7 +141,7 @@ class Asker(Client):
 
 
 def cluster(nodes: int = 5, calls: int = 200, seed: int = 4, **link: float) -> Simulation:
-    """Return a simulation that has not started yet, with two clients that append."""
+    """Return a simulation that has not started yet, with two clients that append to the log."""
     work = {c: [("put", "x", f"{c}{n}") for n in range(calls)] for c in ("c1", "c2")}
     system = System.of(nodes, "Elected", client="Asker", workload=work, gap_ms=120)
     program = LocalProgram.of(Elected, Asker)

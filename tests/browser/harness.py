@@ -6,9 +6,9 @@
         notebook.errors(), notebook.foreign_requests, notebook.console_errors
         notebook.screenshots(out)
 
-The server has empty folders for configuration, data and state, so the user's own settings have no effect.
-It starts the same way as under ``labkit lab``, so it has the course's settings. JupyterLab may save a
-notebook at any time, so always give it a copy.
+The server has empty folders for configuration, data and state, so the user's own settings have no effect. It
+starts the same way as under ``labkit lab``, so it uses the course settings. JupyterLab may save a notebook at
+any time, so always open a copy of the notebook.
 
 The harness only collects observations; the tests make the assertions.
 """
@@ -47,7 +47,8 @@ TOKEN = "labkit-browser-tests"
 READY_S = 60
 START = "import sys; from labkit.command.server import Path, start; start(Path(sys.argv[1]), sys.argv[2:])"
 PAGE_HEIGHT, PAGE_OVERLAP = 1400, 40
-# Returns the pixels from the top of `element` to the end of the last cell, or 1e6 until that cell renders.
+# Returns the distance in pixels from the top of `element` to the end of the last cell, or 1e6 if that cell
+# has not been rendered yet.
 LEFT_BELOW = """element => {
   const last = jupyterapp.shell.currentWidget.content.widgets.at(-1).node;
   const top = element.getBoundingClientRect().top;
@@ -64,7 +65,7 @@ OPEN = """async ([path, id]) => {
   await jupyterapp.commands.execute('docmanager:open', {path, kernelPreference: {id}});
 }"""
 CHROMIUM = shutil.which("chromium-headless-shell") or shutil.which("chromium")
-"""The browser's path. The headless shell is preferred: it renders alike, without drawing a browser window."""
+"""The browser's path. The headless shell is preferred because it renders the same pages without a window."""
 CHROMIUM_ARGS = [
     *("--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run"),
     *("--disable-background-networking", "--disable-component-update", "--disable-sync"),
@@ -99,7 +100,7 @@ class Notebook:
     console_errors: list[str] = field(default_factory=list)
 
     def turn_to(self, path: str) -> Notebook:
-        """Open another notebook in this page, for viewing only: it reuses the previous notebook's kernel."""
+        """Open another notebook in this page. Use it only for viewing, as the previous kernel is reused."""
         kernel = self.page.evaluate(LEAVE)
         self.path = path
         self.foreign_requests.clear()
@@ -109,7 +110,7 @@ class Notebook:
         return self
 
     def run_all(self, timeout_s: float = 300) -> bool:
-        """Run all cells. Return False if a cell raised an exception, so that the rest did not run."""
+        """Run all cells. Return False if an exception in a cell stopped the run."""
         self.page.set_default_timeout(timeout_s * 1000)
         ran = self.page.evaluate("() => jupyterapp.commands.execute('notebook:run-all-cells')")
         self._settle()
@@ -199,7 +200,7 @@ def _free_port() -> int:
 
 
 def _environment(home: Path, settings: Settings) -> dict[str, str]:
-    """Return an environment in which the server sees these settings, and none of the user's files."""
+    """Return environment variables that make the server use `settings` and ignore the user's own files."""
     folders = {
         "JUPYTER_CONFIG_DIR": home / "config",
         "JUPYTER_DATA_DIR": home / "data",
@@ -283,7 +284,7 @@ def chromium() -> Iterator[Browser]:
 
 
 def open_notebook(browser: Browser, lab: Lab, path: str, width: int = 1280) -> Notebook:
-    """Open a notebook by its path below the server's root, and wait for its kernel."""
+    """Open the notebook at `path`, relative to the server's root, and wait until its kernel is idle."""
     page = browser.new_page(viewport={"width": width, "height": PAGE_HEIGHT})
     page.set_default_timeout(READY_S * 1000)
     notebook = Notebook(page, lab, path)

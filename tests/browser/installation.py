@@ -1,4 +1,4 @@
-"""Install the built package in a new environment, and start JupyterLab with its ``labkit lab``."""
+"""Install the built package in a new environment, and start JupyterLab from it with ``labkit lab``."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def install(folder, source=wheel):
 
 @contextmanager
 def labkit_lab(environment, folder, **variables):
-    """Run ``labkit lab`` in `folder`, with these environment variables, until the block ends."""
+    """Run ``labkit lab`` in `folder`, with `variables` added to its environment, until the block ends."""
     port = harness._free_port()
     with TemporaryDirectory(prefix="jupyter-") as temporary:
         home, shared = Path(temporary), Path(sys.prefix, "share", "jupyter")

@@ -31,7 +31,7 @@ def arguments() -> argparse.Namespace:
 
 
 def complaints(notebook: Notebook) -> list[str]:
-    """Return all problems that occurred in the page."""
+    """Return the notebook's cell errors, requests to other hosts and browser console errors."""
     return [
         *notebook.errors(),
         *(f"request to another host: {url}" for url in notebook.foreign_requests),

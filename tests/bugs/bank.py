@@ -1,7 +1,7 @@
 """The catalogue of seeded bugs: each protocol's test systems, invariants, bugs and equivalent mutants.
 
-`Protocol` in rules.py describes the fields. A `Stage` is an intermediate goal that guides the model checker,
-with the nodes that may act to reach it. `cuts` are crashes in the middle of a handler.
+`Protocol` in rules.py describes the fields. A `Stage` guides the model checker: it specifies an intermediate
+goal and the nodes that may take steps to reach that goal. `cuts` are crashes in the middle of a handler.
 """
 
 from __future__ import annotations
@@ -42,7 +42,10 @@ FIGURE_8 = (
     Stage(leads("n1", term=3), ("n1", "n3")),
     Stage(lambda views: views["n3"]["log"] == views["n1"]["log"], ("n1", "n3")),
 )
-"""Stages for Raft's section 5.4.2: an older term's entry reaches a majority, but can still be overwritten."""
+"""Search stages for section 5.4.2 of the Raft paper.
+
+An entry from an older term reaches a majority, but can still be overwritten.
+"""
 
 
 RAFT = Protocol(
@@ -86,7 +89,10 @@ RAFT_OF_FIVE = Protocol(
         "small": Small(System.of(5, "Raft"), Walk(steps_max=60, duplicates=True), Bounds(states_max=20_000)),
     },
 )
-"""Raft on five nodes, for the double-counted vote. With three, one peer's vote completes a majority."""
+"""Raft on five nodes, to expose `counts_a_vote_twice`.
+
+With three nodes, the bug is harmless because one peer's vote already completes a majority.
+"""
 
 ONE_BEHIND = (
     Stage(leads("n1", term=1), ("n1", "n2")),
@@ -94,7 +100,7 @@ ONE_BEHIND = (
     Stage(leads("n2", term=2), ("n1", "n2")),
     Stage(length("n2", 2), ("n2", "c1")),
 )
-"""Stages for Raft's section 5.3: a new leader has two entries, and the follower n3 has neither."""
+"""Search stages for section 5.3 of the Raft paper: a new leader has two entries that follower n3 lacks."""
 
 RAFT_WITH_ONE_BEHIND = Protocol(
     raft,

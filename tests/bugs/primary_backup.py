@@ -2,9 +2,9 @@
 
 Based on the MIT 6.824 lab and Alsberg & Day 1976.
 
-The view server ``v`` assigns the primary and the backup. When it suspects a failure, it changes the view,
-but only after the current primary has brought its backup up to date. Clients append unique values. Not
-implemented: more than two servers, reads.
+The view server ``v`` assigns the primary and the backup. When the view server suspects a failure, it changes
+the view, but only after the current primary has brought its backup up to date. Clients append unique values.
+Not implemented: more than two servers, reads.
 """
 
 from __future__ import annotations

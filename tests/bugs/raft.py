@@ -2,8 +2,9 @@
 
 Based on Ongaro & Ousterhout 2014, figure 2.
 
-Clients append unique commands, and each response has the log index. ``BUG`` names the one broken condition;
-"" selects the correct version. Not implemented: snapshots, membership changes, reads.
+Clients append unique commands, and each response contains the command's log index. ``BUG`` names the seeded
+bug to enable; the empty string selects the correct version. Not implemented: snapshots, membership changes,
+reads.
 """
 
 from __future__ import annotations
@@ -185,7 +186,8 @@ class Raft(Node):
         if self.role != "leader":
             return
         self.asked[command] = client
-        # Append a retried command again in a new term: older entries commit only with a current one.
+        # Append a retried command again in a new term, because entries from older terms are committed only
+        # together with an entry from the current term.
         if Entry(self.term, command) not in self.log[-8:]:
             self.log = (*self.log, Entry(self.term, command))
             if self.BUG == "answers_before_replicating":

@@ -22,8 +22,9 @@ from labkit.nodes.system import System
 class Protocol:
     """A protocol, its named bugs, and the settings for checking it.
 
-    ``equivalent`` maps mutants that violate nothing to the reason. ``beyond`` does the same for mutants that
-    a search with the budget of a student's check can miss. ``more`` has keyword arguments for ``portfolio``.
+    ``equivalent`` maps each mutant that violates no property to an explanation. ``beyond`` maps each mutant
+    that a student-facing check can miss, given its search budget, to an explanation. ``more`` contains
+    keyword arguments for ``portfolio``.
     """
 
     module: ModuleType
@@ -38,7 +39,7 @@ class Protocol:
         return self.module.__name__.rpartition(".")[2]
 
     def program(self, bug: str = "", *, facts: str = "own") -> LocalProgram:
-        """Return the protocol's program with `bug` enabled, or the correct program for "".
+        """Return the protocol's program with `bug` enabled, or the correct program if `bug` is empty.
 
         `facts` selects the facts that nodes report: their real ones ("own"), "none", or made-up ones that
         never conflict ("false").

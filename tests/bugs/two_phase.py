@@ -118,7 +118,7 @@ class Participant(Node):
                 super().on_message(source, message)
 
     def wonder(self):
-        """Set the timer after which this participant asks the coordinator for the decision."""
+        """Start the timer that makes this participant ask the coordinator for the decision."""
         if self.BUG != "never_asks":
             self.set_timer("outcome", 80, 160)
 

@@ -25,7 +25,7 @@ class Got:
 
 
 class Ring(Node):
-    """n1 sends n2 a message at the start. Subclasses define the message and how n2 handles it."""
+    """A base class in which n1 sends n2 a message at startup. Subclasses vary the message and handler."""
 
     def on_start(self) -> None:
         self.seen: tuple[Any, ...] = ()
@@ -137,7 +137,7 @@ class Unknown(Ring):
 
 
 class Memory(Ring):
-    """Saved state survives a crash; attributes and timers do not."""
+    """Tests that saved state survives a crash, and that attributes and timers do not."""
 
     def begin(self) -> None:
         self.kept = self.storage.get("kept", 0) + 1
@@ -152,7 +152,7 @@ class Memory(Ring):
 
 
 class Halfway(Ring):
-    """Saves, then sends. After a crash between the two, the state is saved but nothing was sent."""
+    """Saves its state and then sends a message. A crash between these steps loses only the message."""
 
     def on_start(self) -> None:
         self.seen = ()
@@ -166,7 +166,7 @@ class Halfway(Ring):
 
 
 class Hasty(Halfway):
-    """Sends, then saves. After a crash between the two, the message was sent but nothing is saved."""
+    """Sends a message and then saves its state. A crash between these steps loses only the save."""
 
     def on_timer(self, name: Any) -> None:
         self.send("n2", Put(1))

@@ -36,8 +36,8 @@ class Scenario:
 
     If ``restart`` names a node, that node is then restarted, and the run continues until ``again`` holds.
 
-    ``cut`` crashes n1 after that many effects (sends or saves) of its first timer handler, and restarts it.
-    If ``broken`` is set, the run must end with a violation whose message contains that text.
+    ``cut`` crashes n1 after the given number of effects (sends or saves) of its first timer handler, and then
+    restarts n1. If ``broken`` is set, the run must end with a violation whose message contains that text.
     """
 
     role: type[Node]

@@ -1,4 +1,4 @@
-"""Small programs as source text, which must behave the same in the grader's process and in a separate one."""
+"""Source code of small programs that must behave identically inside and outside the grader's process."""
 
 from __future__ import annotations
 

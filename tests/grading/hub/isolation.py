@@ -7,7 +7,7 @@ import re
 from tests.grading.hub.private_machine import HOMES
 
 LOOPBACK = {"0100007F", "00000000000000000000000001000000", "0000000000000000FFFF00000100007F"}
-"""127.0.0.1, ::1 and ::ffff:127.0.0.1, as /proc writes them."""
+"""127.0.0.1, ::1 and ::ffff:127.0.0.1 in the hexadecimal format used by /proc."""
 ASK_RAY = """
 import subprocess, sys
 def ask_ray(port):

@@ -5,7 +5,8 @@ Home directories are in /srv/home, because the repository may be in /home. The m
 on a pipe from pytest, so the machine shuts down even if pytest is killed.
 
 The host's cgroups are hidden unless a test passes `with_cgroups`. Commands then run in a new child of the
-test's cgroup, with a memory limit. That needs cgroup v1: v2 would require moving other processes.
+test's cgroup, with a memory limit. This option requires cgroup v1, because v2 would require moving other
+processes.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ MEMORY_CAP = 6 * 2**30
 
 
 def lacking() -> str:
-    """Return the reason why this host cannot run a private machine, or "" if it can."""
+    """Return the reason why this host cannot run the disposable test machine, or "" if it can."""
     if sys.platform != "linux" or os.geteuid() != 0:
         return "needs root on Linux, to create accounts in a private namespace"
     tools = ("unshare", "nsenter", "setpriv", "mount", "useradd")
@@ -86,7 +87,10 @@ class Machine:
         return Path(f"/proc/{self.init}/root{inside}")
 
     def enter(self, *, online: bool = False) -> list[str]:
-        """Return the prefix that runs a command in the machine, with only loopback unless `online`."""
+        """Return the command prefix for running a command inside the machine.
+
+        The command has only a loopback network unless `online` is true.
+        """
         join = ["sh", "-c", JOIN, "sh", *map(str, self.cgroups.values()), "--"]
         return [*join, "nsenter", f"--target={self.init}", "--mount", "--pid", *([] if online else ["--net"])]
 
@@ -137,7 +141,7 @@ def environment() -> dict[str, str]:
 def own_cgroup(wanted: bool) -> Iterator[dict[str, Path]]:
     """Create a temporary child of this process's v1 cgroup, and yield its folder for each controller.
 
-    Yield {} if `wanted` is false or the host does not allow it.
+    Yield {} if `wanted` is false or the host does not allow creating the cgroup.
     """
     group, name = {}, f"labkit-test-{uuid.uuid4().hex}"
     with suppress(cgroups.CgroupError, OSError):

@@ -18,7 +18,7 @@ ELECT = 'await cluster.until(lambda: all_follow(cluster, "{}", {}))'
 
 
 def check_runaway_among_clusters(machine, students, folder):
-    """Check that an out-of-memory kill of one student's kernel leaves another's cluster running.
+    """Check that an out-of-memory kill of one student's kernel leaves another student's cluster running.
 
     Both students must have lab 00 open.
     """
@@ -35,7 +35,7 @@ def check_runaway_among_clusters(machine, students, folder):
 
 
 def check_runaway(machine, student, folder):
-    """Check that the student sees why a process was killed, and keeps their server."""
+    """Check that the student sees why a process was killed, and that their Jupyter server keeps running."""
     (server,) = (one for one in _long_lived(machine, student) if "labkit-singleuser" in one.command)
     output = student.run_cell(IN_A_CHILD)
     assert (NOTICE in output, "-9" in output) == (True, True), output

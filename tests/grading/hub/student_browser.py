@@ -100,7 +100,7 @@ class Student:
         self.page.goto(f"{self.url}/hub/spawn", wait_until="commit")
 
     def first_page(self) -> str:
-        """Wait for JupyterLab to load, and return the text of the Markdown page that it opens with."""
+        """Wait for JupyterLab to load, and return the text of its initial Markdown page."""
         viewer = self.page.locator(".jp-MarkdownViewer:visible")
         viewer.locator("h1").wait_for()
         self._call("async () => { await jupyterapp.restored }")
@@ -148,7 +148,7 @@ class Student:
         self._call(START_CELL, source)
 
     def finish_cell(self) -> str:
-        """Wait for the cell from ``start_cell``, delete it, and return its text output."""
+        """Wait for the cell created by ``start_cell`` to finish, delete it, and return its text output."""
         return self._call(FINISH_CELL)
 
     def run_cell(self, source: str) -> str:

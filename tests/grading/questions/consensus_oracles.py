@@ -28,7 +28,7 @@ def drawn_history(drawing):
 
 
 def has_legal_order(history, required, order=()):
-    """Return whether the prefix `order` extends to a total order in which reads return the latest write.
+    """Return whether `order` can be extended to a total order in which reads return the latest write.
 
     For each pair (a, b) in `required`, a must come before b.
     """
@@ -110,7 +110,7 @@ def paxos_proposer(page):
 
 
 def drawn_logs(page):
-    """Each server's log, as a list of (index, term)."""
+    """Return each server's log, read from the figure, as a list of (index, term) pairs."""
     (drawing,) = page.drawings
     logs = {f"S{number}": [] for number in range(1, 6)}
     for left, right, y in sorted(drawing.boxes()):
@@ -125,7 +125,7 @@ def drawn_logs(page):
 
 
 def voters(logs, candidate):
-    """Return the servers that would grant their vote, by section 5.4.1 of the Raft paper."""
+    """Return the servers that would vote for `candidate`, according to section 5.4.1 of the Raft paper."""
     index, term = logs[candidate][-1]
     return {s for s, log in logs.items() if term > log[-1][1] or (term == log[-1][1] and index >= len(log))}
 
@@ -193,7 +193,7 @@ def client_sessions(page):
 
 @cache
 def byzantine_sizes(n):
-    """Return the most Byzantine faults that n replicas tolerate, and the smallest safe quorum for them."""
+    """Return the maximum number of Byzantine faults for `n` replicas, and the smallest safe quorum size."""
 
     def overlap(size):
         return len(set(range(size)) & set(range(n - size, n)))

@@ -42,7 +42,7 @@ def hash_ring(page):
 
 @cache
 def commit_states():
-    """Every reachable (decision, participants' records) of two-phase commit with three participants."""
+    """Return every reachable (decision, participant records) state of 2PC with three participants."""
     states, pending = set(), [("undecided", ("no record",) * 3)]
     while pending:
         decision, records = state = pending.pop()

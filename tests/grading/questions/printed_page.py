@@ -12,7 +12,10 @@ def typed(text):
 
 
 def find(pattern, text):
-    """The groups of the pattern's first match, or its only group. Numbers become integers."""
+    """Return the groups of the first match of `pattern` in `text`, with numbers converted to integers.
+
+    If the pattern has only one group, return that group instead of a tuple.
+    """
     match = re.search(pattern, text)
     assert match, f"{pattern!r} is not in {text!r}"
     groups = tuple(map(typed, match.groups()))
@@ -20,7 +23,7 @@ def find(pattern, text):
 
 
 def only(values):
-    """Assert that all values are equal, and return that value. Otherwise the question is ambiguous."""
+    """Assert that all values are equal, and return that value. A mismatch means an ambiguous question."""
     distinct = set(values)
     assert len(distinct) == 1, f"expected one possible answer, found {distinct}"
     return distinct.pop()
@@ -61,7 +64,7 @@ class Drawing:
         return min(fitting, key=lambda label: dist(label[1:], point))[0]
 
     def boxes(self):
-        """(left, right, vertical centre) of each outlined rectangle."""
+        """Return the (left, right, vertical centre) of each outlined rectangle."""
         sizes = [
             [float(e.get(name)) for name in ("x", "y", "width", "height")]
             for e in self._all("rect")
@@ -73,7 +76,7 @@ class Drawing:
         return [(float(e.get("cx")), float(e.get("cy"))) for e in self._all("circle")]
 
     def arrows(self):
-        """(tail, head) of each black line that ends in an arrowhead."""
+        """Return the (tail, head) points of each black line that ends in an arrowhead."""
         heads = {tuple(map(float, e.get("points").split()[0].split(","))) for e in self._all("polygon")}
         lines = [re.findall(r"[\d.]+", e.get("d")) for e in self._all("path") if e.get("stroke") == "black"]
         ends = [((float(a), float(b)), (float(c), float(d))) for a, b, c, d in lines]

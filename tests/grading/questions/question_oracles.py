@@ -1,8 +1,8 @@
 """Test oracles: an independent solver for every kind of generated exam question.
 
-A solver takes a `printed_page.Page` and returns one answer per subquestion, with a set for "choose all that
-apply". Solvers work from the definitions, by brute force where possible, and share no code with the question
-generators. Their assertions reject a question that is impossible or ambiguous.
+A solver takes a `printed_page.Page` and returns one answer per subquestion, using a set for a "choose all
+that apply" subquestion. Solvers work from the definitions, by brute force where possible, and share no code
+with the question generators. Their assertions reject a question that is impossible or ambiguous.
 """
 
 from tests.grading.questions import consensus_oracles, data_oracles, replication_oracles, storage_oracles

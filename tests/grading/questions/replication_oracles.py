@@ -8,7 +8,7 @@ from tests.grading.questions.printed_page import find, only
 
 
 def closure(edges):
-    """The transitive closure of an acyclic relation."""
+    """Return the transitive closure of an acyclic relation."""
     pairs = set(edges)
     while longer := {(a, d) for a, b in pairs for c, d in pairs if b == c} - pairs:
         pairs |= longer
@@ -36,7 +36,7 @@ def rpc_retries(page):
 
 
 def space_time(page):
-    """Each process's events, the messages by name, and the happened-before relation."""
+    """Return each process's events, the messages by name, and the happened-before relation."""
     (drawing,) = page.drawings
     processes = {"P1": [], "P2": [], "P3": []}
     for centre in sorted(drawing.circles()):
@@ -198,7 +198,7 @@ def or_set_merge(page):
     initial = re.findall(r"(\w+) \(tag \d+\)", page.text)
 
     def elements(updates):
-        """Return the OR-set's elements: those that have an add which no remove has observed."""
+        """Return the OR-set's elements. Each has at least one add operation that no removal has observed."""
         adds = [(0, name) for name in initial] + [(u[0], u[3]) for u in updates if u[2] == "adds"]
         removes = [(name, past | {0}) for _, _, verb, name, past in updates if verb == "removes"]
         return {name for step, name in adds if not any(name == n and step in past for n, past in removes)}
