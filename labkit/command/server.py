@@ -1,4 +1,4 @@
-"""Start JupyterLab on the first page of a course folder."""
+"""Start JupyterLab in a course folder, and open the course's start page."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ ENVIRONMENT = {
 }
 FIRST_PAGE = "README.md"
 SETTINGS = Path(__file__).with_name("jupyter_settings")
-"""A Jupyter config directory that only the server started here reads (docs/jupyter.md)."""
+"""A Jupyter config directory that only servers started by labkit read (docs/jupyter.md)."""
 ROOT_DIR, DEFAULT_URL = "--ServerApp.root_dir", "--LabApp.default_url"
 ALIASES = {"--notebook-dir": ROOT_DIR}
 
@@ -35,7 +35,7 @@ def start(labs: Path, options: Sequence[str]) -> int:
     # The end of the search path has the lowest priority, so the user's config files win.  JUPYTER_CONFIG_PATH
     # would have the highest priority, and kernels and terminals would inherit it.
     SYSTEM_CONFIG_PATH.append(str(SETTINGS))
-    # JupyterLab rejects an option that is given twice, so the user's options replace ours.
+    # JupyterLab rejects an option that is given twice, so the user's options replace the defaults.
     given = {_option_name(option) for option in options}
     defaults = [argument for argument in arguments(labs) if _option_name(argument) not in given]
     LabApp.launch_instance([*defaults, *options])
@@ -43,14 +43,17 @@ def start(labs: Path, options: Sequence[str]) -> int:
 
 
 def arguments(labs: Path) -> list[str]:
-    """Return JupyterLab's default arguments: the root folder, the first page, and --allow-root for root."""
+    """Return JupyterLab's default arguments, which set the root folder and the start page.
+
+    Add ``--allow-root`` if the current user is root.
+    """
     is_root = hasattr(os, "getuid") and os.getuid() == 0
     first = [f"{ROOT_DIR}={labs}", f"{DEFAULT_URL}=/lab/tree/{FIRST_PAGE}"]
     return [*first, *(["--allow-root"] if is_root else [])]
 
 
 def _require_runtime_folder() -> None:
-    """Fail early if Jupyter cannot write its connection files in the home folder, which would crash it."""
+    """Raise CourseError if the folder for connection files is not writable, since Jupyter would crash."""
     from jupyter_core.paths import jupyter_runtime_dir
 
     folder = Path(jupyter_runtime_dir())

@@ -56,7 +56,7 @@ def main() -> int:
 
 
 def shorten_runtime_folder() -> None:
-    """Switch to a short, private runtime folder if Jupyter's would make Unix socket paths too long."""
+    """Switch to a short, private runtime folder if the default would make Unix socket paths too long."""
     from jupyter_core.paths import jupyter_runtime_dir
 
     if len(os.fsencode(jupyter_runtime_dir())) > RUNTIME_BYTES_MAX:
@@ -64,9 +64,9 @@ def shorten_runtime_folder() -> None:
 
 
 def prepare(folder: Path) -> Path:
-    """Copy or update the course in `folder`, and return the page to open first.
+    """Create or update the student's copy of the course in `folder`, and return the page to open first.
 
-    A failed update does not stop the server: the student may need it to free disk space.
+    The server starts even if the update fails, because the student may need the server to free disk space.
     """
     notices: list[Notice] = []
     try:
@@ -98,13 +98,17 @@ def prepare(folder: Path) -> Path:
 
 
 def root_for(page: Path, configured: str) -> Path:
-    """The server's root: the hub's ``notebook_dir`` if the page is inside it, else the page's folder."""
+    """Return the server's root folder.
+
+    Use `configured`, the hub's ``notebook_dir`` setting, if it contains `page`. Otherwise use the page's
+    parent folder.
+    """
     root = Path(configured).expanduser()
     return root if configured and page.is_relative_to(root) else page.parent
 
 
 def _page(notices: Sequence[Notice], *, has_course: bool) -> bytes:
-    """The messages as Markdown, with their punctuation escaped."""
+    """Render the notices as a Markdown page, escaping any Markdown syntax in their text."""
     items = ["- " + re.sub(r"([\\`*_<>\[\]&~])", r"\\\1", " ".join(one.text.split())) for one in notices]
     title = f"Course update of {time.strftime('%Y-%m-%d')}" if has_course else "The course is not available"
     end = f"[Continue to the course]({FIRST_PAGE})" if has_course else "Files saved here will be lost."

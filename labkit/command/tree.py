@@ -1,4 +1,4 @@
-"""Backward-compatible re-exports of the folder update in ``labkit.command.update``."""
+"""Re-export names from ``labkit.command.update`` for backward compatibility."""
 
 from labkit.command.update.folder import UNWANTED, lay, learners_files, renew
 

@@ -93,7 +93,10 @@ def _check_converging(found: ReadsFrom) -> None:
 
 
 def _force(order: Order, read: Operation, found: ReadsFrom) -> int:
-    """Order the writes that precede `read` before the write it returned. Return the number of new edges."""
+    """Add edges to the write that `read` observed from the other writes to its key that precede `read`.
+
+    Return the number of new edges.
+    """
     write = found.writer[read.id]
     new = 0
     for known in order.last_writes(read):

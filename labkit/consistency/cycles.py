@@ -1,8 +1,8 @@
-"""Dependencies between transactions, and the cycles that they form (`circle` in identifiers).
+"""Dependencies between transactions, and dependency cycles. Identifiers call a cycle a `circle`.
 
-A dependency says that one transaction must be serialized before another (Adya 1999, chapter 3). ``ww``: the
-second overwrote the first's write. ``wr``: the second read the first's write. ``rw`` (an anti-dependency):
-the first did not see the second's write. ``time``: the first completed before the second was invoked.
+A dependency says that transaction T1 must be serialized before transaction T2 (Adya 1999, chapter 3). ``ww``:
+T2 overwrote T1's write. ``wr``: T2 read T1's write. ``rw`` (an anti-dependency): T1 did not see T2's write.
+``time``: T1 completed before T2 was invoked.
 """
 
 from __future__ import annotations
@@ -62,7 +62,10 @@ def shortest_circle(edges: Iterable[Dependency], *, apart: bool = False) -> Way:
 
 
 def _shortest(ways: Mapping[int, list[Way]]) -> Way:
-    """Run Dijkstra's algorithm from each transaction back to itself, pruned by the shortest cycle so far."""
+    """Find a shortest cycle by running Dijkstra's algorithm from each transaction back to itself.
+
+    Each search stops when its paths are as long as the shortest cycle found so far.
+    """
     best: Way = ()
     for start in list(ways):
         turn, seen = count(), set[int]()

@@ -1,15 +1,17 @@
 """Find cycles in the dependency graph of a history's transactions.
 
-An edge says that one transaction must precede another: the second overwrote (``ww``) or read (``wr``) the
-first's write, or the first did not see the second's write (``rw``).
+An edge says that transaction T1 must precede transaction T2: T2 overwrote (``ww``) or read (``wr``) T1's
+write, or T1 did not see T2's write (``rw``).
 
-If m readers all missed the same n appends, direct edges would number m * n. To keep the graph linear in the
-size of the history, they pass through a *hub*, an extra node with a negative number. The m edges into the hub
-have the dependency's kind, and the n edges out of it have the kind ``via``. A reported cycle has no hubs.
+If m readers all missed the same n appends, connecting them directly would take m * n edges. To keep the graph
+linear in the size of the history, these dependencies pass through a *hub*, an extra node with a negative
+number. The m edges into the hub have the dependency's kind, and the n edges out of it have the kind ``via``.
+A reported cycle has no hubs.
 
 Snapshot isolation forbids the cycles in which no two ``rw`` edges are adjacent (Cerone and Gotsman 2016,
-theorem 10). To find just these, `event_graph` splits each transaction T into its start (node 2T) and its
-commit (node 2T + 1). An ``rw`` edge leads from a start to a commit, so no ``rw`` edge can directly follow it.
+theorem 10). To find only those cycles, `event_graph` splits each transaction T into its start (node 2T) and
+its commit (node 2T + 1). An ``rw`` edge leads from a start to a commit, so two ``rw`` edges can never be
+adjacent.
 """
 
 from __future__ import annotations
@@ -54,7 +56,10 @@ def event_graph(edges: Iterable[Dependency]) -> Graph:
 
 
 def find_cycle(graph: Graph) -> Way:
-    """Return a cycle, or () if there is none. It is a shortest one unless SHORTENING_STEPS runs out."""
+    """Return a cycle, or () if there is none.
+
+    The cycle has minimal length unless the search reaches the `SHORTENING_STEPS` limit.
+    """
     try:
         TopologicalSorter({node: [to for to, _ in edges] for node, edges in graph.items()}).prepare()
     except CycleError as error:

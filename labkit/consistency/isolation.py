@@ -5,7 +5,8 @@ Alvaro 2020, "Elle"). ``transactions`` infers the dependencies from a history.
 
 A call looks like ``("txn", None, (("r", "x", None), ("append", "y", 7)))``. Its result repeats the steps with
 the values read: ``(("r", "x", (1, 2)), ("append", "y", 7))``. A transaction with no response counts as
-committed if another has read its writes, except at read uncommitted, where that may be a dirty read.
+committed if another transaction has read its writes. The exception is read uncommitted, where such a read may
+be a dirty read.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ class Circle(Contradiction):
 
     @property
     def shown(self) -> list[Operation]:
-        """Every transaction of the cycle, however long it is."""
+        """All transactions in the cycle. The list is never truncated."""
         return list(self.core)
 
     def __str__(self) -> str:
@@ -85,7 +86,7 @@ def check_isolation(
 
 
 def _with_valid_reads(transactions: Transactions, level: str) -> Transactions:
-    """The transactions whose dependencies count at `level`. Raises `Anomaly` for a forbidden read."""
+    """Return the transactions to search for cycles at `level`. Raise `Anomaly` for a forbidden read."""
     allows_dirty_reads = level == LEVELS[0]
     if anomaly := next(
         transactions.impossible_reads() if allows_dirty_reads else transactions.anomalies(), None
@@ -103,7 +104,8 @@ def _with_valid_reads(transactions: Transactions, level: str) -> Transactions:
 def _forbidden(transactions: Transactions, level: int, budget: Budget) -> tuple[Way, str]:
     """Find a cycle that ``LEVELS[level]`` forbids, trying the most severe anomalies first.
 
-    Return the cycle, or () if there is none, and the anomaly's name, or "" if `anomaly_of` can derive it.
+    Return (cycle, anomaly name). The cycle is () if there is none. The name is "" if `anomaly_of` can derive
+    it.
     """
     edges = transactions.compact_dependencies()
     for kinds in (("ww",), ("ww", "wr"))[: level + 1]:
@@ -126,7 +128,7 @@ def _forbidden(transactions: Transactions, level: int, budget: Budget) -> tuple[
 
 
 def in_words(operation: Operation) -> str:
-    """Describe a transaction: ``read x = [1, 2], append 7 to y``."""
+    """Format a transaction as text, such as ``read x = [1, 2], append 7 to y``."""
     done = operation.result if operation.outcome == "ok" else operation.value
     return ", ".join(
         f"append {value!r} to {key}" if f == "append" else f"read {key} = {shortened(list(value or ()))}"

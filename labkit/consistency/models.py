@@ -38,9 +38,9 @@ _PLAIN: Final = frozenset({str, int, type(None)})
 
 
 def canonical(value: Any) -> Any:
-    """Return a hashable key that is equal for two values exactly when they are equal as JSON.
+    """Return a hashable key such that two values have equal keys if and only if they are equal as JSON.
 
-    So True differs from 1, a list equals a tuple, and the order of a dict's keys is ignored.
+    For example, True differs from 1, a list equals a tuple, and the order of a dict's keys is ignored.
 
     >>> canonical(True) == canonical(1), canonical([1, 2]) == canonical((1, 2))
     (False, True)
@@ -67,11 +67,11 @@ def same(one: Any, other: Any) -> bool:
 
 
 class Model:
-    """A sequential specification. States are immutable: `apply` returns a new one.
+    """A sequential specification. States are immutable: `apply` returns a new state.
 
     ``reads`` names the operations that never change the state, which makes the search much faster. With
-    ``per_key``, each key is a separate object, and a history is linearizable if and only if it is for each
-    key (locality: Herlihy and Wing, theorem 1).
+    ``per_key``, each key is a separate object, and a history is linearizable if and only if each key's
+    subhistory is linearizable (locality: Herlihy and Wing, theorem 1).
     """
 
     initial: Any = None
@@ -103,7 +103,7 @@ class Model:
 
 
 class Register(Model):
-    """One value: ``read``, ``write(v)``, ``cas([expected, new])`` with result True or False."""
+    """A register with ``read``, ``write(v)`` and ``cas([expected, new])``, which returns True or False."""
 
     reads = frozenset({"read"})
 
@@ -124,7 +124,7 @@ class Register(Model):
 
 
 class KeyValue(Register):
-    """A map of keys: ``get``, ``put(v)``, ``append(v)``, ``delete``, ``cas([expected, new])``.
+    """A key-value store with ``get``, ``put(v)``, ``append(v)``, ``delete`` and ``cas([expected, new])``.
 
     A missing key reads as None. ``append`` concatenates to None, a string or a list, and is illegal on any
     other value. `initial` is the initial value of every key, or a dict with one value per key.
@@ -153,7 +153,7 @@ class KeyValue(Register):
 
 
 class Counter(Model):
-    """A number: ``add(n)``, ``read``."""
+    """A counter with the operations ``add(n)`` and ``read``."""
 
     initial = 0
     reads = frozenset({"read"})
@@ -221,7 +221,7 @@ class Queue(Model):
 
 
 class Log(Model):
-    """An append-only list: ``append(v)``, ``read`` of all entries, oldest first."""
+    """An append-only list with ``append(v)`` and ``read``, which returns all entries, oldest first."""
 
     initial = ()
     reads = frozenset({"read"})
@@ -239,7 +239,7 @@ class Log(Model):
 
 
 class Lock(Model):
-    """A lock, held or free: ``acquire`` can take effect when it is free, ``release`` when held."""
+    """A lock. ``acquire`` is legal only while the lock is free, and ``release`` only while it is held."""
 
     initial = False
 

@@ -41,9 +41,10 @@ class Anomaly(Exception):
 
 @dataclass(slots=True)
 class ReadsFrom:
-    """The operations grouped by session, and the write that each read returned (None: the initial value).
+    """The operations of a history grouped by session, and the write that each read observed.
 
-    ``after`` maps an indeterminate write to the previous operation of its process. Maps are keyed by id.
+    ``writer`` maps a read's id to that write, or to None if the read returned the initial value. ``after``
+    maps an indeterminate write's id to the previous operation of the same process.
     """
 
     sessions: list[list[Operation]] = field(default_factory=list)
@@ -56,7 +57,11 @@ class ReadsFrom:
 
 
 def reads_from(history: Iterable[Operation], initial: Any = None) -> ReadsFrom:
-    """Match reads to writes. Raises `CannotJudge`, or `Anomaly` if a read value was never written."""
+    """Match each read to the write whose value it returned.
+
+    Raise `CannotJudge` if the history is unsupported, or `Anomaly` if a read returned a value that was never
+    written.
+    """
     operations = sorted((op for op in history if op.outcome != "fail"), key=lambda op: op.invoked)
     writes = _writes(operations, initial)
     found = ReadsFrom()

@@ -41,7 +41,7 @@ def check_sessions(
     *,
     initial: Any = None,
 ) -> Judgement:
-    """Check that one order of the writes gives every session the `guarantees` (RYW, MR, MW, WFR)."""
+    """Check that a single write order satisfies `guarantees` (RYW, MR, MW, WFR) for every session."""
     operations, asked = list(history), tuple(guarantees)
     if unknown := [name for name in asked if name not in GUARANTEES]:
         raise ValueError(f"unknown session guarantee {unknown[0]!r}; choose from {', '.join(GUARANTEES)}")
@@ -80,10 +80,10 @@ def _check(found: ReadsFrom, guarantees: tuple[str, ...]) -> None:
 
 
 def _full_sessions(found: ReadsFrom) -> Iterator[list[Operation]]:
-    """Yield each session (one process's operations) as the guarantees apply to it.
+    """Yield the sequences of operations that the guarantees apply to, one per session.
 
-    In `found`, a write without a response is alone in a separate session. The guarantees still relate it to
-    its process's earlier operations, so these are put in front of it.
+    In `found`, a write without a response is alone in a separate session. The guarantees still relate such a
+    write to the earlier operations of its process, so those operations are prepended to its session.
     """
     ends = {op.id: session for session in found.sessions for op in session}
     for session in found.sessions:
@@ -98,8 +98,8 @@ def _full_sessions(found: ReadsFrom) -> Iterator[list[Operation]]:
 def _edges(session: list[Operation], found: ReadsFrom, chained: bool) -> Iterator[Precedence]:
     """Yield the edges that the guarantees require between the writes that one session made or read.
 
-    `chained` means that monotonic writes already orders the session's writes, so edges that follow by
-    transitivity are omitted.
+    `chained` means that the monotonic writes guarantee already orders the session's writes, so edges that
+    follow by transitivity are omitted.
     """
     wrote: dict[Any, list[Operation]] = {}
     read: dict[Any, Operation] = {}

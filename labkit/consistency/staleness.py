@@ -1,8 +1,8 @@
-"""The checker for bounded staleness: no read may be more than a set number of versions or ms out of date.
+"""The checker for bounded staleness, which limits how stale a read may be, in versions or milliseconds.
 
-Suppose that a read returned the value of write W. It has certainly missed every write that was invoked after
-W completed, and that completed before the read was invoked. Its staleness in versions is the number of these
-missed writes. Its staleness in time runs from the first completion of a missed write to the read's
+Suppose that a read returned the value of write W. The read has certainly missed every write that was invoked
+after W completed, and that completed before the read was invoked. Its staleness in versions is the number of
+these missed writes. Its staleness in time runs from the first completion of a missed write to the read's
 invocation.
 
 Concurrent writes are not counted, so both measures are lower bounds, and every reported violation is real.
@@ -26,7 +26,10 @@ from labkit.nodes.plain import counted
 
 @dataclass(frozen=True, slots=True)
 class Staleness:
-    """The staleness of one read. `newer` holds the writes it missed; `ms` is None without timestamps."""
+    """The staleness of one read.
+
+    `newer` holds the writes that the read missed. `ms` is None if the necessary timestamps are missing.
+    """
 
     read: Operation
     versions: int

@@ -1,4 +1,4 @@
-"""Validate a transaction's steps (its reads and appends): the response must repeat those of the call."""
+"""Validate a transaction's steps (its reads and appends), which must match in the call and the response."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def steps_of(operation: Operation) -> Steps:
 
 
 def mismatch(call: Steps, response: Steps) -> str:
-    """Describe how `response` differs from `call` in more than the values read; "" if it does not."""
+    """Describe how `response` differs from `call`, ignoring the values read. Return "" if they match."""
     advice = "a response must repeat the steps of its call"
     if len(call) != len(response):
         return (

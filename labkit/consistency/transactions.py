@@ -4,9 +4,10 @@ A transaction appends to lists and reads whole lists, and no value is appended t
 therefore reveals which appends preceded it, and their version order (Kingsbury and Alvaro 2020, "Elle",
 section 3). Transactions are named T1, T2 and so on, in order of invocation.
 
-The dependencies are Adya's: a transaction overwrote (``ww``) or read (``wr``) another's append, or read a
-version that lacks it (``rw``). An *unread* append is a committed one that no other transaction read. It comes
-after the longest version that was read, but its order among the key's other unread appends is unknown.
+The dependencies are Adya's: a transaction overwrote (``ww``) or read (``wr``) another transaction's append,
+or read a version that lacks that append (``rw``). An *unread* append is a committed append that no other
+transaction read. It comes after the longest version that was read, but its order among the key's other unread
+appends is unknown.
 """
 
 from __future__ import annotations
@@ -151,7 +152,7 @@ class Transactions:
             yield Anomaly(f"G1b: {read}, {what}", read.by, writer)
 
     def without_dirty_reads(self) -> Transactions:
-        """The acknowledged transactions, with all other transactions' values removed from their reads.
+        """Return the acknowledged transactions, with unacknowledged appends removed from their reads.
 
         Where dirty reads are allowed, reading a value does not prove that its writer committed.
         """
@@ -182,11 +183,12 @@ class Transactions:
         """Return the dependencies in a form whose size is linear in the history's length.
 
         Every reader of a key's latest version has an ``rw`` dependency on every unread append to that key.
-        Instead of one edge per pair, these pass through a *hub*, an extra node with a negative number.
+        Instead of one edge per pair, these dependencies pass through a *hub*, an extra node with a negative
+        number.
 
         A reader that made one of the unread appends gets direct edges, because the hub would give it a false
-        cycle with itself. This is done only for a key's first such reader. If there is a second, the two form
-        a lost update, which `lost_updates` reports.
+        cycle with itself. This is done only for a key's first such reader. If there is a second such reader,
+        the two transactions form a lost update, which `lost_updates` reports.
         """
         edges, unread = list(self._between_versions()), self.unread_appends()
         hubs = {key: -number for number, key in enumerate(unread, 1)}
@@ -261,7 +263,7 @@ class Transactions:
                 answered = [known for known in answered if (known.returned or 0) > op.invoked] + [op]
 
     def compact_in_time(self) -> Iterator[Dependency]:
-        """Yield the real-time order of the transactions in a linear number of edges.
+        """Yield a linear number of edges that represent the real-time order of the transactions.
 
         Each response gets a hub (an extra node), and the hubs are linked in time order. A transaction has an
         edge to the hub of its response, and an edge from the last hub before its invocation.

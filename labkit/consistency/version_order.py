@@ -1,13 +1,14 @@
 """Search for a version order of unread appends that satisfies snapshot isolation.
 
 Transactions append to lists, and reads normally reveal the order of the appends to a list (its version
-order). For appends that nobody read, the order is unknown. Snapshot isolation still requires one: of two
-transactions that append to the same key, one must commit before the other starts. A history is therefore
-valid only if some order of these appends avoids the dependency cycles that snapshot isolation forbids.
+order). For appends that nobody read, the order is unknown. Snapshot isolation still requires an order: if two
+transactions append to the same key, one must commit before the other starts. A history is therefore valid
+only if some order of these appends avoids the dependency cycles that snapshot isolation forbids.
 
 The search tries to schedule all starts and commits in dependency order, with each writer locking its keys
-from start to commit. If that deadlocks, it picks a lock holder and a writer that waits for it, and tries both
-orders of the two by adding a write-write (``ww``) edge. It backtracks when the added edges close a cycle.
+from start to commit. If that deadlocks, it picks a lock holder and a writer that waits for it, and tries the
+two transactions in both orders by adding a write-write (``ww``) edge. It backtracks when the added edges
+close a cycle.
 
 Each strongly connected component of the dependency graph is searched separately, because the components can
 run one after another in topological order. Serializability needs no search at all: its graph must be acyclic,
@@ -28,7 +29,7 @@ Appends = dict[int, dict[Any, Any]]
 
 
 class BudgetExceeded(Exception):
-    """The check needs more steps than it was given."""
+    """Raised when a check exceeds its step budget."""
 
 
 class Budget:
@@ -48,8 +49,8 @@ def unavoidable_cycle(
 ) -> tuple[Way, list[Any]]:
     """Return ((), []) if some order of the `unread` appends satisfies snapshot isolation.
 
-    Otherwise return the forbidden cycle of one order, and the keys whose orders were tried. `edges` alone
-    must contain no forbidden cycle. `unread` maps each key to its writers and their values.
+    Otherwise return an example of a forbidden cycle, and the keys whose orders were tried. `edges` alone must
+    contain no forbidden cycle. `unread` maps each key to its writers and their values.
     """
     if all(len(writers) < 2 for writers in unread.values()):
         return (), []

@@ -22,7 +22,7 @@ MAX_RUN_STEPS = 30_000
 
 
 class Action(NamedTuple):
-    """A call of one of the debugger's what-if methods. `subject` describes its message, timer or node."""
+    """A call to a what-if method. `subject` describes the affected message, timer or node."""
 
     method: str
     arguments: tuple[Any, ...] = ()
@@ -43,7 +43,7 @@ def timer_argument(name: Any) -> str:
 
 
 def possible_actions(timeline: Timeline, index: int) -> Iterator[Action]:
-    """The actions that can be taken after a step."""
+    """Yield the what-if actions that are possible after the step at `index`."""
     if timeline.setup is None or (timeline.failed_at is not None and index >= timeline.failed_at):
         return
     states = {id: timeline.state(id, index) for id in timeline.nodes}
@@ -89,7 +89,10 @@ def _describe(sent: Event) -> str:
 
 
 def perform(stepper: Stepper, action: Action) -> list[Step]:
-    """Take `action`, and return its steps. If it is impossible, raise DebuggerError and change nothing."""
+    """Execute `action`, and return the resulting steps.
+
+    If the action is impossible, raise DebuggerError and leave `stepper` unchanged.
+    """
     if stepper.violation:
         raise DebuggerError("the run has already violated an invariant here; go back a step, then branch")
     if action.method == "run":
@@ -143,7 +146,7 @@ def _act_on_node(stepper: Stepper, method: str, node: NodeId, argument: Any = No
         )
     if method == "crash" and argument not in (None, *get_args(Damage)):
         raise DebuggerError(f"disk={argument!r} is not valid; use one of {', '.join(get_args(Damage))}")
-    if method == "restart":  # a FIFO link loses what was sent to the node while it was down
+    if method == "restart":  # a FIFO link loses the messages sent to the node while it was down
         lost = [n for n, sent in stepper.in_flight.items() if sent.peer == node and stepper.system.fifo]
         return [*(stepper.take("drop", data=number) for number in lost), stepper.take("start", node)]
     return [stepper.take(method, node, argument)]

@@ -41,12 +41,12 @@ class Cursor:
 
     @property
     def steps(self) -> Lines[Step]:
-        """All steps."""
+        """All steps of this run or branch."""
         return Lines(self.timeline.steps)
 
     @property
     def trace(self) -> Trace:
-        """All events."""
+        """The trace of all events in this run or branch."""
         return self.timeline.trace
 
     @property
@@ -56,23 +56,23 @@ class Cursor:
 
     @property
     def violation(self) -> Violation | None:
-        """The invariant that this run or branch violates, if any."""
+        """The invariant violation in this run or branch, or None if there is none."""
         return self.timeline.violation
 
     @property
     def faults(self) -> Lines[Step]:
-        """The crashes, restarts, pauses and changes of the network."""
+        """The steps that are faults: crashes, restarts, pauses and network changes."""
         return Lines(step for step in self.timeline.steps if step.is_fault)
 
     @property
     def prints(self) -> list[tuple[Number, NodeId, str]]:
-        """All output of handlers, as (step number, node, text)."""
+        """All lines that handlers printed, as (step number, node, text) tuples."""
         return [(step.number, step.node, line) for step in self.timeline.steps for line in step.printed]
 
     def search(self, query: object) -> Lines[Step]:
         """The steps whose message, changes, effects or output contain `query`, ignoring case.
 
-        A number matches only as a whole: ``search(19)`` does not find 119.
+        A number does not match part of a longer number: ``search(19)`` does not find 119.
         """
         return Lines(self.timeline.steps[index] for index in self.matches(query))
 
@@ -82,7 +82,7 @@ class Cursor:
         return [index for index, step in enumerate(self.timeline.steps) if pattern.search(step.full_text)]
 
     def changes(self, node: NodeId, field: str, *keys: Any, storage: bool = False) -> Lines[Step]:
-        """Return the steps that changed attribute `field` of `node`. `keys` select an entry within it."""
+        """Return the steps that changed attribute `field` of `node`, or the nested entry at `keys`."""
         return Lines(self.timeline.steps[index] for index in self._changes(node, (field, *keys), storage))
 
     # -- one step -------------------------------------------------------------------------------
@@ -93,7 +93,10 @@ class Cursor:
         return self.timeline.steps[self.position]
 
     def state(self, node: NodeId, step: Number | Step | None = None) -> dict[str, Any]:
-        """A copy of the attributes of `node` after `step` or the current step; empty while it is down."""
+        """Return a copy of the attributes of `node` after `step` (by default, the current step).
+
+        The result is empty if the node is down or has not started.
+        """
         state = self.timeline.state(node, self._index(step))
         if state.status in ("down", "not started"):
             return {}
@@ -102,7 +105,7 @@ class Cursor:
         return dict(snapshot(state.attributes))
 
     def storage(self, node: NodeId, step: Number | Step | None = None) -> dict[str, Any]:
-        """The storage of `node` after `step`, by default the current one."""
+        """Return a copy of the storage of `node` after `step` (by default, the current step)."""
         return dict(self.timeline.state(node, self._index(step)).storage)
 
     @property
@@ -113,7 +116,7 @@ class Cursor:
     # -- moving ---------------------------------------------------------------------------------
 
     def goto(self, step: Number | Step) -> Self:
-        """Go to a step, given by its number or as a result of ``search``."""
+        """Go to `step`, which is a step number or a ``Step``, such as one returned by ``search``."""
         self.position = self.timeline.index(_number(step))
         return self
 
@@ -122,13 +125,13 @@ class Cursor:
         return self.move(self.stops(to), 1, self.name_of(to))
 
     def back(self, to: str = "step") -> Self:
-        """Like ``forward``, but backwards."""
+        """Go to the previous step that matches `to`, which takes the same values as in ``forward``."""
         return self.move(self.stops(to), -1, self.name_of(to))
 
     def move(self, stops: Sequence[int], direction: int, name: str) -> Self:
         """Go to the next (`direction` > 0) or previous step among `stops`, a sorted list of step indexes.
 
-        If there is none, raise DebuggerError. Its message describes the wanted step as `name`.
+        Raise DebuggerError if there is no such step. `name` describes the target in the error message.
         """
         at = bisect_right(stops, self.position) if direction > 0 else bisect_left(stops, self.position) - 1
         if not 0 <= at < len(stops):
@@ -148,7 +151,10 @@ class Cursor:
         return self
 
     def to_delivery(self, message: int) -> Self:
-        """Go to the step at which a message that the current step sent arrives or is lost."""
+        """Go to the step that delivers or loses a message.
+
+        `message` is the id of a message that was sent in the current step.
+        """
         if all(sent.id != message for sent in self.step.sent):
             raise DebuggerError(f"step {self.step.number} did not send message #{message}")
         arrivals = self.timeline.arrivals.get((self.step.node, message))
@@ -204,7 +210,7 @@ def _number(step: Number | Step) -> Number:
 
 
 def search_pattern(query: object) -> re.Pattern[str]:
-    """Compile a search query. A number does not match inside a longer one, or a message id such as #19."""
+    """Compile a search query. Numbers do not match inside longer numbers or message ids such as #19."""
     wanted = query if isinstance(query, str) else text(query, 1_000)
     if not wanted.strip():
         raise DebuggerError("the search text is empty")

@@ -17,6 +17,6 @@ class Debugger(Session):
     """
 
     def _repr_mimebundle_(self, **_: Any) -> Any:
-        from labkit.debugger.view import mimebundle  # imported late: it loads the figures package
+        from labkit.debugger.view import mimebundle  # imported lazily, since it loads the figures package
 
         return mimebundle(self)

@@ -30,7 +30,7 @@ class Diagram(Picture):
         super().__init__(scene, scene)
 
     def columns(self) -> list[tuple[int, float, float]]:
-        """For each step: its index, and its column's left edge and width as fractions of the picture."""
+        """Return (step index, left edge, width) per column, measured in fractions of the diagram's width."""
         width = (self._x(1) - self._x(0)) / WIDTH
         return [(index, self._x(index - 0.5) / WIDTH, width) for index in self.window]
 

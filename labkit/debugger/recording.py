@@ -109,7 +109,10 @@ def _outputs(step: Step) -> list[Any]:
 
 
 def stepper_at(timeline: Timeline, setup: Setup, index: int) -> Stepper:
-    """Replay `timeline` through step `index`, and return the runtime. Raises DebuggerError on divergence."""
+    """Replay `timeline` up to and including step `index`, and return the resulting ``Stepper``.
+
+    Raise DebuggerError if the replay diverges from the recording.
+    """
     stepper, steps = Stepper(setup), timeline.steps[: index + 1]
     stepper.records_state, sends = False, numbered_sends(steps)
     changed = " Use rerun() to run this schedule on the current code, and branch from there."
@@ -145,7 +148,7 @@ def timeline_of(stepper: Stepper, steps: list[Step], prefix: Timeline | None = N
 
 
 class Difference(NamedTuple):
-    """The first step at which edited code behaves differently: its index, and what each version did."""
+    """The first step at which edited code behaves differently, with the old and the new behavior."""
 
     position: int
     number: int | str

@@ -1,4 +1,4 @@
-"""A debugging session: adds what-if branches and replay on edited code to the read-only ``Cursor``."""
+"""A debugging session, which extends ``Cursor`` with what-if branches and replay on edited code."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class Session(Cursor):
         last = len(timeline.steps) - 1 if timeline.failed_at is None else timeline.failed_at
         super().__init__(timeline, last if position is None else position)
         self.difference: Difference | None = None
-        """After ``rerun``: the first step that differs."""
+        """The first step that differs from the previous run, if ``rerun`` created this session."""
         self._original, self._opened_by, self._reload, self._guard = timeline, opened_by, reload, guard
         self._is_rerun = False
         self._actions: list[tuple[int, int, Action]] = []  # (position before, position after, action)
@@ -59,18 +59,21 @@ class Session(Cursor):
         return Lines(possible_actions(self.timeline, self.position))
 
     def deliver(self, message: int) -> Self:
-        """Deliver the message with this number.
+        """Deliver the message whose id is `message`.
 
         Unless links are FIFO, you can also deliver a message that was lost or has already been delivered.
         """
         return self.act(Action("deliver", (message,)))
 
     def drop(self, message: int) -> Self:
-        """Drop the message with this number."""
+        """Drop the in-flight message whose id is `message`."""
         return self.act(Action("drop", (message,)))
 
     def fire(self, node: NodeId, timer: Any) -> Self:
-        """Fire a pending timer. The clock advances to its due time, which delays the messages in flight."""
+        """Fire a pending timer.
+
+        The clock advances to the timer's due time, which delays the messages in flight.
+        """
         return self.act(Action("fire", (node, timer_argument(timer))))
 
     def invoke(self, client: NodeId) -> Self:
@@ -96,7 +99,8 @@ class Session(Cursor):
     def run(self, steps: int = 100) -> Self:
         """Continue for up to `steps` steps without new faults, stopping at a violation.
 
-        Crashed nodes stay down and cut links stay cut. A message takes its link's median delay.
+        Crashed nodes stay down and cut links stay cut. Each message is delayed by the median latency recorded
+        on its link.
         """
         return self.act(Action("run", (steps,)))
 
@@ -143,9 +147,9 @@ class Session(Cursor):
     def rerun(self, *classes: type[Node]) -> Self:
         """Run the same schedule on your current code, and return a debugger at the first step that differs.
 
-        For a run from ``simulate``, `classes` may give node classes to use instead. Prints, and attributes
-        that only one version has, do not count as differences. Steps that are no longer possible are
-        skipped, and messages that only the new code sends stay in flight.
+        For a run from ``simulate``, `classes` can specify replacement node classes. Printed output and
+        attributes that exist in only one version of the code do not count as differences. Steps that are no
+        longer possible are skipped, and messages that only the new code sends stay in flight.
         """
         if self._reload is None:
             raise DebuggerError("this debugger has no access to the code; open the run with debug(...)")
@@ -168,7 +172,7 @@ class Session(Cursor):
 
     @property
     def verdict(self) -> str:
-        """A sentence on whether this run or branch violates an invariant."""
+        """A sentence that states whether this run or branch violates an invariant."""
         timeline = self.timeline
         is_new = self._is_rerun or self.branch_point is not None
         if timeline.violation is None:

@@ -25,7 +25,8 @@ def record_step_check(
 ) -> Timeline:
     """Build the timeline of a step check's `trace`.
 
-    `taken` has one ``HandStep`` per handler call, which records the event and the node's resulting state.
+    `taken` contains one ``HandStep`` per handler call, which records the event and the node's resulting
+    state.
     """
     snapshots = _snapshots(program, taken)
     handlers = zip(taken, snapshots or [one.attributes for one in taken], strict=True)
@@ -46,7 +47,10 @@ def record_step_check(
 
 
 def _snapshots(program: Program, taken: Sequence[Any]) -> list[dict[str, Any]] | None:
-    """Re-execute the steps to capture attributes with their original types. Return None on any mismatch."""
+    """Re-execute the steps to capture node attributes with their original types.
+
+    Return None if the steps cannot be re-executed, or if the attributes differ from the recorded values.
+    """
     handles: dict[NodeId, Handle] = {}
     invoked: Counter[NodeId] = Counter()
     latest: dict[NodeId, Any] = {}

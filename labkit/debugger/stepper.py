@@ -1,4 +1,4 @@
-"""A runtime that takes one step at a time: the steps of a recorded run, or those that a user picks.
+"""A runtime that executes one step at a time, either replayed from a recording or chosen by the user.
 
 Nodes are deterministic, so giving them the recorded events at the recorded times recreates their states.
 """
@@ -30,9 +30,10 @@ DEFAULT_DELAY_US = 1_000
 class Setup:
     """The program and invariants of a run, and the settings that are needed to continue it.
 
-    ``calls`` has each client's operations, each with the earliest time at which it is invoked. ``unchecked``
-    is a warning that a branch or a rerun cannot apply some of the original check's assertions. ``is_hidden``
-    marks a run from a check that only the grader has. The warning then applies to the original run too.
+    ``calls`` maps each client to its (operation, earliest invocation time in microseconds) pairs.
+    ``unchecked`` is a warning that a branch or a rerun cannot apply some of the original check's assertions.
+    ``is_hidden`` marks a run from one of the grader's hidden checks. In that case, the warning applies to the
+    original run too.
     """
 
     program: Program
@@ -113,7 +114,7 @@ class Stepper(Runtime):
         return self._taken
 
     def _translated(self, event: Event, original: Mapping[int, Event]) -> Event | None:
-        """The event of this run that corresponds to a recorded one, if it can happen now."""
+        """Translate a recorded event to its counterpart in this run. Return None if it cannot happen now."""
         if event.kind == "net":
             return event
         member = self._members[event.node]
@@ -148,7 +149,7 @@ class Stepper(Runtime):
     # -- new steps ------------------------------------------------------------------------------
 
     def take(self, kind: str, node: NodeId = "", data: Any = None) -> Step:
-        """Execute a new step. The caller must have checked that it is possible.
+        """Execute a new step. The caller must have checked that the step is possible.
 
         `data` is the message number for a delivery or drop, the name of a timer, or the disk ``Damage`` for a
         crash.
@@ -171,7 +172,7 @@ class Stepper(Runtime):
         return self._taken
 
     def take_next(self) -> Step | None:
-        """Take the step that is due first, without any new fault; None if nothing is pending."""
+        """Execute the earliest pending step without injecting faults. Return None if nothing is pending."""
         due = min(self._pending(), key=lambda pending: pending[0], default=None)
         if due is None:
             return None

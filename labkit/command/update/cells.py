@@ -35,7 +35,7 @@ class Known(NamedTuple):
 
 
 def mapping_at(parent: Mapping[str, Any], key: str) -> dict[str, Any]:
-    """The JSON object under `key`, or an empty one if it is missing or of another type."""
+    """Return the JSON object under `key`, or an empty dict if the value is missing or is not an object."""
     value = parent.get(key)
     return value if isinstance(value, dict) else {}
 
@@ -46,7 +46,7 @@ def normalised(source: str) -> str:
 
 
 def mark(text: str | bytes) -> str:
-    """The digest of a file or text: the first 16 hex digits of its SHA-256."""
+    """Return the digest of a string or bytes: the first 16 hex digits of its SHA-256 hash."""
     data = text.encode(errors="surrogatepass") if isinstance(text, str) else text
     return hashlib.sha256(data).hexdigest()[:16]
 
@@ -64,7 +64,7 @@ def cells_of(path: Path) -> list[Known]:
 
 
 def checksum(source: str, cell_type: str, about: Mapping[str, Any]) -> str:
-    """nbgrader's checksum of a cell, from its text and its ``nbgrader`` metadata."""
+    """Compute nbgrader's checksum of a cell. `about` is the cell's ``nbgrader`` metadata."""
     locked = not about["solution"] and (about["grade"] or about["locked"])
     parts = [source, cell_type, str(about["grade"]), str(about["solution"]), str(locked), about["grade_id"]]
     if about["grade"]:

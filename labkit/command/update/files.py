@@ -15,7 +15,8 @@ from labkit.nodes.atomic_file import TEMPORARY, open_atomic
 def write(path: Path, content: bytes, *, like: Path | None = None) -> None:
     """Replace a file atomically, following symbolic links.
 
-    The file keeps its permissions, owner and extended attributes, or takes those of `like`.
+    The file keeps its permissions, owner and extended attributes. If `like` is given, they are copied from
+    that file instead.
     """
     path = Path(os.path.realpath(path))
     like = like or path
@@ -26,7 +27,7 @@ def write(path: Path, content: bytes, *, like: Path | None = None) -> None:
 
 
 def remove_leftovers(path: Path) -> None:
-    """Delete the temporary files of a process that was killed while it wrote `path` or a copy of it."""
+    """Delete temporary files left by a process that was killed while writing `path` or its backup."""
     for target in dict.fromkeys([path, Path(os.path.realpath(path))]):
         with suppress(OSError):
             for leftover in target.parent.glob(f".{escape(target.stem)}*{TEMPORARY}"):
@@ -34,7 +35,10 @@ def remove_leftovers(path: Path) -> None:
 
 
 def copy_aside(path: Path) -> Path:
-    """Back up a file next to itself, as ``01_x-old.ipynb`` or ``checks.py.old``. Return the new path."""
+    """Back up a file in the same folder, and return the backup's path.
+
+    Backups have names such as ``01_x-old.ipynb`` or ``checks.py.old``.
+    """
     content = path.read_bytes()
     for number in count(1):
         end = f"old{number if number > 1 else ''}"

@@ -35,7 +35,7 @@ DISK_FULL = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 
 
 def learners_files(course: Path) -> dict[str, Path]:
-    """The files that a learner gets, by their path relative to the course.
+    """Return the files to distribute to learners, keyed by their path relative to `course`.
 
     Released solutions (``answers.json``) are included only if the course is an instructor's handout.
     """
@@ -52,12 +52,12 @@ def learners_files(course: Path) -> dict[str, Path]:
 
 
 def installed_course() -> Path:
-    """The course inside the installed package, or else the clone's root."""
+    """Return the course folder inside the installed package, or the repository root in a source checkout."""
     return PACKED if PACKED.exists() else PACKED.parents[1]
 
 
 def installed_version() -> str:
-    """The version of this kit; empty if it runs from sources that were never installed."""
+    """Return the installed labkit version, or an empty string if the package is not installed."""
     try:
         return metadata.version("labkit")
     except metadata.PackageNotFoundError:
@@ -65,10 +65,10 @@ def installed_version() -> str:
 
 
 def update(course: Path, folder: Path, version: str, *, downgrade: bool = False) -> Iterator[Notice]:
-    """Copy or update `course`, which has this `version`, in `folder`, reporting each step as it happens.
+    """Create or update the learner's copy of `course` in `folder`, yielding notices as the work proceeds.
 
-    A file that cannot be written is reported and skipped. A full disk raises CourseError, and a
-    new folder that cannot be created raises OSError.
+    `version` is the version of `course`. A full disk raises CourseError. Any other write error raises OSError
+    during the first copy; during an update, the error is reported and the file is skipped.
     """
     is_new = not (folder / "labs").exists()
     sources = _sources(course, folder)
@@ -98,12 +98,15 @@ def update(course: Path, folder: Path, version: str, *, downgrade: bool = False)
 
 
 def lay(course: Path, folder: Path) -> list[str]:
-    """Copy or update `course` in `folder`, and return the messages for the learner."""
+    """Create or update the learner's copy of `course` in `folder`, and return the messages to show."""
     return [notice.text for notice in update(course, folder, installed_version())]
 
 
 def renew(course: Path, folder: Path, notebook: Path) -> str:
-    """Replace the notebook of this name with a fresh copy, keeping the old one next to it."""
+    """Replace a notebook in `folder` with a fresh copy, and return a message for the learner.
+
+    Only the file name of `notebook` is used to find it. The old version is backed up next to the new one.
+    """
     names = {Path(name).name: name for name in learners_files(course) if name.endswith(".ipynb")}
     if notebook.name not in names:
         raise CourseError(f"The course has no notebook {notebook.name!r}. Use a name such as {max(names)}.")
@@ -125,7 +128,8 @@ def _follows_handout(course: Path, folder: Path) -> bool:
 def _sources(course: Path, folder: Path) -> dict[str, Path]:
     """Return the files to copy, by relative path.
 
-    If `folder` has an incomplete lab that the handout omits, that lab's files come from the installed course.
+    If `folder` contains an incomplete lab that the handout omits, that lab's files come from the installed
+    course.
     """
     if _follows_handout(course, folder):
         delivered = {lab_of(name) for name in read_record(folder).delivered}
@@ -228,7 +232,7 @@ class _Update:
         self.record.delivered[name] = mark(content)
 
     def _retire(self, name: str) -> Iterator[Notice]:
-        """Remove a file that the course no longer has, unless it is a notebook or was edited."""
+        """Delete a file that is no longer part of the course, unless it is a notebook or was edited."""
         target = self.folder / name
         if target.is_file() and (name.endswith(".ipynb") or self._is_edited(name)):
             yield Notice(f"{name} is no longer part of the course. It was kept; delete it when you like.")

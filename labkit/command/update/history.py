@@ -1,4 +1,4 @@
-"""The cell history of a lab: digests of every text that each of its cells has had.
+"""A lab's cell history: the digests of all past and current versions of each cell.
 
 ``python -m grading build`` maintains it in ``labs/NN_name/.cell_history.json``. The builder uses it
 to keep cell ids stable, and the updater to recognise released cells that have lost their metadata.
@@ -16,7 +16,7 @@ from labkit.notebook.lab import CourseError
 HISTORY_FILE = ".cell_history.json"
 
 Digests = Mapping[str, Sequence[str]]
-"""For each cell id, the digests of its released texts, oldest first."""
+"""A mapping from each cell id to the digests of the cell's released versions, oldest first."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ def combined(*sources: Digests) -> dict[str, list[str]]:
 
 
 def read_history(lab_folder: Path) -> dict[str, CellHistory]:
-    """The history of each notebook of a lab, by file name. Empty if the lab has none yet."""
+    """Return the cell histories of a lab's notebooks by file name, or {} if there is no history file."""
     path = lab_folder / HISTORY_FILE
     try:
         return {
@@ -59,7 +59,7 @@ def read_history(lab_folder: Path) -> dict[str, CellHistory]:
 
 
 def history_text(histories: Mapping[str, CellHistory]) -> str:
-    """The content of the history file, with one line for each cell."""
+    """Serialize `histories` in the history file's JSON format, with one line per cell."""
     entries = {
         name: {
             "first_ids": " ".join(history.first_ids),

@@ -44,10 +44,10 @@ class Merged:
 def merge(
     mine: Iterable[Known], new: Sequence[Known], laid: Mapping[str, str], history: Digests | None = None
 ) -> Merged:
-    """Merge the learner's cells with the release's, in the release's order.
+    """Merge the learner's cells (`mine`) with the new release's cells (`new`), in the order of `new`.
 
-    `laid` is the common ancestor: the digest of each cell that the learner received, by id.
-    `history` has the digests of other texts that are known to have been released.
+    `laid` describes the common ancestor: it maps the id of each cell that the learner received to its digest.
+    `history` contains the digests of other released versions of the cells.
     """
     cells = list(mine)
     origins = find_origins(cells, new, laid, history or {})
@@ -79,8 +79,8 @@ def merge(
 def _is_wanted(id: str, answered: Container[str | None], merged: Merged) -> bool:
     """Whether to add a cell that is new in this release.
 
-    Skip the stub of an exercise that is already answered. Also skip a cell that shows the outcome of an
-    experiment that the learner has deleted, because it would fail.
+    Skip the stub of an exercise that is already answered. Also skip an experiment's outcome cell if the
+    learner has deleted the experiment, because the outcome cell would fail.
     """
     if id.endswith(OUTCOME_SUFFIX):
         return any(cell["id"] + OUTCOME_SUFFIX == id for cell in merged.cells)

@@ -54,7 +54,7 @@ def update_notebook(
 ) -> Iterator[Notice]:
     """Merge `release` into `target`, after copying `target` into the folder `backups`.
 
-    `known` adds cell digests from the folder's update record. The file is written only if it must change.
+    `known` holds cell digests from the folder's update record. `target` is written only if it must change.
     """
     modified = target.stat().st_mtime_ns
     try:
@@ -98,8 +98,8 @@ def update_notebook(
 def _assumed_base(mine: Sequence[Known], history: CellHistory) -> dict[str, str]:
     """Infer the merge base of a notebook without a stamp: the first release's ids, with empty digests.
 
-    If an unedited cell's text is not in the history, the notebook came from an unknown build. Return an empty
-    base then, so that missing cells are added instead of being treated as deleted by the learner.
+    If an unedited cell's text is not in the history, the notebook came from an unknown build. In that case,
+    return an empty base, so that missing cells are added instead of being treated as deleted by the learner.
     """
     unedited = (cell for cell in mine if cell.id in history.digests and was_released_as(cell, cell.source))
     if any(cell.mark not in history.digests[cell.id] and kind_of(cell.id) != "ex" for cell in unedited):
@@ -133,7 +133,7 @@ def _refusal(
     *,
     downgrade: bool,
 ) -> str:
-    """Return a message if it is unsafe to write the merged notebook, or else ""."""
+    """Return the reason why the merged notebook is unsafe to write, or an empty string if it is safe."""
     if is_newer(stamp.version, release.version) and not downgrade:
         return (
             f"{target.name} comes from labkit {stamp.version}, but the older {release.version} is "
@@ -193,12 +193,12 @@ def _report(target: Path, mine: Sequence[Known], merged: Merged, news: Mapping[s
 
 
 def _named(ids: Sequence[str]) -> str:
-    """Name the exercises of these cells, as in "exercises 1.1, 1.2"."""
+    """Format exercise cell ids as a phrase such as "exercises 1.1, 1.2"."""
     return f"exercise{'s' * (len(ids) > 1)} {', '.join(exercise_of(id) or '' for id in ids)}"
 
 
 def _unreadable(target: Path, backups: Path, error: ValueError) -> str:
-    """Return a message that says why the notebook is unreadable, and how to get a working one."""
+    """Return a message that explains why the notebook is unreadable and how to get a working copy."""
     copies = [
         *backups.glob(f"{target.stem}-*.ipynb"),
         *target.parent.glob(f".ipynb_checkpoints/{target.stem}-checkpoint.ipynb"),

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 
 class Notice(NamedTuple):
-    """One message. Routine ones may be summarised; all others are always shown."""
+    """A message for the learner. Routine notices may be summarised; all others are always shown."""
 
     text: str
     routine: bool = False

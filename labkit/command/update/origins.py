@@ -21,7 +21,7 @@ class Origin(NamedTuple):
     digest: str
     """The digest of the released text; empty if it is unknown."""
     cell_index: int | None = None
-    """Where the cell is in the learner's notebook; None if they deleted it."""
+    """The cell's index in the learner's notebook, or None if the learner deleted the cell."""
     edited: bool = False
 
 
@@ -39,9 +39,9 @@ def is_stripped(cells: Sequence[Known]) -> bool:
 def find_origins(
     mine: Sequence[Known], new: Sequence[Known], base: Mapping[str, str], history: Digests
 ) -> list[Origin]:
-    """Return an ``Origin`` for each released cell in `mine`, and then for each that the learner deleted.
+    """Return an ``Origin`` for each released cell in `mine`, followed by one for each deleted cell.
 
-    `mine` is the learner's notebook, `new` is the new release, and `base` has the cell digests of their
+    `mine` is the learner's notebook, `new` is the new release, and `base` contains the cell digests of their
     common ancestor, by id.
     """
     current = {cell.id: cell.mark for cell in new}
@@ -126,7 +126,7 @@ def _released_ids(mine: Sequence[Known], known: Digests) -> dict[int, str]:
 
 
 def answers_in(cell: Known) -> list[str]:
-    """The exercises that a cell answers."""
+    """Return the ids of the exercises that are answered in `cell`."""
     return answered_in(cell.source) if cell.raw.get("cell_type") == "code" else []
 
 

@@ -24,15 +24,15 @@ class Outdated:
     cells: list[Known] = field(default_factory=list)
     """The released version of each outdated cell."""
     written: dict[str, str] = field(default_factory=dict)
-    """For an exercise, the digest of the stub that its answer was written for."""
+    """For each exercise cell, the digest of the stub that the learner's answer was written for."""
     changes: dict[str, Change] = field(default_factory=dict)
-    """For an exercise, how the current stub differs from the stub in `written`."""
+    """For each exercise cell, the difference between the current stub and the stub in `written`."""
     news: dict[str, str] = field(default_factory=dict)
     """The kind of each change that the learner has not been told about yet."""
 
 
 def find_outdated(lab_folder: Path, release: Sequence[Known], merged: Merged, stamp: Stamp) -> Outdated:
-    """Find the cells that the learner edited in an older version than the one in `release`.
+    """Find the cells whose released text has changed since the learner edited them.
 
     `release` holds the cells of the new notebook, and `lab_folder` is its folder in the new course.
     """

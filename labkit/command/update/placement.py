@@ -1,4 +1,4 @@
-"""Decide where the cells that a learner added go among the cells of a new release.
+"""Position the cells that a learner added among the cells of a new release.
 
 Setup, exercise, check and hint cells are *anchors*. A cell that the learner added stays between the same two
 anchors and, where possible, next to the same released cell.
@@ -17,7 +17,7 @@ ANCHOR_KINDS = ("setup", "ex", "check", "hint")
 def place(
     count: int, own: Container[int], positions: Mapping[int, int], new: Sequence[Known]
 ) -> dict[int, list[int]]:
-    """For each position in `new`, the indexes of the learner's cells that go in front of it.
+    """Map positions in `new` to the indexes of the learner's cells to insert before those positions.
 
     The learner's notebook has `count` cells. `own` holds the indexes of the cells that the learner added, and
     `positions` maps the indexes of released cells to positions in `new`. The remaining indexes are

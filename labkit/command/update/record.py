@@ -25,12 +25,12 @@ EARLY_RELEASES = Path(__file__).with_name("early_releases.json")
 
 @dataclass
 class Record:
-    """The releases of each file that updates have written to a course folder, identified by digest."""
+    """A record of the file versions that updates have written to a course folder, identified by digest."""
 
     version: str = ""
     """The version of the kit that last started an update."""
     delivered: dict[str, str] = field(default_factory=dict)
-    """For each file, its digest in the last release that was applied to it."""
+    """The digest of the most recently delivered version of each file."""
     known: dict[str, dict[str, list[str]]] = field(default_factory=dict)
     """For each file, the digests of all released versions that may have been written."""
 

@@ -1,7 +1,7 @@
 """The revisions of each exercise's stub, and whether they changed its requirements.
 
 Authors classify each revision when they build the lab, which records it in ``labs/NN_name/.revisions.json``.
-A revision that nobody classified counts as a change of the requirements.
+An unclassified revision is assumed to change the requirements.
 """
 
 from __future__ import annotations
@@ -23,11 +23,12 @@ class Revision:
     """One version of an exercise's stub."""
 
     cell: str
-    """The digest of the whole text."""
+    """The digest of the stub cell's full text."""
     definitions: str
-    """One digest per function or class, of its name, parameters and docstring, separated by spaces.
+    """Space-separated digests, each covering the name, parameters and docstring of one function or class.
 
-    Learners rarely edit these, so they reveal which revision an answer started from.
+    Learners rarely edit those parts of a stub, so the digests identify the revision that an answer is based
+    on.
     """
     kind: str = CHANGED
     """How the requirements differ from the previous revision: "reworded", "relaxed" or "changed"."""
@@ -45,7 +46,7 @@ def revision_of(stub: str, kind: str = CHANGED, note: str = "") -> Revision:
 
 
 def read_revisions(lab_folder: Path) -> dict[str, list[Revision]]:
-    """The revisions of each exercise of a lab, oldest first. Empty if the lab has no such file."""
+    """Return each exercise's revisions, oldest first, or {} if the lab has no revisions file."""
     path = lab_folder / REVISIONS_FILE
     try:
         stored = json.loads(path.read_bytes())
@@ -60,7 +61,8 @@ def written_for(revisions: Sequence[Revision], answer: str, received: str) -> st
     """The digest of the stub that `answer` was written for.
 
     Prefer a revision whose signatures and docstrings appear in the answer. Otherwise use `received`, the
-    digest of the stub that the learner got. If that is unknown, assume the oldest, so no change is missed.
+    digest of the stub that the learner got. If `received` is empty, assume the oldest revision, so that no
+    change is missed.
     """
     found = _definitions(answer)
     quoted = [one.cell for one in revisions if one.definitions and found >= set(one.definitions.split())]
@@ -70,7 +72,10 @@ def written_for(revisions: Sequence[Revision], answer: str, received: str) -> st
 
 
 def change_since(revisions: Sequence[Revision], digest: str, answer: str, stub: str) -> Change | None:
-    """How `stub` differs from the earlier stub with this digest, or None if `answer` is up to date."""
+    """Return the change from the revision identified by `digest` to the current `stub`.
+
+    Return None if `answer` is up to date.
+    """
     digests, current = [one.cell for one in revisions], cell_digest(stub)
     if digest not in digests or digests[-1] != current:
         return None if has_requirements(answer, stub) else Change(CHANGED)

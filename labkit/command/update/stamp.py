@@ -27,12 +27,12 @@ class Stamp:
     """For each outdated exercise cell, the digest of the stub that its answer was written for."""
 
     def received(self, id: str) -> str:
-        """The digest of the stub that an exercise's answer started from; empty if it is unknown."""
+        """Return the digest of the stub that the answer in cell `id` is based on, or "" if it is unknown."""
         return (self.written if id in self.outdated else self.cells).get(id, "")
 
 
 def read_stamp(notebook: Mapping[str, Any]) -> Stamp:
-    """The notebook's stamp; an empty one if it is missing or damaged."""
+    """Return the notebook's stamp, or an empty ``Stamp`` if the stamp is missing or damaged."""
     stored = mapping_at(mapping_at(notebook, "metadata"), "labkit")
     try:
         cells = dict(entry.split(":") for entry in stored["cells"].split())

@@ -1,7 +1,7 @@
 """Restore missing files of labs that are in a student's folder but not in the instructor's handout.
 
-A student who ran ``labkit lab`` before switching to a handout has such labs. Earlier versions of the
-updater deleted their code and kept only their notebooks.
+A student who ran ``labkit lab`` before switching to a handout has such labs. Earlier versions of the updater
+deleted the code of those labs and kept only the notebooks.
 """
 
 from __future__ import annotations

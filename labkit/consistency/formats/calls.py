@@ -37,7 +37,8 @@ def _not_empty(value: Any) -> bool:
 class Signature:
     """The validators of an operation's argument (`takes`) and result (`gives`).
 
-    A validator is None if there is no such value. `words` describes a valid value in error messages.
+    A validator is None if the operation has no argument or no result, respectively. `words` describes a valid
+    value in error messages.
     """
 
     takes: Callable[[Any], bool] | None = None
@@ -50,7 +51,10 @@ def _is_transaction(value: Any) -> bool:
 
 
 def _is_access(value: Any) -> bool:
-    """Validate a step such as ``["append", "x", 1]`` or ``["r", "x", [1, 2]]``: strings and numbers only."""
+    """Whether `value` is a valid transaction step, such as ``["append", "x", 1]`` or ``["r", "x", [1]]``.
+
+    Keys and list elements must be strings or numbers.
+    """
     if not (_is_list(value) and len(value) == 3 and value[0] in ("append", "r")):
         return False
     f, key, what = value

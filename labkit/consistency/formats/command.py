@@ -42,7 +42,7 @@ Draw = Callable[[Result, Path], None]
 
 
 class _Parser(argparse.ArgumentParser):
-    """Exits with 3 on a usage error, because argparse's usual 2 means that the verdict is unknown."""
+    """An argument parser that exits with status 3 on a usage error, since 2 means an unknown verdict."""
 
     def error(self, message: str) -> NoReturn:
         self.print_usage(sys.stderr)
@@ -136,7 +136,7 @@ def _level_name(text: str) -> str:
 
 
 def _say(text: str, stream: TextIO | None = None) -> None:
-    """Print, with escapes for control characters and for those that the terminal cannot show."""
+    """Print `text`, escaping control characters and any characters that the stream cannot encode."""
     stream = stream or sys.stdout
     encoding = stream.encoding or "utf-8"
     text = CONTROL_CHARACTER.sub(lambda found: repr(found[0])[1:-1], text)

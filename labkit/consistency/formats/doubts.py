@@ -1,4 +1,4 @@
-"""Hints that a violation may come from how the history was recorded, not from the system under test."""
+"""Hints for violations that may be caused by a recording mistake rather than by the system under test."""
 
 from __future__ import annotations
 
@@ -37,7 +37,10 @@ def hints(recording: HistoryBuilder, history: History, model: Model | None) -> I
 
 
 def type_hint(history: History) -> str:
-    """A hint if a value was written as a number and read as a string, or the reverse; otherwise ""."""
+    """Return a hint if a value was written as a number but read as a string, or vice versa.
+
+    Otherwise, return an empty string.
+    """
     written = {value: None for op in history for value in _scalars(op.value)}
     by_text = {_text(value): value for value in written}
     for operation in history:

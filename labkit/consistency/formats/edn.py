@@ -35,7 +35,7 @@ NOT_SIMPLE: Any = object()
 
 
 def edn_events(text: str) -> Iterator[tuple[int, Entry]]:
-    """Yield each map with the line on which it starts. The maps may be inside a vector or a list."""
+    """Yield (starting line number, event) for each EDN map. The maps may be inside a vector or a list."""
     line, counted, position, closing = 1, 0, 0, ""
     while (position := BETWEEN_EVENTS.match(text, position).end()) < len(text):  # type: ignore[union-attr]
         line += text.count("\n", counted, position)
@@ -78,7 +78,7 @@ def _event(form: str) -> Entry:
             # Jepsen's fault injector may log Java objects that are not EDN. Its events are ignored anyway.
             return {"process": "nemesis", "type": "info", "f": None}
         # ##Inf and ##NaN are allowed in fields that the checkers ignore. Parse once with 0 and once with 1 in
-        # their place: if the fields that are used come out the same, they contain no such number.
+        # their place. If USED_FIELDS are equal in both results, those fields contain only finite numbers.
         one, other = (_used_fields(form, number) for number in ("0", "1"))
         if one != other:
             raise

@@ -1,4 +1,4 @@
-"""Recognise Jepsen's independent keys, where every value is a pair of a key and the real value."""
+"""Detect Jepsen's independent-keys format, in which each event's value is a ``[key, value]`` pair."""
 
 from __future__ import annotations
 
@@ -6,18 +6,19 @@ from collections.abc import Iterable
 from typing import Any
 
 SAMPLE_SIZE = 1000
-"""The number of events, from the start of a file, that decide whether it uses independent keys."""
+"""The number of events at the start of a file that are examined to detect independent keys."""
 
 
 def is_pair(value: Any) -> bool:
-    """Whether the value can be ``[key, value]``."""
+    """Whether `value` has the form of a ``[key, value]`` pair."""
     return isinstance(value, list) and len(value) == 2 and value[0] is not None
 
 
 def has_independent_keys(events: Iterable[dict[str, Any]], model: str) -> bool:
-    """Whether every invocation's value is a pair, and at least one can only mean ``[key, value]``.
+    """Whether all invocation values are pairs, and at least one is unambiguously ``[key, value]``.
 
-    A write of ``[1, 2]`` is ambiguous, since it may write a list. A read invoked with ``[1, null]`` is not.
+    A write of ``[1, 2]`` is ambiguous, since it may write a list. A read invoked with ``[1, null]`` is
+    unambiguous.
     """
     invocations = [
         event for event in events if _name(event, "type") == "invoke" and _name(event, "process") != "nemesis"

@@ -1,7 +1,7 @@
-"""Read events from Jepsen's history.txt, and from the same lines in its logs.
+"""Read events from Jepsen's history.txt or from Jepsen's logs, which use the same event syntax.
 
-An event is ``process :type :f value``, followed by an error message if it failed. In a log, each event is
-prefixed with a timestamp and a logger name, and is interleaved with other loggers' lines.
+An event has the form ``process :type :f value``, followed by an error message if the operation failed. In a
+log, each event is prefixed with a timestamp and a logger name, and is interleaved with other loggers' lines.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ EXPECTED = "expected an event such as '1 :ok :read 3'"
 
 
 def jepsen_events(text: str) -> Iterator[tuple[int, Entry]]:
-    """Yield each event with its line."""
+    """Yield (line number, event) for each event in `text`."""
     is_log = bool(LOG.search(text)) and not EVENT.match(text.lstrip())
     after_error = False
     for number, line in enumerate(COLOUR.sub("", text).split("\n"), 1):

@@ -1,4 +1,4 @@
-"""Read events from JSON: one object after another, or arrays of them, in any layout."""
+"""Read events from a sequence of JSON objects or arrays of objects, regardless of line breaks."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ TOO_DEEP = f"nested deeper than {MAX_DEPTH} levels"
 
 
 def json_events(text: str) -> Iterator[tuple[int, Entry]]:
-    """Yield each event with the line on which it starts."""
+    """Yield (starting line number, event) for each event in `text`."""
     line, counted, position, is_in_array = 1, 0, 0, False
     while position < len(text):
         first = text[position]
@@ -46,7 +46,7 @@ def json_events(text: str) -> Iterator[tuple[int, Entry]]:
 
 
 def decode(text: str, start: int = 0) -> tuple[Any, int]:
-    """Return the JSON value at `start`, and where it ends."""
+    """Decode the JSON value at index `start`, and return the value and the index just past its end."""
     try:
         value, end = _DECODER.raw_decode(text, start)
     except RecursionError:
@@ -55,7 +55,7 @@ def decode(text: str, start: int = 0) -> tuple[Any, int]:
         raise BadInput(f"not JSON: {error.msg} (line {error.lineno}, character {error.colno})") from None
     except BadInput:
         raise
-    except ValueError as error:  # an integer exceeds Python's limit; only the message gives its length
+    except ValueError as error:  # an integer has too many digits; only the error message says how many
         digits = re.search(r"has (\d+) digits", str(error))
         raise BadInput(f"a number of {digits[1] if digits else 'so many'} digits is too large") from None
     if end - start > 2 * MAX_DEPTH and _is_too_deep(text[start:end]):
@@ -75,7 +75,7 @@ def _is_too_deep(text: str) -> bool:
 
 
 def unique_keys(pairs: list[tuple[str, Any]]) -> Entry:
-    """Return the pairs as a dict, or raise if a name occurs twice."""
+    """Return the pairs as a dict. Raise `BadInput` if a key occurs twice."""
     found = dict(pairs)
     if len(found) < len(pairs):
         seen: set[str] = set()

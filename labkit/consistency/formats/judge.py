@@ -28,7 +28,10 @@ COARSE_TIMES = "the verdict depends on the order of events with equal times; rec
 
 
 def judge(recording: HistoryBuilder, model: Model | None, level: Level, order: str = "auto") -> Result:
-    """Check a recording. `order` is "lines", "time", or "auto" to infer it from the file."""
+    """Check a recorded history against `level`.
+
+    `order` selects how events are ordered: by "lines", by "time", or "auto" to infer the order from the file.
+    """
     if not recording.calls:
         raise BadInput("the file contains no client operations; check that the test recorded its history")
     if order == "time" and None in recording.times:

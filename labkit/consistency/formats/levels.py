@@ -1,4 +1,4 @@
-"""The consistency and isolation levels that ``check-history`` offers, and the checker of each."""
+"""The consistency and isolation levels that ``check-history`` supports, and their checkers."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Level:
     max_ms: float | None = None
 
     def validate(self, model: str) -> None:
-        """Raise `BadInput` unless this level, with its parameters, applies to the model of that name."""
+        """Raise `BadInput` unless this level and its parameters are valid for the model named `model`."""
         if model == "transactions" and self.name not in isolation.LEVELS:
             raise BadInput(f"transactions need an isolation level: {', '.join(isolation.LEVELS)}")
         if self.name in READ_WRITE_LEVELS and model not in ("register", "kv"):

@@ -1,4 +1,4 @@
-"""Single-line parsers for JSON Lines, Porcupine's key-value logs, and its Jepsen etcd logs.
+"""Single-line parsers for JSON Lines and for the key-value and Jepsen etcd logs that come with Porcupine.
 
 `numbered_lines`, `reader_for` and `read_porcupine` are kept for programs written against earlier releases.
 """
@@ -14,7 +14,7 @@ from labkit.consistency.formats.json_events import INSIDE_STRING, MAX_DEPTH, dec
 from labkit.consistency.formats.recording import MAX_EVENTS, BadInput, Entry, shown
 from labkit.consistency.formats.text import MAX_LINE_BYTES, read_text
 
-__all__ = ["MAX_DEPTH", "MAX_EVENTS", "MAX_LINE_BYTES"]  # earlier releases exported these from here
+__all__ = ["MAX_DEPTH", "MAX_EVENTS", "MAX_LINE_BYTES"]  # exported for backward compatibility
 
 PORCUPINE = re.compile(
     r"\{:process (?P<process>\d+), :type :(?P<type>\w+), :f :(?P<f>\w+), "

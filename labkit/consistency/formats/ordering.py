@@ -1,4 +1,4 @@
-"""Order the events of a file by their times, for files whose lines are in another order."""
+"""Sort events by timestamp, for history files whose lines are not in chronological order."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from labkit.consistency.models import canonical
 
 
 def is_in_time_order(recording: HistoryBuilder) -> bool:
-    """Whether the timestamps never decrease from line to line. Events without one are ignored."""
+    """Whether the timestamps never decrease from line to line. Events without a timestamp are ignored."""
     times = [time for time in recording.times if time is not None]
     return times == sorted(times)
 
@@ -19,7 +19,8 @@ def is_in_time_order(recording: HistoryBuilder) -> bool:
 def is_concatenated(recording: HistoryBuilder) -> bool:
     """Whether the file looks like several clients' logs joined together.
 
-    That is the case if every event has a time, and time jumps backwards, but no process spans such a jump.
+    That is the case if every event has a timestamp, the timestamps jump backwards at least once, and no
+    process has events on both sides of a jump.
     """
     if None in recording.times or is_in_time_order(recording):
         return False
@@ -41,8 +42,8 @@ def is_concatenated(recording: HistoryBuilder) -> bool:
 def time_order(recording: HistoryBuilder, *, ties_overlap: bool = False) -> list[int]:
     """Return the indexes of the events, sorted by time. Each process's events stay in file order.
 
-    An event without a time gets the time of the event before it. Among events with equal times, invocations
-    come as early as possible, so that the operations count as concurrent.
+    An event without a timestamp inherits the previous event's timestamp. Among events with equal timestamps,
+    invocations come as early as possible, so that the operations count as concurrent.
 
     With `ties_overlap`, an invocation precedes all responses with the same time, even the previous response
     of its own process. Nothing at all is then assumed about the order of events with equal times.
@@ -60,19 +61,22 @@ def time_order(recording: HistoryBuilder, *, ties_overlap: bool = False) -> list
 
 
 def has_ties(recording: HistoryBuilder) -> bool:
-    """Whether events of different processes have the same time."""
+    """Whether any two events from different processes have the same timestamp."""
     return len(set(zip(processes(recording), recording.times, strict=True))) > len(set(recording.times))
 
 
 def has_clients_in_blocks(recording: HistoryBuilder) -> bool:
-    """Whether the file lists several processes one after another, averaging two or more operations each."""
+    """Whether each process's events form one contiguous block of the file.
+
+    There must be at least two processes, and at least two operations per process on average.
+    """
     owners = processes(recording)
     changes = sum(one != other for one, other in pairwise(owners))
     return 0 < changes == len(set(owners)) - 1 and len(recording.calls) >= 2 * (changes + 1)
 
 
 def processes(recording: HistoryBuilder) -> list[Any]:
-    """The process of each event."""
+    """Return a list of the process that each event belongs to, in file order."""
     owners: list[Any] = [None] * len(recording.lines)
     for call in recording.calls:
         owners[call.start] = canonical(call.process)

@@ -30,7 +30,9 @@ JSON_START = re.compile(r"[\s\[]*+(?:[{\]]|\Z)|\s*\[?-?\d+[,\]\n]")
 
 @without_collection()
 def read_history(path: Path, model: str, initial: Any = ABSENT) -> tuple[History, Model | None]:
-    """Return the history in a file, and the model called `model`. Raises `BadInput` with a line number.
+    """Read a history file, and return the history and an instance of the model named `model`.
+
+    Raise `BadInput` if the file is invalid. The message includes the line number where possible.
 
     The model is None for transactions, which ``isolation`` checks. Concatenated client logs are merged by
     time.
@@ -46,14 +48,14 @@ def read_history(path: Path, model: str, initial: Any = ABSENT) -> tuple[History
 def read_events(
     path: Path, model: str, initial: Any = ABSENT, *, independent_keys: bool = False
 ) -> tuple[HistoryBuilder, Model | None]:
-    """Like `read_history`, but return the builder, which also has the line and time of each event."""
+    """Like `read_history`, but return the builder, which also stores each event's line number and time."""
     text = read_text(path)
     events = _events(text)
     sample = list(islice(events, SAMPLE_SIZE))
     recording = HistoryBuilder(
         model,
         independent_keys=independent_keys or has_independent_keys((event for _, event in sample), model),
-        ticks_per_us=1000 if EDN_START.match(text) else 1,  # Jepsen counts nanoseconds
+        ticks_per_us=1000 if EDN_START.match(text) else 1,  # Jepsen's timestamps are in nanoseconds
     )
     for line, event in chain(sample, events):
         try:

@@ -22,7 +22,7 @@ EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 class BadInput(ValueError):
-    """The input is not a valid history. The message says why, and on which line."""
+    """Raised if the input is not a valid history. The message gives the reason and any line number."""
 
 
 @dataclass(slots=True)
@@ -48,7 +48,7 @@ class HistoryBuilder:
         self.calls: list[Call] = []
         self.lines: list[int] = []
         self.times: list[float | None] = []
-        """The line and the time of each client event, in the order of the file."""
+        """`lines` and `times` hold the line number and timestamp of each client event, in file order."""
         self.independent_keys = independent_keys
         self._ticks_per_us = ticks_per_us
         self._model = model
@@ -57,7 +57,7 @@ class HistoryBuilder:
 
     @property
     def history(self) -> History:
-        """The history so far, in the order of the file."""
+        """The history recorded so far, in file order."""
         return self.build()
 
     def add(self, event: Entry, line: int = 0) -> None:
@@ -171,7 +171,7 @@ def _process_name(process: Any) -> Any:
 
 
 def _keyword(name: Any) -> Any:
-    """Accept ":ok" and "OK" for "ok"."""
+    """Normalise a keyword, so that both ":ok" and "OK" become "ok"."""
     return name.removeprefix(":").lower() if isinstance(name, str) else name
 
 

@@ -15,7 +15,10 @@ ANSWERS = {"ok": (0, "yes"), "violation": (1, "no"), "unknown": (2, "unknown")}
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The verdict on a history file. `lines` has each operation's invocation and response line numbers."""
+    """The result of checking a history file.
+
+    `lines` contains the line numbers of each operation's invocation and response.
+    """
 
     judgement: Judgement
     history: History
@@ -30,7 +33,7 @@ class Result:
         return [self.history.operations[id] for id in sorted(ids)]
 
     def text(self) -> str:
-        """The verdict, its explanation, the line of each operation in it, and the notes."""
+        """Format the verdict, its explanation, the line numbers of the operations shown, and the notes."""
         violation = self.judgement.violation
         shown = {op.id for op in violation.shown} if violation else set()
         located = [self._located(op) for op in self.counterexample if op.id in shown]

@@ -1,4 +1,4 @@
-"""Read events from CSV, separated by commas, semicolons or tabs, as programs and spreadsheets save it."""
+"""Read events from CSV files delimited by commas, semicolons or tabs, including spreadsheet exports."""
 
 from __future__ import annotations
 
@@ -28,7 +28,8 @@ IPV4_ADDRESS = re.compile(r"(?:(?:25[0-5]|2[0-4]\d|1\d\d)(?:\.|$)){4}")
 class _Separators:
     """Rejects numbers with thousands separators.
 
-    An ambiguous number such as 1,500 is accepted as a decimal only if its column has a clear one such as 2,5.
+    An ambiguous number such as 1,500 is accepted as a decimal only if its column also contains an unambiguous
+    decimal such as 2,5.
     """
 
     def __init__(self, delimiter: str) -> None:
@@ -56,7 +57,10 @@ class _Separators:
 
 
 def find_header(text: str) -> tuple[int, str] | None:
-    """Return the line and the delimiter of the first row that names at least two required columns."""
+    """Return the header row's line number and delimiter, or None if there is no header.
+
+    The header is the first row that names at least two required columns.
+    """
     for number, line in enumerate(text[:100_000].split("\n")[:HEADER_LINES], 1):
         for delimiter in ",;\t":
             if len(set(_names(line.split(delimiter))) & set(REQUIRED)) >= 2:
@@ -65,7 +69,7 @@ def find_header(text: str) -> tuple[int, str] | None:
 
 
 def csv_events(text: str, header_line: int, delimiter: str) -> Iterator[tuple[int, Entry]]:
-    """Yield each row below the header with its line. Concatenated files may repeat the header."""
+    """Yield (line number, event) for each data row. Skip the repeated headers of concatenated files."""
     body = io.StringIO(text.split("\n", header_line - 1)[-1])
     rows = csv.reader(body, delimiter=delimiter, skipinitialspace=True, strict=True)
     csv.field_size_limit(max(csv.field_size_limit(), MAX_LINE_BYTES))

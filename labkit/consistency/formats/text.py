@@ -64,7 +64,10 @@ def _limit_size(size: int) -> None:
 
 
 def _limited(chunks: Iterator[bytes], *, lines: bool) -> Iterator[bytes]:
-    """Yield the chunks. Raise `BadInput` at too many bytes or, with `lines`, too many or too long lines."""
+    """Yield the chunks, and raise `BadInput` if their total size exceeds the limit.
+
+    If `lines` is true, also enforce the limits on line count and line length.
+    """
     size = count = line_start = 0
     is_array = False
     for chunk in chunks:

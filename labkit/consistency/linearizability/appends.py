@@ -142,7 +142,7 @@ class _Tokenizer:
         return token if self.values[token].writer.f in WRITES else None
 
     def split_all(self, root: Token, reads: list[Operation]) -> list[tuple[list[Token], Operation]]:
-        """Return the appended tokens in each read. Every read must be a prefix of the longest."""
+        """Return (appended tokens, read) for each read. Every read must be a prefix of the longest read."""
         longest = max(reads, key=lambda read: len(read.result or ""))
         text, start = longest.result or "", len((self.initial if root is None else root) or "")
         ends, tokens = {start: 0}, []

@@ -20,11 +20,12 @@ Such pairs are found with the zones of Gibbons and Korach ("Testing shared memor
 single values to chains. A chain's *zone* is the interval between its first return and its last invocation.
 The zone is *forward* if the return comes first: the chain then occupies the register for the whole zone.
 Otherwise it is *backward*: the whole chain can take effect at any one instant of the zone. Two chains must
-each precede the other exactly if they have overlapping forward zones, or if a backward zone lies inside a
+each precede the other if and only if they have overlapping forward zones or a backward zone lies inside a
 forward one. Sorting the zones decides this in O(n log n).
 
 A write with an unknown outcome is ignored unless its value was observed. Duplicate values and deletes raise
-`NotApplicable`. So does an unsuccessful cas, unless the other operations already contain a violation.
+`NotApplicable`. An unsuccessful cas also raises `NotApplicable`, unless the other operations already contain
+a violation.
 """
 
 from __future__ import annotations
@@ -58,7 +59,7 @@ class Contradiction(Exception):
 class Value:
     """One written value, as a link of a chain: it replaced `parent`, and was replaced by `child`.
 
-    Of its reads, only two matter: `first_read` returned first, and `last_read` was invoked last. For an
+    Only two reads of the value matter: `first_read` returned first, and `last_read` was invoked last. For an
     appended value, `proof` is the read that revealed its position in the chain.
     """
 
@@ -79,7 +80,7 @@ class Value:
         self.parent, parent.child = parent, self
 
     def read_by(self, read: Operation) -> None:
-        """Record a read of this value, if it is the first to return or the last to be invoked."""
+        """Record a read of this value, updating `first_read` and `last_read` as needed."""
         if self.first_read is None or read.returned < self.first_read.returned:  # type: ignore[operator]
             self.first_read = read
         if self.last_read is None or read.invoked > self.last_read.invoked:
@@ -147,7 +148,7 @@ def _later(one: Operation, other: Operation) -> Operation:
 
 
 def _evidence(value: Value, operation: Operation) -> list[Operation]:
-    """Return `operation` together with the write of `value` and the read that located it in its chain."""
+    """Return `operation`, the write of `value`, and any read that revealed the value's chain position."""
     return [operation, value.writer] + ([value.proof] if value.proof else [])
 
 
@@ -199,7 +200,7 @@ def _add_reads(values: dict[Any, Value], operations: Sequence[Operation]) -> Non
 
 
 def _link(values: dict[Any, Value]) -> None:
-    """Link the value of each cas that took effect to the value that it expected, and reject cycles."""
+    """For each cas that took effect, link its new value to its expected value. Reject cycles."""
     todo = [v for v in values.values() if v.writer.f == "cas" and v.happened]
     for value in todo:
         parent = values.get(canonical(value.writer.value[0]))

@@ -18,8 +18,9 @@ from labkit.nodes.plain import counted
 
 BUDGET = 1_000_000
 TO_SHOW = 20_000  # search nodes allowed for finding a linearization of one key to show to the user
-# Keys are searched in rounds, so that one hard key cannot use up the budget and hide a violation on another.
-# Each key gets about FIRST_TRY search nodes in the first round, and GROWTH times more in each further round.
+# Keys are searched in rounds, so that one expensive key cannot exhaust the budget and hide a violation on
+# another key. Each key gets about FIRST_TRY search nodes in the first round, and GROWTH times as many in each
+# subsequent round.
 FIRST_TRY = 1_000
 GROWTH = 8
 RECHECK = 2_000  # search nodes allowed for each check while shrinking a counterexample
@@ -47,7 +48,7 @@ def check_linearizable(history: Iterable[Operation], model: Model, budget: int =
 
 
 def _search_all(objects: list[_Object], count: int, budget: int) -> Judgement:
-    """Search the objects round-robin with a growing node limit, so that easy ones are decided first."""
+    """Search the keys round-robin with a growing node limit, so that cheap keys are decided first."""
     nodes, limit = 0, FIRST_TRY
     while objects:
         hard = []
@@ -98,7 +99,7 @@ class _Object:
             return None
 
     def wrong(self, operations: Sequence[Operation]) -> tuple[bool, int]:
-        """Return whether `operations` are certainly not linearizable, and the search nodes used."""
+        """Return (whether `operations` are certainly not linearizable, number of search nodes used)."""
         found = self.special(operations)
         if found is not None:
             return bool(found), 0

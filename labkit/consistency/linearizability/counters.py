@@ -1,4 +1,4 @@
-"""Fast linearizability check for counters whose adds all have the same amount, such as +1.
+"""Fast linearizability check for counters that are always incremented by the same amount, such as 1.
 
 A read of such a counter reveals how many adds took effect before it, but not which ones. The check therefore
 numbers the increments 1, 2, 3 and so on, calls each of them a *slot*, and tries to assign an add to each
@@ -20,10 +20,11 @@ distinct slots that they fit, such that:
 Such a matching may put two adds in the wrong real-time order. That is harmless: the adds have the same
 effect, and a higher slot's window never opens or closes earlier, so the two can swap slots.
 
-The two conditions are tested separately. If each has a matching, then one matching meets both (the
-Mendelsohn-Dulmage theorem, 1958). Since each add fits a consecutive range of slots, each test is
-earliest-deadline-first scheduling: go through the slots in order, and give each the unused fitting add whose
-range ends first (Glover, "Maximum matching in a convex bipartite graph", 1967). The cost is O(n log n).
+The two conditions are tested separately. If each is satisfied by some matching, then a single matching
+satisfies both (the Mendelsohn-Dulmage theorem, 1958). Since each add fits a consecutive range of slots, each
+test is earliest-deadline-first scheduling: go through the slots in order, and assign to each slot the unused
+fitting add whose range ends first (Glover, "Maximum matching in a convex bipartite graph", 1967). The cost is
+O(n log n).
 """
 
 from __future__ import annotations
@@ -102,7 +103,7 @@ class _Slots:
 
 
 def _match_adds(adds: list[Operation], slots: _Slots) -> None:
-    """Raise `Contradiction` unless every observed slot can get an add, and every completed add a slot."""
+    """Raise `Contradiction` unless all observed slots and all completed adds can be matched."""
     spans = sorted((*slots.span(op), op.id, op) for op in adds)
     _fill_slots(spans, slots, slots.needed, every_slot=True)
     completed = [span for span in spans if span[-1].outcome == "ok"]
@@ -112,8 +113,8 @@ def _match_adds(adds: list[Operation], slots: _Slots) -> None:
 def _fill_slots(spans: list[Any], slots: _Slots, last: int, *, every_slot: bool) -> None:
     """Fill slots 1 to `last` in order, each with the unused add whose range of slots ends first.
 
-    `spans` holds (first slot, last slot, id, add), sorted. With `every_slot`, raise `Contradiction` if a
-    slot gets no add. Without it, raise if an add gets no slot.
+    `spans` is a sorted list of (first slot, last slot, id, add). If `every_slot` is true, raise
+    `Contradiction` if a slot gets no add. Otherwise, raise it if an add gets no slot.
     """
     waiting: list[Any] = []
     arriving = iter(spans)

@@ -31,7 +31,7 @@ from labkit.nodes.plain import counted
 WORK = 2_000_000  # the budget for shrinking: the total number of operations in all the candidates checked
 NODE = 20  # each search node is charged to WORK as this many operations
 LAST_LOOK = 20_000  # search nodes allowed for ordering the core
-MOST_DOUBTS = 60  # the most weakened operations that are tested individually for relevance
+MOST_DOUBTS = 60  # the maximum number of weakened operations to test individually for relevance
 MOST_FAILURES = 150  # stop shrinking after this many failed removals in a row
 Wrong = Callable[[Sequence[Operation]], tuple[bool, int]]  # returns (is a violation, search nodes used)
 
@@ -99,7 +99,7 @@ class _Shrinking:
         }
 
     def core(self, suspects: Sequence[Operation]) -> list[Operation]:
-        """Return a small set of completed operations that is a violation whatever the others did."""
+        """Return a small set of completed operations that is a violation even if all others are weakened."""
         known = {op.id for op in self.answered}
         core = [op for op in {op.id: op for op in suspects}.values() if op.id in known]
         if not self._wrong_with(core):
@@ -108,14 +108,15 @@ class _Shrinking:
         return sorted(self._whole(core), key=lambda op: op.invoked)
 
     def _whole(self, core: Sequence[Operation]) -> list[Operation]:
-        """For a queue, add the other operation of each value, so that enqueues and dequeues stay paired."""
+        """Return `core`, extended for a queue with the matching enqueue or dequeue of each operation."""
         whole = {other.id: other for op in core for other in self.units.get(op.id, [op])}
         return list(whole.values())
 
     def culprit(self, core: Sequence[Operation]) -> tuple[list[Operation], Outcome]:
         """Return the weakened operations worth showing, and the result of the search that finds the culprit.
 
-        If there are too many to show, only the culprit is returned, without an order or states.
+        If there are too many weakened operations to show, only the culprit is returned, without an order or
+        states.
         """
         last, kept = max(core, key=_return), {op.id for op in core}
         weak = [op for op in self.weak.values() if op.id not in kept and op.invoked < _return(last)]
@@ -137,7 +138,7 @@ class _Shrinking:
     def _observed(self, core: Sequence[Operation], possible: list[Operation]) -> list[Operation]:
         """Keep only the weakened operations that affect the culprit or the states possible before it.
 
-        This only improves the explanation: the core is a violation with or without them.
+        This only improves the explanation: the core is a violation with or without those operations.
         """
         before = self._stuck(core, possible)
         for op in list(possible)[:MOST_DOUBTS] if before[0] else ():
@@ -155,7 +156,10 @@ class _Shrinking:
         return find_order(operations, self.model, self.model.initial_for(self.answered[0].key), budget)
 
     def _wrong_with(self, core: Sequence[Operation]) -> bool:
-        """Whether the violation remains if all but `core` is weakened. False once the budget is used up."""
+        """Whether the violation remains when all operations outside `core` are weakened.
+
+        Return False if the shrinking budget is exhausted.
+        """
         kept = self._whole(core)
         ids = {op.id for op in kept}
         end = max((_return(op) for op in kept), default=-1)
@@ -168,7 +172,7 @@ class _Shrinking:
         return wrong
 
     def _recent(self) -> list[Operation]:
-        """Find the shortest violating prefix by bisection, and return a short suffix that still violates."""
+        """Find the shortest violating prefix by bisection, and return a short violating suffix of it."""
         low, high = 0, len(self.answered)
         while low + 1 < high and self.work > 0:
             middle = (low + high) // 2
@@ -185,7 +189,10 @@ class _Shrinking:
 def minimal(
     core: list[Operation], wrong: Callable[[list[Operation]], bool], go_on: Callable[[], bool] = lambda: True
 ) -> list[Operation]:
-    """Delta debugging: remove ever smaller chunks, down to single operations, while `wrong` holds."""
+    """Shrink `core` by delta debugging, keeping each removal after which `wrong` still returns True.
+
+    The chunks to remove are halved down to single operations. Stop early if `go_on` returns False.
+    """
     chunk, failures = len(core) // 2 or 1, 0
     while True:
         start = 0
@@ -224,7 +231,7 @@ def _return(operation: Operation) -> float:
 
 
 def unanswered(operation: Operation) -> Operation:
-    """Return the operation made indeterminate: it may take effect any time after invocation, or never."""
+    """Return an indeterminate copy of `operation`, which may take effect after its invocation or never."""
     return replace(operation, outcome="info", returned=None, result=None)
 
 

@@ -1,7 +1,7 @@
 """The result types of all consistency checkers: a verdict, and a counterexample for a violation.
 
 This module only holds results and formats them as text. Figures use the ``core``, ``possible``, ``order`` and
-``stuck`` of a `Contradiction`.
+``stuck`` attributes of a `Contradiction`.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from typing import Any, Literal, TypeVar, cast
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 
-SHOWN = 40  # maximum characters of a value in a message or timeline
-LISTED = 12  # maximum operations to list in a message
+SHOWN = 40  # the maximum length, in characters, of a value in a message or timeline
+LISTED = 12  # the maximum number of operations to list in a message
 
 Checker = TypeVar("Checker", bound=Callable[..., "Judgement"])
 
@@ -143,7 +143,7 @@ def timeline(operations: Sequence[Operation], stuck: Operation | None = None) ->
 
 
 def _columns(operations: Sequence[Operation]) -> dict[int, int]:
-    """The column of each event, so that every label fits between the ends of its bar."""
+    """Assign a text column to each event, so that every label fits inside its operation's bar."""
     begins = {operation.invoked: operation for operation in operations}
     ends = {op.returned: op for op in operations if op.returned is not None}
     columns: dict[int, int] = {}

@@ -1,7 +1,7 @@
 """Fast linearizability check for FIFO queues with unique values, in O(n log n).
 
 Henzinger, Sezgin and Vafeiadis ("Aspect-oriented linearizability proofs", 2013) show that a queue history in
-which every operation has a response is linearizable unless it has one of these patterns:
+which every operation has a response is linearizable unless it contains one of these patterns:
 
 - A value is dequeued twice, before its enqueue was invoked, or without being enqueued.
 - x is enqueued strictly before y, but y is dequeued strictly before x, or y is dequeued and x never is.
@@ -10,10 +10,10 @@ which every operation has a response is linearizable unless it has one of these 
   enqueue has returned, and its dequeue has not been invoked.
 
 To use this result, each operation without a response is first given the outcome that is most favorable to the
-history. Such an enqueue is dropped unless its value was dequeued. Such a dequeue may have removed any
-*leftover* value, one that no completed dequeue returned. The first of these dequeues to be invoked gets the
-leftover value whose enqueue returned first, the second gets the next, and so on. If this assignment shows one
-of the patterns, so does every other:
+history. An enqueue without a response is dropped unless its value was dequeued. A dequeue without a response
+may have removed any *leftover* value, one that no completed dequeue returned. The first of these dequeues to
+be invoked gets the leftover value whose enqueue returned first, the second gets the next, and so on. If this
+assignment shows one of the patterns, so does every other assignment:
 
 - Removing a leftover value is never worse than leaving it, so it is best to use all these dequeues.
 - Leftover values are removed oldest first, so they cannot violate FIFO order among themselves.
@@ -128,7 +128,7 @@ def _slower(one: Item, other: Item) -> Item:
 
 
 def _check_empty(present: list[Item], empties: list[Operation]) -> None:
-    """Check that no empty dequeue lies within a period when the queue was certainly non-empty."""
+    """Check that no dequeue returned empty while the queue was certainly non-empty for its whole duration."""
     inside = sorted((item for item in present if item.entered < item.out), key=lambda i: i.entered)
     covers: list[tuple[float, float]] = []
     for item in inside:

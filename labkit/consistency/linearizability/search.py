@@ -34,8 +34,8 @@ from labkit.consistency.linearizability.steps import NOT_LEGAL, Steps
 from labkit.consistency.linearizability.window import Window
 from labkit.nodes.history import Operation
 
-PATIENCE = 50  # nodes without progress before an indeterminate operation is tried
-COMPARISONS = 16  # this many comparisons with cached configurations cost as much as one node
+PATIENCE = 50  # the number of search nodes without progress before an indeterminate write is tried
+COMPARISONS = 16  # the number of comparisons with cached configurations that count as one search node
 
 Trail = Any  # placed operations as a linked list: (earlier trail, operation index) or None
 # A search node: (index of the next return, bit mask of the open operations that are placed, id of the
@@ -111,7 +111,10 @@ class OrderSearch:
     def _enter(
         self, i: int, mask: int, state: int, spent: frozenset[int], trail: Trail, reads: list[int]
     ) -> bool:
-        """Place the legal reads and advance past the returns of placed operations. Return True if done."""
+        """Place the legal reads and advance past the returns of placed operations.
+
+        Return True if the linearization is complete.
+        """
         bits, calls, row = self.window.bits, self.window.calls, self.steps.rows[state]
         while True:
             for j in reads:
@@ -145,9 +148,10 @@ class OrderSearch:
             heappush(self.saved, (-i, len(spent), self.nodes, node))
 
     def _placeable(self, i: int, mask: int, state: int) -> list[int]:
-        """Return the legal unplaced open writes, one per distinct call, with the most promising last.
+        """Return the open writes that can be placed next, one per distinct call, most promising last.
 
-        A write is promising if it makes the next operation to return legal. Ties go to the earliest return.
+        A write is promising if the operation that returns next is legal after that write. Ties go to the
+        earliest return.
         """
         bits, calls, rows = self.window.bits, self.window.calls, self.steps.rows
         first: dict[int, int] = {}
@@ -159,7 +163,7 @@ class OrderSearch:
         return sorted(legal, key=lambda j: rows[after[j]][calls[i]] != NOT_LEGAL)
 
     def _spendable(self, node: Point) -> Iterator[int]:
-        """Yield the unspent indeterminate operations invoked so far: the oldest of each distinct call."""
+        """Yield the index of the oldest unspent indeterminate write invoked so far, per distinct call."""
         i, _, state, spent, _ = node
         if state not in self.useful:
             calls = enumerate(self.window.maybe_calls)

@@ -50,7 +50,11 @@ def conflict(operations: Sequence[Operation], initial: frozenset[Any]) -> list[O
 
 
 def _layers(operations: Sequence[Operation], initial: frozenset[Any]) -> Iterator[Layer]:
-    """Yield the layers in order. Raises `Contradiction` if a read loses an element or invents one."""
+    """Yield the layers in order.
+
+    Raise `Contradiction` if a read lacks an element of an earlier layer or contains an element that was never
+    added.
+    """
     adds: dict[Any, list[Operation]] = {}
     for op in sorted(operations, key=_invoked):
         if op.f == "add":

@@ -16,7 +16,10 @@ _OPEN_ENDED = ("any result",)
 
 
 class Steps:
-    """``rows[state][call]`` is the next state, or `NOT_LEGAL`. State 0 is the initial state."""
+    """A transition table in which ``rows[state][call]`` is the next state's id or `NOT_LEGAL`.
+
+    State 0 is the initial state.
+    """
 
     def __init__(self, model: Model, initial: Any) -> None:
         self.model = model
@@ -39,7 +42,10 @@ class Steps:
         return found
 
     def call_id(self, operation: Operation) -> int:
-        """Return the id of the operation's call and result. Equal ids behave the same in every state."""
+        """Return an id for the operation's call and result.
+
+        Operations with the same id behave identically in every state.
+        """
         read = self.model.is_read(operation)
         result = _OPEN_ENDED
         if operation.outcome == "ok":
@@ -52,7 +58,7 @@ class Steps:
         return found
 
     def step(self, state: Any, call: int) -> int:
-        """Return the state after `call`, or `NOT_LEGAL` if the model rejects it or its recorded result."""
+        """Return the next state's id, or `NOT_LEGAL` if the model rejects `call` or its recorded result."""
         operation, recorded, read = self._calls[call]
         outcome = self.model.apply(state, operation.f, operation.value)
         if outcome is ILLEGAL:
@@ -71,8 +77,8 @@ class Steps:
     def matters(self, state: int, call: int) -> bool:
         """Whether applying `call` in `state` could help to explain any call in the history.
 
-        It does if some call is legal afterwards that would otherwise be illegal or lead to another state. If
-        there is no such call, a search can skip `call` when its outcome is unknown.
+        This is true if some call is legal afterwards that would otherwise be illegal or lead to another
+        state. If there is no such call, a search can skip `call` when its outcome is unknown.
         """
         found = self._matters.get((state, call))
         if found is None:

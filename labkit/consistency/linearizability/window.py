@@ -21,8 +21,8 @@ from labkit.nodes.history import Operation
 class Window:
     """One object's operations, indexed for the search.
 
-    `done` lists the completed operations in order of return, and `bits` has the mask bit of each. `maybe`
-    lists the indeterminate writes in order of invocation. `calls` and `maybe_calls` give the ids that the
+    `done` lists the completed operations in order of return, and `bits` holds their mask bits. `maybe` lists
+    the indeterminate writes in order of invocation. `calls` and `maybe_calls` give the ids that the
     operations of these two lists have in the transition table `steps`.
     """
 

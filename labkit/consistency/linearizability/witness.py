@@ -9,11 +9,11 @@ from typing import Any, overload
 from labkit.nodes.history import Operation
 
 Find = Callable[[], Sequence[Operation] | None]
-"""Searches for a linearization of one object's operations. Returns None if it gives up."""
+"""A function that returns a linearization of one object's operations, or None if its budget runs out."""
 
 
 class Witness(Sequence[Operation]):
-    """A linearization of all operations. It is empty if the search gave up on any object.
+    """A linearization of all operations. It is empty if the search exceeded its budget for any object.
 
     Linearizability is local (Herlihy and Wing, 1990, theorem 1). So each object is linearized separately,
     each operation gets its earliest possible linearization point, and the results are merged by those points.
