@@ -24,7 +24,7 @@ UNLIMITED = 1 << 30
 
 
 class DebuggerError(ValueError):
-    """The debugger cannot do what was asked; the message says why."""
+    """Raised when a debugger command cannot be carried out."""
 
 
 class NodeState(NamedTuple):
@@ -57,7 +57,7 @@ class Step:
 
     @property
     def node(self) -> NodeId:
-        """The node at which the step happened; "" for a change of the network."""
+        """The node at which the step happened, or "" for a network change."""
         return self.event.node
 
     @property
@@ -98,7 +98,7 @@ class Step:
 
     @property
     def is_fault(self) -> bool:
-        """Whether the step is a crash, a restart, a pause, a resumption or a change of the network."""
+        """Whether the step is a crash, a restart, a pause, a resumption or a network change."""
         is_restart = self.event.kind == "start" and self.event.id > 1
         return is_restart or self.event.kind in FAULTS or self.crash is not None
 
@@ -108,7 +108,10 @@ class Step:
         return any(event.kind == "drop" for event in self.events)
 
     def title(self, limit: int | None = None) -> str:
-        """Describe the event in one line. Its message is cut to `limit` characters, or summarized if None."""
+        """Describe the event in one line.
+
+        The event's message is truncated to `limit` characters, or summarized if `limit` is None.
+        """
         event, node = self.event, self.node
         if event.kind in ("deliver", "drop"):
             message = brief(event.data) if limit is None else text(event.data, limit)
@@ -121,7 +124,7 @@ class Step:
         return f"{said} (lost: {', '.join(lost)})" if lost else said
 
     def describe_effect(self, event: Event, limit: int = 200) -> str:
-        """One of the step's effects in one line."""
+        """Describe one of the step's effects in a single line."""
         if event.kind == "send":
             return f"sends #{event.id} to {event.peer}: {text(event.data, limit)}"
         if event.kind == "drop":
@@ -139,7 +142,7 @@ class Step:
         return _sentence(event).removeprefix(f"{event.node} ")
 
     def details(self, limit: int = 200) -> Iterator[str]:
-        """The step's changes and effects, one line each."""
+        """Yield one line of text for each of the step's changes and effects."""
         yield from (change.describe(limit) for change in self.changes)
         yield from (f"storage {change.describe(limit)}" for change in self.storage_changes)
         yield from (self.describe_effect(event, limit) for event in self.effects)
@@ -206,7 +209,7 @@ def split(trace: Trace, details: Mapping[int, Any]) -> tuple[list[Step], list[in
 
 
 def _owner(event: Event, steps: list[Step], latest: Mapping[NodeId, int]) -> int | None:
-    """Return the index of the step that has `event` as an effect, or None if `event` begins a new step."""
+    """Return the index of the step that caused `event`, or None if `event` begins a new step."""
     if event.kind == "drop":
         if not steps:
             return None

@@ -24,8 +24,9 @@ MessageKey = tuple[NodeId | None, int]
 class Timeline:
     """A finished sequence of steps. Methods address a step by its index in ``steps``.
 
-    ``setup`` is None if the run cannot be executed again, and ``note`` then says why.
-    ``failed_at`` is the step that violated an invariant; None if the violation was found at the end.
+    If the run cannot be re-executed, ``setup`` is None and ``note`` gives the reason.
+    ``failed_at`` is the index of the step that violated an invariant. It is None if the violation was found
+    only at the end of the run.
     """
 
     nodes: tuple[NodeId, ...]
@@ -67,7 +68,7 @@ class Timeline:
         return Trace(self.nodes, [event for step in self.steps for event in step.events])
 
     def index(self, number: int | str) -> int:
-        """The index of the step with this number."""
+        """Return the index in ``steps`` of the step numbered `number`."""
         found = self._by_number.get(str(number).strip().replace(",", ""))
         if found is None:
             first, last = self.steps[0].number, self.steps[-1].number
@@ -75,7 +76,7 @@ class Timeline:
         return found
 
     def index_of_event(self, row: int) -> int:
-        """The index of the step that contains this row of the original trace."""
+        """Return the index of the step that contains the event at index `row` of the original trace."""
         return max(0, bisect_right(self.steps, row, key=lambda step: step.row) - 1)
 
     def cuts(self, index: int) -> frozenset[Ends]:
@@ -87,7 +88,8 @@ class Timeline:
     def nodes_near(self, steps: Iterable[Step], limit: int) -> list[NodeId]:
         """Choose the nodes to display for `steps`: all of them, if there are at most `limit`.
 
-        Otherwise choose the nodes involved in `steps`, and add all servers if there are at most `limit`.
+        Otherwise, choose the nodes involved in `steps`. Also include every server, unless there are more than
+        `limit` servers.
         """
         servers = self.setup.system.node_ids if self.setup else ()
         wanted = {id for step in steps for event in step.events for id in (event.node, event.peer)}
@@ -101,13 +103,13 @@ class Timeline:
         return self._by_node[node]
 
     def state(self, node: NodeId, index: int) -> NodeState:
-        """The state of `node` after a step."""
+        """Return the state of `node` after the step at `index`."""
         own = self.of_node(node)
         count = bisect_right(own, index)
         return self.steps[own[count - 1]].after if count else NodeState()
 
     def in_flight(self, index: int) -> list[Event]:
-        """The ``send`` events of the messages that have neither arrived nor been lost after a step."""
+        """Return the ``send`` events of the messages that are in flight after the step at `index`."""
         arrivals = self.arrivals
         return [
             event
@@ -131,5 +133,5 @@ class Timeline:
 
 
 def numbered_sends(steps: Iterable[Step]) -> dict[int, Any]:
-    """The ``send`` events of a simulated run, by message number."""
+    """Return the ``send`` events of a simulated run, keyed by message number."""
     return {event.id: event for step in steps for event in step.sent}

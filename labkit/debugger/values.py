@@ -32,7 +32,7 @@ MISSING: Any = _Missing()
 
 
 class Instance(dict[str, Any]):
-    """The snapshot of an object of the student's own class: its attributes by name."""
+    """A snapshot of an instance of a student-defined class. It maps attribute names to values."""
 
     class_name = ""
 
@@ -41,7 +41,7 @@ class Instance(dict[str, Any]):
 
 
 def snapshot(value: Any, previous: Any = MISSING, parents: tuple[int, ...] = ()) -> Any:
-    """A deep copy of `value` that shares its unchanged parts with the `previous` snapshot."""
+    """Return a deep copy of `value` that shares its unchanged parts with the `previous` snapshot."""
     if type(value) in _SCALARS or is_message(value) or isinstance(value, _IMMUTABLE):
         return value
     # Handle the top-level dict item by item. Comparing it as a whole first would compare each item twice.
@@ -104,7 +104,10 @@ def _snapshot_object(value: Any, previous: Any, parents: tuple[int, ...]) -> Any
 
 
 def entries(value: Any) -> Mapping[Any, Any] | None:
-    """The parts of a dict, sequence, message or object by key; None for any other value."""
+    """Return the items or fields of a dict, sequence, message or ``Instance`` as a mapping.
+
+    Return None for a value of any other type.
+    """
     if isinstance(value, dict):
         return value
     if isinstance(value, list | tuple):
@@ -159,7 +162,7 @@ def text(value: Any, limit: int = 200) -> str:
 def _words(value: Any) -> str:
     """Format a single value, even an object whose class has a missing or broken ``__repr__``."""
     repr_method: object = type(value).__repr__
-    if repr_method is object.__repr__:  # the default repr has an address, which varies between runs
+    if repr_method is object.__repr__:  # the default repr contains an address that varies between runs
         return f"<{type(value).__name__}>"
     try:
         return words(value)
@@ -187,7 +190,10 @@ def _joined(parts: Iterable[str], count: int, limit: int) -> str:
 
 
 class Change(NamedTuple):
-    """A difference at `path`. With `is_items`, `old` and `new` list the items that were removed and added."""
+    """A difference between two snapshots at `path`.
+
+    If `is_items` is true, `old` lists the removed items and `new` lists the added items.
+    """
 
     path: Path
     name: str
@@ -196,7 +202,7 @@ class Change(NamedTuple):
     is_items: bool = False
 
     def describe(self, limit: int = 200) -> str:
-        """The change in one line, with each value cut to about `limit` characters."""
+        """Describe the change in one line, truncating each value to about `limit` characters."""
         if self.is_items:
             parts = (("removed", self.old), ("added", self.new))
             return f"{self.name}: " + "; ".join(f"{verb} {_listed(xs, limit)}" for verb, xs in parts if xs)

@@ -33,7 +33,10 @@ SEARCH = " search"
 
 
 class View:
-    """The state of one widget. When opened, it works on a copy of the debugger from `open_debugger`."""
+    """The state of one debugger widget.
+
+    Opening the widget calls `open_debugger`. The view then works on a copy of the returned debugger.
+    """
 
     def __init__(self, open_debugger: Callable[[], Session]) -> None:
         self._open = open_debugger
@@ -46,7 +49,7 @@ class View:
         self._serial = 0
 
     def apply(self, command: Mapping[str, Any]) -> None:
-        """Carry out a command from the page. An error becomes a notice in the view."""
+        """Execute a command from the browser. Any error is displayed as a notice in the view."""
         self._notice = ""
         try:
             self._apply(command["name"], command.get("value"), command.get("serial"))
@@ -83,7 +86,7 @@ class View:
             self.debugger.position = stops[0]
 
     def _stops(self) -> Sequence[int]:
-        """The steps that pass the filter."""
+        """Return the indexes of the steps that match the current filter."""
         key = self.debugger.timeline, self._filter, self._query
         if self._listed[0] != key:
             is_search = self._filter == SEARCH
@@ -94,12 +97,12 @@ class View:
         return self._listed[1]
 
     def _link(self, action: Callable[..., object], *arguments: Any, **named: Any) -> int:
-        """Register a callback, and return the number that the page sends to invoke it."""
+        """Register a callback, and return the number that the browser sends to invoke it."""
         self._links.append(partial(action, *arguments, **named))
         return len(self._links) - 1
 
     def look(self) -> dict[str, Any]:
-        """Everything that the page shows, as JSON values."""
+        """Return all the data that the widget displays, in JSON-serializable form."""
         self._links, self._serial = [], self._serial + 1
         common = {"serial": self._serial, "notice": self._notice, "isOpen": self._is_open}
         if not self._is_open:
@@ -192,7 +195,7 @@ class View:
     def _rows(
         self, node: NodeId, is_storage: bool, path: Path, name: str, value: Any, changed: set[Path]
     ) -> Iterator[dict[str, Any]]:
-        """The row of one value, followed by those of its parts if it is expanded."""
+        """Yield the table row for `value`. If that row is expanded, also yield rows for the nested values."""
         key = node, is_storage, path
         is_open = key in self._expanded
         has_parts = bool(value if isinstance(value, dict | list | tuple) else entries(value))
@@ -249,7 +252,7 @@ def mimebundle(debugger: Session) -> Any:
 
 
 def button_html(open_debugger: Callable[[], Session]) -> str:
-    """HTML that becomes a button for opening a debugger; "" where widgets cannot be placed in HTML."""
+    """Return the HTML for a button that opens a debugger, or "" if widgets cannot be embedded in HTML."""
     try:
         from labkit.figures.live import debugger_view, place_in_html
     except ImportError:  # no anywidget

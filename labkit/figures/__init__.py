@@ -3,7 +3,8 @@
 A figure is computed from a value, such as a run or a history. It renders as an interactive view, a static
 image and text, so a notebook stays readable without a kernel, without JavaScript, or with a screen reader.
 
-Importing this package imports no plotting or widget library. ``charts`` and ``panel`` do so on first use.
+Importing this package does not import any plotting or widget library. ``charts`` and ``panel`` import those
+libraries on first use.
 """
 
 from __future__ import annotations

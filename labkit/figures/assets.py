@@ -19,7 +19,7 @@ def module(scripts: tuple[str, ...]) -> str:
 
 @cache
 def stylesheet(name: str = "figures") -> str:
-    """Return the named stylesheet. The default is the one that all views share."""
+    """Return the named stylesheet. By default, return the stylesheet shared by all views."""
     return (_HERE / f"{name}.css").read_text(encoding="utf-8")
 
 

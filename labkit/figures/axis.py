@@ -80,7 +80,10 @@ def _bounded(times: list[float]) -> list[tuple[float, float]]:
 
 
 def round_ticks(first: float, last: float, *, whole: bool = False) -> list[tuple[float, str]]:
-    """Return (value, label) ticks at round numbers from `first` to `last`; only integers if `whole`."""
+    """Return (value, label) ticks at round numbers from `first` to `last`.
+
+    If `whole` is true, ticks are placed only at integers.
+    """
     steps = accumulate(cycle((2, 2.5, 2)), mul, initial=1.0 if whole else 0.001)
     step = next(step for step in steps if (last - first) / step <= (24 if whole else 11))
     places = range(math.ceil(first / step), math.floor(last / step) + 1)
@@ -88,5 +91,5 @@ def round_ticks(first: float, last: float, *, whole: bool = False) -> list[tuple
 
 
 def number(value: float) -> str:
-    """Format a time in milliseconds, with at most one decimal below 1000 ms and none from there on."""
+    """Format a time in milliseconds, with at most one decimal place below 1000 ms and none otherwise."""
     return f"{value:.1f}".removesuffix(".0") if abs(value) < 1000 else f"{value:.0f}"

@@ -93,7 +93,10 @@ class Bars:
         return tag("g", parts, opacity=DIM if self.figure.core and not is_marked else None)
 
     def _label(self, op: Operation, start: float, width: float, y: float) -> str:
-        """Draw the label inside the bar. On a true time axis, a short label may go beside a narrow bar."""
+        """Draw the label inside the bar.
+
+        If the axis is to scale, a short label may be drawn beside a narrow bar instead.
+        """
         label, gist, room = self.figure.label(op), self.figure.gist(op), int((width - 4) / 6.4)
         if self.figure.places.to_scale and room < len(gist) <= BESIDE_MAX:
             row, x = self.figure.row_name(op), start + width + 4

@@ -54,7 +54,10 @@ def latency(
 
 
 def staleness(records: Any, source: Any = None, *, title: str = "Staleness over time") -> Any:
-    """Plot staleness. Records have ``time_ms``, ``staleness_ms`` (0 is fresh) and optionally ``side``."""
+    """Plot staleness over time.
+
+    Each record contains ``time_ms``, ``staleness_ms`` (0 for a fresh read) and optionally ``side``.
+    """
     rows = [{"side": "all", **row} for row in _rows(records)]
     return _over_time(rows, "staleness_ms", "staleness (ms)", source, title)
 
@@ -126,7 +129,7 @@ def quorum_grid(records: Any, value: str, *, title: str) -> Any:
 def pacelc(records: Any, *, theory: Any = (), title: str = "Latency and availability") -> Any:
     """Plot each ``store`` as a point by ``latency_ms`` and ``availability``, coloured by ``consistency``.
 
-    `theory` adds vertical reference lines: records with ``latency_ms`` and a label, ``line``.
+    Each record in `theory` adds a vertical reference line at ``latency_ms``, labelled with its ``line``.
     """
     alt = enable()
     rows, lines = _rows(records), _rows(theory)
@@ -282,7 +285,7 @@ def percentile(values: Iterable[float], percent: float) -> float:
         raise ValueError("a percentile needs at least one value")
     if not 0 <= percent <= 100:
         raise ValueError(f"percent must be between 0 and 100, not {percent}")
-    rank = math.ceil(round(percent * len(ordered) / 100, 9))  # a float error must not add a rank
+    rank = math.ceil(round(percent * len(ordered) / 100, 9))  # ignore floating-point error
     return ordered[max(rank, 1) - 1]
 
 

@@ -21,7 +21,7 @@ PAGE = '<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>labkit</ti
 class Figure:
     """Base class of figures. Subclasses implement ``svg`` and ``text``, and may override ``alt``.
 
-    An interactive figure also implements ``data``, and lists its files from js/ in ``scripts``.
+    An interactive figure also implements ``data``, and lists the js/ files that it needs in ``scripts``.
     """
 
     scripts: ClassVar[tuple[str, ...]] = ()
@@ -56,7 +56,10 @@ class Figure:
         return target
 
     def widget(self) -> Any:
-        """Return the figure as a widget whose ``chosen`` tracks the user's selection. Needs anywidget."""
+        """Return the figure as a widget. This requires anywidget.
+
+        The widget's ``chosen`` attribute tracks the user's selection.
+        """
         from labkit.figures.live import linked
 
         return linked(self)
@@ -76,7 +79,7 @@ class Figure:
 
 def nothing_yet(source: Any) -> str:
     """Return a placeholder message if an unwritten exercise stopped the run, otherwise ""."""
-    if exercise := getattr(source, "unwritten", ""):  # `source` is the history of such a run
+    if exercise := getattr(source, "unwritten", ""):  # `source` is the history of a stopped run
         return f"Nothing to draw yet: exercise {exercise} is not written."
     broken: Any = getattr(source, "violation", None)
     if not getattr(broken, "is_unwritten", False):

@@ -53,7 +53,7 @@ class Graph(Figure):
         return picture(parts, WIDTH, below + 18 * len(told) + 26, self.title or "Graph", self.text())
 
     def _place(self, node: Any) -> tuple[float, float]:
-        """Position nodes clockwise from the top, starting with those in the cycle."""
+        """Return the position of `node`. Nodes are placed clockwise from the top, cycle members first."""
         turn = 2 * math.pi * self.nodes.index(node) / len(self.nodes)
         return WIDTH / 2 + 1.6 * RADIUS * math.sin(turn), 44 + DISC + RADIUS - RADIUS * math.cos(turn)
 
@@ -86,6 +86,6 @@ class Graph(Figure):
 
 
 def _towards(start: tuple[float, float], end: tuple[float, float]) -> tuple[float, float]:
-    """Return the point on the border of the node at `start` that faces `end`."""
+    """Return the point where the line from `start` to `end` leaves the circle drawn around `start`."""
     far = math.dist(start, end) or 1
     return start[0] + (end[0] - start[0]) * DISC / far, start[1] + (end[1] - start[1]) * DISC / far

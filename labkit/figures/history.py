@@ -19,7 +19,10 @@ from labkit.nodes.history import Annotation, History, Operation
 from labkit.nodes.plain import counted
 
 BARS_MAX, ROWS_MAX = 120, 14
-"""The static image has at most BARS_MAX bars. Above ROWS_MAX processes, each client gets a single row."""
+"""The maximum number of bars in the static image, and the maximum number of per-process rows.
+
+With more than ROWS_MAX processes, the figure uses one row per client instead.
+"""
 
 
 def history_figure(
@@ -36,7 +39,7 @@ def history_figure(
     Pass a checker's result as `judgement` to outline the operations of a violation, or to number the
     operations in a valid order. Raises TypeError if `source` has no history.
 
-    - `to_scale` draws durations on a true time axis, however few operations there are.  The bar of
+    - `to_scale` draws durations to scale, even if there are only a few operations. The bar of
       an operation that timed out ends where its client gave up.
     - `highlight` maps operation ids to short notes, such as "stale".  These bars are outlined and
       never faded.
@@ -129,7 +132,11 @@ class HistoryFigure(Figure):
         return _interval(operation.invoked_us, operation.returned_us)
 
     def _shown(self) -> list[Operation]:
-        """Select up to BARS_MAX operations, from just before the violation or first highlight, if any."""
+        """Select up to BARS_MAX operations to display.
+
+        In a longer history, the selection starts just before the violation or the first highlighted
+        operation, if there is one.
+        """
         if len(self.operations) <= BARS_MAX:
             return self.operations
         inside = [index for index, op in enumerate(self.operations) if op.id in (self.core or self.notes)]
@@ -160,7 +167,7 @@ class HistoryFigure(Figure):
         return *words, self.role(op), self.points.get(op.id), self.gist(op), self.notes.get(op.id, "")
 
     def ends(self, operation: Operation) -> tuple[float, float]:
-        """Return the bar's start and end positions. Without an end time, it extends to the right edge."""
+        """Return the bar's start and end positions. A bar without an end time extends to the right edge."""
         end = self.places.end(operation)
         return self.places.start(operation), self.places.last if end is None else end
 
@@ -175,7 +182,7 @@ class HistoryFigure(Figure):
 
     def gist(self, operation: Operation) -> str:
         """Return a short label for a narrow bar: only the value written or read."""
-        # On a true time axis, the "?" for a missing result is omitted: the bar's outline shows the outcome.
+        # If the axis is to scale, omit the "?" for a missing result. The bar's outline shows the outcome.
         no_result = "" if self.places.to_scale else "?"
         if operation.value is not None:
             return str(operation.value)

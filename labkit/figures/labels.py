@@ -1,7 +1,7 @@
-"""Label placement for the static space-time diagram; js/labels.js does the same for the interactive one.
+"""Label placement for the static space-time diagram. The interactive diagram uses js/labels.js.
 
 Arrows, event markers and labels are all modelled as line segments with a thickness. A label takes the first
-candidate position that touches nothing else, and is left out if there is none.
+candidate position that overlaps nothing else. If there is no such position, the label is omitted.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ from labkit.nodes.telling import cut
 TEXT_RADIUS, ARROW_RADIUS, SIGN_RADIUS = 5.5, 3.0, 5.0
 """Half the thickness of a label, an arrow (including its head) and an event marker, in pixels."""
 OFFSET = 9.0
-"""Distance from an arrow to the centre line of its label."""
+"""The distance in pixels from an arrow to the centre line of its label."""
 POSITIONS = (0.5, 0.35, 0.65, 0.2, 0.8)
-"""Where the middle of a label may be, as a fraction of its arrow's length."""
+"""The candidate positions for a label's centre, as fractions of the arrow's length."""
 
 
 class Segment(NamedTuple):
@@ -52,21 +52,22 @@ class Layout:
         return is_inside and not any(_touch(at, other) for other in self.occupied)
 
     def add(self, label: Label) -> None:
-        """Place the label, so that later ones avoid it."""
+        """Place the label, and mark its area as occupied."""
         self.labels.append(label)
         self.occupied.append(label.at)
 
     def add_first(self, candidates: Iterable[Label]) -> bool:
-        """Place the first candidate that is free. Return False if none is."""
+        """Place the first candidate label that fits. Return False if no candidate fits."""
         label = next(filter(self.is_free, candidates), None)
         if label:
             self.add(label)
         return label is not None
 
     def add_best(self, blocks: Iterable[Sequence[Label]]) -> None:
-        """Place a multi-line label, for which each block is one candidate layout.
+        """Place a multi-line label. Each item of `blocks` is a candidate layout of the label's lines.
 
-        The first block in which the most lines fit is chosen, and its lines that do not fit are left out.
+        Choose the layout in which the most lines fit, preferring earlier layouts. Lines that do not fit are
+        omitted.
         """
         best: list[Label] = []
         for block in blocks:
@@ -77,7 +78,10 @@ class Layout:
 
 
 def width_of(text: str) -> float:
-    """Estimate the text's width in pixels in an 11 px font. It errs high, because fonts vary by browser."""
+    """Estimate the width of `text` in pixels, in an 11 px font.
+
+    The estimate is deliberately high, because fonts vary between browsers.
+    """
     return sum(4.4 if c in " ,.:;'()[]ijltfr" else 10.6 if c in "mwMW=→…" else 7.4 for c in text)
 
 
@@ -112,7 +116,7 @@ def beside(text: str, x: float, y: float, side: int) -> Label:
 
 
 def around(lines: Sequence[str], x: float, y: float) -> Iterator[list[Label]]:
-    """Yield four candidate blocks of labels for `lines`, one at each corner of a point."""
+    """Yield four candidate layouts for `lines`, one in each quadrant around the point (x, y)."""
     for side in (1, -1):
         for top in (y + 12, y - 12 * len(lines)):
             yield [beside(line, x, top + 12 * row, side) for row, line in enumerate(lines)]

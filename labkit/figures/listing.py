@@ -15,7 +15,7 @@ STYLE = """<style>
 </style>"""
 """The font shrinks so that 88 columns fit, but not below 11 px."""
 HANG = 4
-"""Columns by which the continuation of a wrapped line is indented."""
+"""The hanging indent of a wrapped line, in columns."""
 
 
 class Listing(Code):

@@ -50,7 +50,7 @@ class Linked(anywidget.AnyWidget):
 
 
 class View(Linked):
-    """The widget for a figure. ``chosen`` is the index of the selected item in its data, or -1."""
+    """The widget for a figure. ``chosen`` is the selected item's index, or -1 if nothing is selected."""
 
     data = traitlets.Dict().tag(sync=True)
     chosen = traitlets.Int(-1).tag(sync=True)
@@ -124,7 +124,7 @@ def panel_view(panel: Any) -> PanelView:
 
 
 class DebuggerView(Linked):
-    """The debugger's widget. The kernel answers each command from the page with a new ``state``."""
+    """The debugger's widget. The kernel responds to each browser command with a new ``state``."""
 
     _esm = source(("core", "debugger"))
     _css = stylesheet() + stylesheet("debugger")
@@ -132,7 +132,7 @@ class DebuggerView(Linked):
 
 
 def debugger_view(view: Any) -> DebuggerView:
-    """The widget for a ``labkit.debugger.view.View``."""
+    """Return the widget for a ``labkit.debugger.view.View``."""
     widget = DebuggerView(state=view.look())
 
     def answer(_widget: Any, command: dict[str, Any], _buffers: Any) -> None:

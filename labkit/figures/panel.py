@@ -2,8 +2,8 @@
 
 It works with any object that has the interface of ``Simulation`` and ``Cluster``: ``observe``, ``crash``,
 ``restart``, ``pause``, ``resume``, ``cut``, ``heal``, ``set_link``, ``network.cuts``, ``trace`` and
-``history``. With ``invoke``, the user can also act as a client. A simulation runs in slow motion. Each action
-is appended to ``actions`` as a line of Python that the user can run in the notebook.
+``history``. If the object also has ``invoke``, the user can act as a client. A simulation runs in slow
+motion. Each action is appended to ``actions`` as a line of Python that the user can run in the notebook.
 
 The panel runs on the notebook's event loop, without threads, so a cell that waits must use ``await``.
 """
@@ -42,7 +42,7 @@ def panel(cluster: Any, *, speed: float = 0.1, tick_s: float = 0.2) -> Panel:
 
 
 class Panel:
-    """The panel's state and commands. It is displayed as a widget, or else as a static image."""
+    """The panel's state and commands. The panel displays as a widget, with a static image as a fallback."""
 
     def __init__(self, cluster: Any, speed: float = 0.1, tick_s: float = 0.2) -> None:
         self.cluster, self.speed, self.tick_s = cluster, speed, tick_s
@@ -68,7 +68,7 @@ class Panel:
         self._read_trace()
         seen = self._seen()
         flights, self._flights = self._flights[-FLIGHTS_MAX:], []
-        # Cache the violation: the first one never changes, and finding it scans the whole run.
+        # Cache the result: the first violation never changes, and finding it means scanning the whole run.
         violation = self._violation = self._violation or self.cluster.violation
         return {
             "now": self.cluster.now_ms, "isOver": self.is_over,
@@ -144,7 +144,7 @@ class Panel:
     # -- commands -----------------------------------------------------------------------------
 
     def apply(self, command: dict[str, Any]) -> None:
-        """Run a command from the widget. Unknown commands, and any on a closed cluster, are ignored."""
+        """Run a command from the widget. Ignore the command if it is unknown or the cluster is closed."""
         act = getattr(self, f"_do_{command.get('do')}", None)
         if act is not None and not self.is_over:
             act(*command.get("given", ()))
@@ -153,7 +153,7 @@ class Panel:
         """Handle a heartbeat from a visible view, and resume refreshing if it had stopped."""
         was_resting, self._silence = self._silence >= SILENCE_MAX, 0
         if was_resting and self._task is not None:
-            # Widget messages may be handled on another thread than the event loop's.
+            # Widget messages may be handled outside the event loop's thread.
             self._task.get_loop().call_soon_threadsafe(self.start)
 
     def _do_play(self, on: bool) -> None:

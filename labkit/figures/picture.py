@@ -40,7 +40,7 @@ WIDTH, TOP = 760, 50
 LABELS_MAX, SIGNS_MAX = 44, 150
 """Labels are omitted above LABELS_MAX messages, and routine markers (such as timers) above SIGNS_MAX."""
 STEPS_MAX = 16
-"""A counterexample with more steps is drawn without its state changes."""
+"""A counterexample with more than STEPS_MAX steps is drawn without its state changes."""
 STUB = 22.0
 """The horizontal length, in pixels, of the arrow for a message that never arrives."""
 
@@ -146,7 +146,10 @@ class Picture:
             layout.add_best(block for texts in shortened for block in around(texts, x, y))
 
     def _place_messages(self, layout: Layout) -> None:
-        """Label each arrow. If there is no room and the sender is the top or bottom node, label the send."""
+        """Label each arrow.
+
+        If a label does not fit and the sender is the top or bottom node, label the send event instead.
+        """
         named = set()
         # Label identical, overlapping arrows only once.
         for arrow in {(self._ends(a), a.text): a for a in self.scene.arrows}.values():

@@ -13,7 +13,10 @@ IN_ORDER_MAX = 60
 
 
 class Places:
-    """Positions events evenly in recorded order if they are few or have no timestamps, otherwise by time.
+    """Maps a history's events to horizontal positions.
+
+    Events are evenly spaced in recorded order if the history is short or has no timestamps. Otherwise, they
+    are positioned by time.
 
     With `to_scale`, a history that has timestamps is always positioned by time.
     """
@@ -57,7 +60,10 @@ class Places:
         return ((t1 or 0) + (moment - n1) / max(n2 - n1, 1) * ((t2 or 0) - (t1 or 0))) / 1000
 
     def of_time(self, time_us: int) -> float:
-        """Return the position of a timestamp. With even spacing, it lies just before the next event."""
+        """Return the position of a timestamp.
+
+        If events are evenly spaced, the position is just before the next event.
+        """
         if not self.in_order:
             return min(max(time_us / 1000, self.first), self.last)
         times = [at or 0 for _, at in self._events]

@@ -20,7 +20,7 @@ Change = tuple[str, str, str]
 class Moment:
     """An event and its effects at `node` (an index into ``Scene.nodes``, or -1 for the network).
 
-    ``marks`` has one letter for each marker to draw at the event:
+    ``marks`` contains one letter for each marker to draw at the event:
 
     - Failures: C crash, R restart, E error, V invariant violation.
     - Client operations: i invoked, o succeeded, x failed, u unknown outcome.
@@ -37,7 +37,10 @@ class Moment:
 
 
 class Arrow(NamedTuple):
-    """A message. ``start`` and ``end`` are indexes of moments, or -1 if there is none.
+    """A message.
+
+    ``start`` and ``end`` are the indexes of its send and delivery events in ``Scene.moments``. An index is -1
+    if the scene has no such event.
 
     ``fate`` is "arrived", "again" (a duplicate arrived), "lost" or "open" (still in flight).
     """

@@ -18,7 +18,7 @@ from labkit.figures.scene import Scene
 from labkit.figures.theme import node_colours
 
 ARROWS_MAX = 400
-"""If a run has more messages than this, the static image shows only part of it."""
+"""If a run contains more than ARROWS_MAX messages, the static image shows only part of the run."""
 
 
 class SpaceTime(Figure):
@@ -65,13 +65,17 @@ def spacetime(source: Any, *, title: str | None = None, last: int | None = None)
     """Draw a space-time diagram of a run, a trace or a counterexample.
 
     Each node is a horizontal line, and each message is an arrow. For a counterexample, `last` limits
-    the diagram to that many final steps. Raises TypeError for any other `source`.
+    the diagram to the final `last` steps. Raises TypeError if `source` is of an unsupported type.
     """
     return SpaceTime(scene_of(source, title, last), nothing_yet(source))
 
 
 def _part_that_fits(scene: Scene) -> Scene:
-    """Return the whole scene or, for a long run, the part that leads to the violation, or else the start."""
+    """Return the part of the scene to draw in the static image.
+
+    A short run is returned in full. For a long run, return the events that lead up to the violation, or the
+    first events if there is no violation.
+    """
     if len(scene.arrows) <= ARROWS_MAX:
         return scene
     broken = [index for index, moment in enumerate(scene.moments) if "V" in moment.marks]

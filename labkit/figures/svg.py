@@ -85,7 +85,7 @@ def circle(x: float, y: float, radius: float, fill: str = INK, **look: Any) -> s
 
 
 def text_at(x: float, y: float, text: object, anchor: str = "", **look: Any) -> str:
-    """Draw one line of text that starts at (x, y), unless `anchor` is "middle" or "end"."""
+    """Draw one line of text at (x, y). The text is left-aligned unless `anchor` is "middle" or "end"."""
     given = {"fill": INK, "font_size": 11, "text_anchor": anchor, **look}
     return tag("text", clean(text), x=float(x), y=float(y), **given)
 

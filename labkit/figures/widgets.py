@@ -18,7 +18,7 @@ def predict_view(asked: Any) -> dict[str, Any]:
 
 
 def practice_view(session: Any, static: dict[str, str]) -> dict[str, Any]:
-    """Return the MIME bundle of a practice question: a form, or else the text and HTML in `static`."""
+    """Return the MIME bundle of a practice question's form, or `static` if anywidget is not installed."""
     try:
         from labkit.figures.live import practice_form
     except ImportError:  # no anywidget

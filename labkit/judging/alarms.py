@@ -20,7 +20,10 @@ class SignalAlarm:
         self._handler, self._period_s = handler, period_s
 
     def start(self) -> bool:
-        """Start the alarm. Return False if SIGALRM is unavailable or in use, or outside the main thread."""
+        """Start the alarm.
+
+        Return False if SIGALRM is unavailable or already in use, or if the caller is not the main thread.
+        """
         try:
             if signal.getsignal(signal.SIGALRM) is not signal.SIG_DFL:
                 return False
@@ -43,8 +46,9 @@ class SignalAlarm:
 class ThreadAlarm:
     """A periodic alarm for Windows, which has no SIGALRM. A thread simulates the otherwise unused SIGTERM.
 
-    A simulated signal does not interrupt a blocking call. So if the main thread is waiting on a condition
-    variable (as queues, events and futures do), the alarm wakes it if ``should_wake(frame)`` is true.
+    A simulated signal does not interrupt a blocking call. If the main thread is waiting on a condition
+    variable (as queues, events and futures do), the alarm therefore wakes that thread explicitly, provided
+    that ``should_wake(frame)`` is true.
     """
 
     def __init__(self, handler: Handler, period_s: float, should_wake: Callable[[FrameType], bool]) -> None:
@@ -56,9 +60,10 @@ class ThreadAlarm:
         self._thread = threading.Thread(target=self._run, name="labkit alarm", daemon=True)
 
     def start(self) -> bool:
-        """Start the alarm. Return False if another alarm is running, or this is not the main thread.
+        """Start the alarm. Return False if another alarm is running or the caller is not the main thread.
 
-        A library's own SIGTERM handler is replaced until ``stop``, since Windows would never call it.
+        Any existing SIGTERM handler is replaced until ``stop`` is called. This is safe because Windows would
+        never call that handler.
         """
         self._previous = signal.getsignal(signal.SIGTERM)  # None if C code installed it
         is_nested = any(thread.name == self._thread.name for thread in threading.enumerate())
@@ -95,5 +100,5 @@ class ThreadAlarm:
 
 
 def _release(lock: _thread.LockType) -> None:
-    with suppress(RuntimeError):  # it has already been released
+    with suppress(RuntimeError):  # the lock has already been released
         lock.release()

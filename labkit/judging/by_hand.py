@@ -1,6 +1,6 @@
 """A unit-test harness for one node: send it events and inspect its effects, without a network.
 
-A check that is built on this is called a *step check*. Every step is recorded, so that a failure can show the
+A check that uses this harness is called a *step check*. Every step is recorded, so a failure can show the
 steps that led to it. The check plays the role of the network and the clock, and may deliver any message from
 any peer.
 """
@@ -58,7 +58,7 @@ class ByHand:
         return self._run_step(step, lambda: self._handle.deliver(source, message, self.now_us))
 
     def fire(self, timer: Any = None) -> list[Any]:
-        """Fire `timer`, by default the only pending one. Return the messages that the node sends."""
+        """Fire `timer`, which defaults to the only pending timer. Return the messages that the node sends."""
         if timer is None and len(self.timers) == 1:
             timer = next(iter(self.timers))
         if timer not in self.timers:
@@ -71,7 +71,7 @@ class ByHand:
         return self._run_step(step, lambda: self._handle.fire(timer, self.now_us))
 
     def invoke(self, f: str, key: Any = None, value: Any = None) -> Operation:
-        """Invoke an operation on a client node. Pass the result to ``outcome`` to see how it ended."""
+        """Invoke an operation on a client node, and return the ``Operation`` for use with ``outcome``."""
         operation = Operation(self._calls, self.id, self.id, f, key, value)
         self._calls += 1
         self._operations[operation.id] = operation
@@ -97,11 +97,14 @@ class ByHand:
         return self.ended.get(operation.id)
 
     def all_sent_to(self, peer: NodeId, kind: type | None = None) -> list[Any]:
-        """All messages to `peer` so far (of one class, if given), in order."""
+        """Return all messages sent to `peer` so far, in order, optionally filtered by the class `kind`."""
         return [m for to, m in self.sent if to == peer and (kind is None or isinstance(m, kind))]
 
     def sent_to(self, peer: NodeId, kind: type | None = None) -> Any:
-        """The last message to `peer` (of one class, if given); the check fails if there is none."""
+        """Return the last message sent to `peer`, optionally filtered by the class `kind`.
+
+        The check fails if there is no such message.
+        """
         found = self.all_sent_to(peer, kind)
         if not found:
             other = self.all_sent_to(peer)
@@ -114,11 +117,14 @@ class ByHand:
         return self._handle.observe()
 
     def attributes(self) -> dict[str, Any]:
-        """All the node's attributes, private ones too."""
+        """Return all of the node's attributes, including private attributes."""
         return self._handle.attributes()
 
     def _is_restart(self) -> bool:
-        """Whether to report this node as a restart: the last node with its id had equal, nonempty storage."""
+        """Return whether to report this node's first boot as a restart.
+
+        The boot counts as a restart if the previous node with the same id had the same nonempty storage.
+        """
         same = (taken.node for taken in reversed(trial().taken) if taken.node.id == self.id)
         before = next(same, None)
         return bool(self.storage) and before is not None and before.storage == self.storage
@@ -194,7 +200,7 @@ def by_hand(
 
     After ``node = by_hand(program, "Raft", "n1", peers=("n2", "n3"))``, drive it with ``deliver``,
     ``fire``, ``invoke`` and ``restart``, and inspect it with ``sent_to``, ``observe`` and ``storage``.
-    `storage` is the initial content of its disk, as if it had been saved before a crash.
+    `storage` provides the node's initial stored values, as if they had been saved before a crash.
     """
     return ByHand(program, role, id, tuple(peers), tuple(clients), storage or {})
 

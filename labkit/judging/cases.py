@@ -13,7 +13,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 
 STEPS_MAX = 2_000
-"""The maximum number of steps reported for a test case, counted from its end."""
+"""Only the last STEPS_MAX steps of a test case are reported."""
 
 
 class HandStep(NamedTuple):
@@ -52,7 +52,7 @@ def last_case(taken: Sequence[Taken]) -> list[Told]:
 
 
 def last_case_steps(taken: Sequence[Taken]) -> list[HandStep]:
-    """Every step of the last case."""
+    """Return the record of every step in the last test case."""
     return [step.record for step in taken[_case_start(taken) :]]
 
 

@@ -55,7 +55,7 @@ def _is_missing_api(error: Exception) -> bool:
 
 
 def _has_bad_arguments(error: Exception) -> bool:
-    """Whether the error is a call with the wrong arguments.
+    """Whether the error was caused by calling a function with the wrong arguments.
 
     A call with ``*`` unpacking does not count, because its arguments may come from the learner's code.
     """
@@ -69,7 +69,7 @@ def _location(error: Exception) -> str:
 
 
 def _frame(error: Exception) -> traceback.FrameSummary:
-    """Return the innermost traceback frame outside the kit, which is the check's own line."""
+    """Return the innermost traceback frame outside labkit. This frame belongs to the check's code."""
     frames = traceback.extract_tb(error.__traceback__)
     return [*frames[:1], *(frame for frame in frames if not frame.filename.startswith(_KIT))][-1]
 

@@ -14,14 +14,15 @@ MISSED = "some goals not exercised"
 
 
 class GoalMissed(Exception):
-    """A run did not reach a goal, so the rest of its scenario does not apply."""
+    """Raised when a run misses a goal. The rest of the run's scenario is skipped."""
 
 
 def reach(run: Simulation, goal: str, condition: Callable[[], object], *, within_ms: float) -> None:
-    """Advance a run of ``scenarios`` until `condition()` is true after an event. `goal` describes that state.
+    """Advance a ``scenarios`` run until `condition()` is true after an event. `goal` describes that state.
 
     If that takes more than `within_ms`, the run ends without a failure, and the check lists the goal as not
-    exercised. Invariants and safety conditions still apply to it. Use ``expect`` for required progress.
+    exercised. Invariants and safety conditions still apply to the run. Use ``expect`` if progress is
+    required.
     """
     run.run_until(lambda: bool(condition()), run.now_ms + within_ms)
     is_reached = run.violation is None and bool(condition())

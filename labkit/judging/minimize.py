@@ -1,4 +1,4 @@
-"""Minimize a failing timed run: omit faults, clients and operations while it fails in the same way.
+"""Minimize a failing timed run by omitting faults, clients and operations that do not affect the failure.
 
 This is delta debugging (Zeller and Hildebrandt 2002) over time intervals. Each attempt runs the check's whole
 scenario again. The budget counts events, so the result does not depend on the machine, unless the handlers
@@ -26,13 +26,13 @@ EVENTS = {"public": 400_000, "small": 6_000, "hidden": 0, "soak": 0}
 """For each check budget, the number of events (``ScriptedSimulation.cost``) to spend minimizing a failure."""
 
 CPU_S_MAX = 8.0
-"""No attempt starts after this much CPU time. The event budget normally runs out in a third of that time."""
+"""No attempt starts after CPU_S_MAX CPU seconds. The event budget normally lasts a third of that time."""
 
 SETUP_EVENTS = 1_000
 """The fixed cost of starting an attempt, counted in events."""
 
 progress: ContextVar[Callable[[int], None] | None] = ContextVar("progress", default=None)
-"""Called before each attempt with the percentage of the budget that has been used."""
+"""A callback that is called before each attempt with the percentage of the budget used so far."""
 
 
 class Outcome(NamedTuple):
@@ -45,7 +45,7 @@ class Outcome(NamedTuple):
 
     @property
     def is_unsafe(self) -> bool:
-        """Whether the run violates a safety property, which must hold whatever is omitted."""
+        """Whether the run violates a safety property. Safety must hold regardless of any omissions."""
         return bool(self.run.violation or (self.violation and self.violation.safety))
 
     @property
@@ -55,9 +55,9 @@ class Outcome(NamedTuple):
 
 
 class Minimizer:
-    """Searches for a smaller run that fails like `first`. ``best`` is the smallest one found so far.
+    """Searches for a smaller run with the same failure as `first`. ``best`` is the smallest such run so far.
 
-    With `reducible`, the check has declared that its property does not depend on any fault.
+    `reducible` is true if the check declares that a correct program passes with any subset of the faults.
     """
 
     def __init__(
@@ -90,16 +90,16 @@ class Minimizer:
         return is_optional or (control is not None and control.has_passed)
 
     def _omit_kinds(self, group: str) -> None:
-        """Try omitting each kind of fault, or each client, the most frequent first."""
+        """Try omitting each kind of fault, or each client's operations, in decreasing order of frequency."""
         for kind, _ in Counter(one.kind for one in self._of(group)).most_common():
             remaining = {one.kind for one in self._of(group)}
             if kind in remaining and len(remaining) > 1:
                 self._try(group, (kind, 0, FOREVER))
 
     def _omit_end(self, group: str) -> None:
-        """Omit as many of the last faults or operations (`group`) as possible.
+        """Omit as many trailing faults or operations as possible. `group` selects which of the two to omit.
 
-        Binary search works here, because an omission does not change the run before it.
+        Binary search works because an omission does not affect the earlier part of the run.
         """
         times = self._times(group)
         passes, fails = 0, len(times)
@@ -123,7 +123,10 @@ class Minimizer:
             size = min((size + 1) // 2, len(times) - 1) if size > 1 else 0
 
     def _try(self, group: str, omission: Omission) -> bool:
-        """Run with one more omission. Keep that run and return True if it is smaller and fails alike."""
+        """Rerun with one more omission.
+
+        If the new run is smaller and fails in the same way, store it in ``best`` and return True.
+        """
         outcome = self._run([omission])
         if outcome is None or outcome.cause != self.best.cause:
             return False

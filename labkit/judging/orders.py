@@ -1,4 +1,4 @@
-"""Bounded model checking: explore every order of events of a small system, and fail on a violation."""
+"""Bounded model checking: explore every event interleaving in a small system, and fail on a violation."""
 
 from __future__ import annotations
 
@@ -37,8 +37,8 @@ def all_orders(
 
     The report lists the size of the search under the label `about`. With `stages`, the search proceeds
     from one goal to the next. If a goal is unreachable, the report shows the text `unreached`, or the check
-    fails if that is None. The search is skipped if the nodes run in other processes, as in grading, or if
-    their states cannot be compared, so other checks must cover the same property.
+    fails if `unreached` is None. The search is skipped if the nodes run in other processes, as in grading, or
+    if their states cannot be compared. Other checks must therefore cover the same property.
     """
     if not isinstance(program, LocalProgram):
         return

@@ -66,7 +66,7 @@ def _failing(told: Iterable[list[dict[str, Any]]]) -> dict[str, int]:
 
 
 def encoded(verdict: Verdict) -> dict[str, Any]:
-    """Convert a verdict to JSON values, for another process."""
+    """Convert a verdict to JSON-serializable data that can be sent to another process."""
     return {
         "name": verdict.check.name,
         "look_at": verdict.check.look_at,
@@ -81,7 +81,7 @@ def encoded(verdict: Verdict) -> dict[str, Any]:
 
 
 def decoded(check: Check, told: Mapping[str, Any], classes: Mapping[str, type]) -> Verdict:
-    """The inverse of ``encoded``; messages are built from `classes`."""
+    """Rebuild a verdict from `told`, the output of ``encoded``, using the message classes in `classes`."""
     raw = told["counterexample"]
     found = None if raw is None else Counterexample.from_encoded(raw, classes)
     if found is not None and told.get("step_prints"):
@@ -94,7 +94,10 @@ def decoded(check: Check, told: Mapping[str, Any], classes: Mapping[str, type]) 
 
 
 def _merged(check: Check, told: list[dict[str, Any]], classes: Mapping[str, type]) -> Verdict:
-    """Merge the shares' verdicts on one check: the earliest failure, or else a pass if any share passed."""
+    """Merge the shares' verdicts for one check.
+
+    Return the earliest failure. If no share failed, the check passes provided that any share passed.
+    """
     failed = [one for one in told if one["status"] == "failed"]
     passed = [one for one in told if one["status"] == "passed"]
     first = min(failed, key=_position) if failed else (passed or told)[0]

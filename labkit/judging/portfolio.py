@@ -44,7 +44,7 @@ Known failures map a check's name to its failing experiment, so that later exper
 """
 
 share: ContextVar[Share] = ContextVar("share", default=(0, 1, {}))
-"""The partition that this process runs. By default it has all seeds."""
+"""The seed partition that this process runs. By default, it contains all seeds."""
 
 EVENTS, SETUP = 800_000, 150
 """The default event budget of ``portfolio`` (about ten CPU seconds), and a run's startup cost in events."""
@@ -53,7 +53,7 @@ ROUNDS = (0.025, 0.1, 0.875)
 """Each round's fraction of the budget. Short rounds come first, so that easy bugs are found quickly."""
 
 SEARCHED, WALKED, BY_PRIORITY, ON_LEADERS, SWARMED = 35, 10, 5, 20, 30
-"""Each test method's percentage of a round's events. SEARCHED (model checking) is of the whole budget."""
+"""Each test method's percentage of a round's events, or of the total budget for SEARCHED (model checking)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +99,7 @@ def scenarios(
     """Run `runs` seeded simulations of `system`, each driven by `play`. The first violation fails the check.
 
     `needs` lists the faults that must occur, by their names in ``Simulation.faults``. Runs are added until
-    they have, up to four times `runs`. If one never occurs, the verdict is "not exercised".
+    all have occurred, up to four times `runs`. If a fault never occurs, the verdict is "not exercised".
 
     Pass `reducible` if a correct program passes `play` with any subset of its faults. A failure can then
     be minimized further.
@@ -155,9 +155,9 @@ def portfolio(
 ) -> None:
     """Test `system` with every method, in rounds of increasing length, for about `events` events in total.
 
-    On `small`, if given: uniform random walks, priority-based walks (PCT, Burckhardt et al. 2010) and, before
-    the last round, model checking. On `system`: timed runs with faults that target leaders, and with a random
-    subset of `kinds` (swarm testing, Groce et al. 2012).
+    If given, `small` is tested with uniform random walks, priority-based walks (PCT, Burckhardt et al. 2010)
+    and, before the last round, model checking. `system` is tested in timed runs, both with faults that target
+    leaders and with a random subset of the fault types in `kinds` (swarm testing, Groce et al. 2012).
     """
     current, rules = trial(), (tuple(derive), judge)
     if isinstance(program, LocalProgram):
@@ -238,7 +238,7 @@ def _search(current: Trial, experiment: Experiment, small: Small, states: int) -
 
 
 def _timed_runs(current: Trial, experiment: Experiment, play: Play, name: str, events: int) -> None:
-    """Run timed simulations for about `events` events. The first run's length determines their number."""
+    """Run timed simulations for about `events` events. The first run's length determines the run count."""
     if _skips(current, experiment, is_timed=True):
         return
     first = _seed(current, 0)
@@ -263,7 +263,7 @@ def _seed(current: Trial, number: int) -> str:
 
 
 def _skips(current: Trial, experiment: Experiment, *, is_timed: bool = False) -> bool:
-    """Number the next experiment and return whether to skip it. In a replay, run its saved schedule here."""
+    """Number the next experiment and return whether to skip it. In a replay, also run the saved schedule."""
     current.experiments += 1
     replaying = current.replaying
     if replaying is None:

@@ -1,7 +1,7 @@
 """Model-based testing: apply random sequences of actions to one node, and compare it with a model.
 
 A unit test on a fresh node misses bugs in state that outlives a call, an operation or a term, such as a flag
-that is never cleared, a timer that is set only once, a counter that is never reset. Random testing follows
+that is never cleared, a timer that is set only once, or a counter that is never reset. The approach follows
 QuickCheck (Claessen and Hughes 2000). In this module, a *question* is one action.
 """
 
@@ -25,8 +25,8 @@ def questions(
     """Model-based testing: run `nodes` random sequences of up to `longest` actions, each on a new node.
 
     `model` is a class that creates a node with ``by_hand`` and tracks its expected state. Each public
-    method is an action: it gets a random number generator, sends the node an event and ``expect``s the
-    right reaction, or does nothing if the action is not possible now.
+    method is an action. It receives a random number generator, sends the node an event and verifies the
+    response with ``expect``. If the action is not currently possible, the method does nothing.
     To make an action twice as likely, bind its method to a second name.
 
     A failing sequence is shrunk before it is reported. A sequence ends early if it needs a later

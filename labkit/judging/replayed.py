@@ -15,7 +15,7 @@ from labkit.runs.runtime import Runtime
 
 
 class Replayed(NamedTuple):
-    """A finished run, its violation if it has one, and a function that repeats it on another program."""
+    """A finished run, its violation (if any), and a function that repeats the run with another program."""
 
     experiment: Experiment
     run: Runtime
