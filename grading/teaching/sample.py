@@ -20,7 +20,7 @@ from labkit.notebook.lab import CourseError
 DUE = datetime(2027, 2, 1, 23, 59)
 STUDENTS = range(6, 1001)
 LATE_HOURS = {2: 5, 3: 30, 4: 60}
-"""Hours late, by student number. Student 4 has an extension."""
+"""Maps a student number to the hours by which that student is late. Student 4 has an extension."""
 BLANK, ABSENT = 5, 6
 NO_TIME, PDF, MARKDOWN = 7, 8, 9
 """The numbers of three students whose submissions trigger warnings.
@@ -47,7 +47,7 @@ due = {due:%Y-%m-%dT%H:%M:%S}
 
 
 def write_sample(lab: CourseLab, folder: Path, students: int) -> None:
-    """Write the settings, a secret and the Canvas files of a sample class. Submissions are deterministic."""
+    """Write a sample class's settings, secret and Canvas files. The submissions are deterministic."""
     if students not in STUDENTS:
         raise CourseError(f"A sample class has between {STUDENTS[0]} and {STUDENTS[-1]} students.")
     if not lab.exercises:

@@ -25,7 +25,7 @@ PLACEHOLDER = "Your instructor has withheld this hint."
 
 
 def stored_policy(folder: Path) -> HintPolicy:
-    """Return the policy that the handout in `folder` was last written with."""
+    """Return the hint policy that was last applied to the handout in `folder`."""
     path = folder / POLICY_FILE
     try:
         if path.exists():
@@ -41,7 +41,7 @@ def stored_policy(folder: Path) -> HintPolicy:
 
 
 def store_policy(folder: Path, policy: HintPolicy) -> None:
-    """Save the policy in the handout, unless none was ever set."""
+    """Save the hint policy in the handout. Do nothing if the instructor has never set a policy."""
     if policy != HintPolicy():
         content = {"course": policy.course, "labs": dict(policy.labs)}
         files.write(folder / POLICY_FILE, json.dumps(content, sort_keys=True).encode())
@@ -69,7 +69,7 @@ def files_with(hints: Iterable[str], paths: Iterable[Path]) -> list[Path]:
 
 
 def require_absent(hints: Iterable[str], folder: Path, stage: Path) -> None:
-    """Raise CourseError if the handout still has a withheld hint, as in a backup or a cell's output."""
+    """Raise CourseError if a withheld hint remains in the handout, for example in a backup or cell output."""
     paths = (path for path in sorted(folder.rglob("*")) if not _is_course_file(path, folder, stage))
     if found := files_with(hints, paths):
         raise CourseError(
@@ -95,7 +95,7 @@ def report(folder: Path, labs: Mapping[str, CourseLab], policy: HintPolicy) -> I
 
 
 def _level_in(lab_folder: Path) -> str | None:
-    """Return which hints a lab withholds: "none", "last" or "all". Return None if its file is unreadable."""
+    """Return the hints a lab withholds ("none", "last" or "all"), or None for an unreadable hint file."""
     try:
         numbers = json.loads((lab_folder / HINTS_FILE).read_bytes()).get(WITHHELD_KEY)
         return "none" if not numbers else "all" if 1 in numbers else "last"

@@ -113,7 +113,7 @@ class Pipe:
             if wait_ms > 0 and self._poller.poll(wait_ms):
                 return
             usage = usage_of(self.pid)
-            if self._poller.poll(0):  # it replied just now, so do not charge it for being asleep
+            if self._poller.poll(0):  # the node has just replied, so do not charge it for being asleep
                 meter.charge(self.pid, usage and usage._replace(state="R"))
                 return
             meter.charge(self.pid, usage)
@@ -145,7 +145,7 @@ class Pipe:
         return wire.from_line(line)
 
     def open(self, command: bytes) -> Pipe:
-        """Pass a new socket to the other process with a command, and return our end of it."""
+        """Send `command` and one end of a new socket pair to the other process. Return the local end."""
         own, theirs = socket.socketpair()
         with theirs:
             try:
@@ -195,7 +195,7 @@ class Pipe:
 
 
 class Template:
-    """The template process of one submission. All of the submission's processes are its forks."""
+    """The template process of one submission, from which its other processes are forked."""
 
     def __init__(self, *, hash_seed: int = 0, in_sandbox: bool = False) -> None:
         self._hash_seed, self._in_sandbox = hash_seed, in_sandbox
@@ -204,7 +204,10 @@ class Template:
         self._control: Pipe
 
     def fork(self, given: Bundle | None = None) -> Pipe:
-        """Return a pipe to a new fork that has loaded `given`. Retries once, then raises HostFailed."""
+        """Fork the template with the lab's code (`given`) loaded, and return a pipe to the child.
+
+        If the fork fails, restart the template and retry once. Raises HostFailed if the retry also fails.
+        """
         try:
             return self._fork(given)
         except (ProcessGone, OSError):  # without a sandbox, a node can kill the template
@@ -216,14 +219,14 @@ class Template:
             raise HostFailed(f"a process for the submission did not start: {last_words or error}") from error
 
     def restart(self) -> None:
-        """Kill all processes. The next fork starts a new template."""
+        """Kill the template and its descendants. The next call to ``fork`` starts a new template."""
         if self._launched is not None:
             self._control.close()
             self._launched.kill()
             self._launched = self._given = None
 
     def output(self) -> str:
-        """The beginning of what the template and its zygotes wrote to stdout and stderr."""
+        """Return the beginning of the stdout and stderr output of the template and its zygotes."""
         return self._launched.output() if self._launched else ""
 
     def __enter__(self) -> Template:

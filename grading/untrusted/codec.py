@@ -44,7 +44,7 @@ class Codec:
         return packed
 
     def unpack(self, data: bytes) -> Any:
-        """Decode what ``pack`` returned; lists become tuples. Raises ValueError for anything else."""
+        """Decode the output of ``pack``. Lists become tuples. Raises ValueError for malformed data."""
         if self._cached_bytes > CACHE_BYTES_MAX:
             self._clear()
         try:
@@ -53,7 +53,7 @@ class Codec:
             raise ValueError(f"not an encoded value: {error}") from error
 
     def checked(self, value: Any) -> Any:
-        """Return `value`, a result of the last ``unpack``, if it is plain data. Raises ValueError if not."""
+        """Validate and return a value from the last ``unpack``. Raises ValueError unless it is plain data."""
         if type(value) not in _LEAVES:
             self._depth(value, 0)
         return value
@@ -68,7 +68,10 @@ class Codec:
             self._unpacking -= 1
 
     def _depth(self, value: Any, above: int) -> int:
-        """Return `above` plus the depth of `value`. Raises ValueError if too deep or not plain data."""
+        """Return the nesting depth of `value` plus `above`, the number of levels that enclose it.
+
+        Raises ValueError if the value is nested too deeply or is not plain data.
+        """
         kind = type(value)
         if kind is tuple and above <= 2 * DEPTH_MAX:
             depth = above + 1
@@ -110,7 +113,7 @@ class Codec:
         raise ValueError(f"there is no message class or Enum named {str(parts[0])[:100]!r}")
 
     def _extended(self, value: Any) -> Any:
-        """Convert a value whose type msgpack does not support (its ``default`` hook)."""
+        """Convert a value of a type that msgpack does not support. This is the packer's ``default`` hook."""
         kind = type(value)
         if kind is tuple:
             return list(value)

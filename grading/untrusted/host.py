@@ -96,13 +96,13 @@ def _become_node(loaded: Loaded, sections: list[Section | CodeType], channel: so
     own = channel.fileno()
     os.closerange(0, own)
     os.closerange(own + 1, FILES_MAX)
-    for _ in range(3):  # stdin, stdout and stderr, each with its own file offset
+    for _ in range(3):  # reopen stdin, stdout and stderr, each with its own file offset
         os.open(os.devnull, os.O_RDWR)
     _given.seal()
     try:
         run(channel, loaded, sections)
     finally:
-        os._exit(1)  # without waiting for threads or running atexit handlers
+        os._exit(1)  # exit without waiting for threads or running atexit handlers
 
 
 def fork_on_request(control: socket.socket, then: Callable[[socket.socket], NoReturn]) -> NoReturn:

@@ -1,7 +1,7 @@
 """The judge, which runs a lab's checks on a student's programs and returns the verdicts.
 
-A program gets a verdict on every check, whatever it does. One that cannot be loaded fails with the reason,
-and a check that exceeds its time limit fails without affecting the others.
+Every check produces a verdict, however the program behaves. If the program cannot be loaded, its checks fail
+with the load error. A check that exceeds its time limit fails without affecting the other checks.
 """
 
 from __future__ import annotations
@@ -40,13 +40,13 @@ class Judged(Program, Protocol):
 
 
 class LabJudge:
-    """Runs checks on one submission. Its code runs in forks of `host`, or in this process if that is None."""
+    """Runs checks on one submission, in forks of `host` or, if `host` is None, in this process."""
 
     def __init__(self, lab: CourseLab, host: Template | None, limits: Limits | None = None) -> None:
         self._lab, self._host, self._meter = lab, host, Meter(limits)
 
     def verdicts(self, bundle: Bundle, names: Collection[str], seed: Seed, budget: str) -> list[Verdict]:
-        """Run the checks with these names, and return their verdicts in the lab's order."""
+        """Run the checks listed in `names`, and return their verdicts in the order that the lab defines."""
         if self._host is None:
             program = TrustedProgram(bundle)
             checks = _named(self._lab.checks_over(program.given), names)
@@ -119,7 +119,7 @@ def _run(program: RemoteProgram, check: Check, seed: str, budget: str, *, record
 
 
 def _with_problems(verdict: Verdict, program: Judged) -> Verdict:
-    """Append the program's first load error to a verdict that is not a pass, since it may be the cause."""
+    """Unless the check passed, append the program's first load error to the verdict as a possible cause."""
     if program.problems and not verdict.passed:
         place = "the file" if is_in_file(program.problems[0]) else "a cell"
         return replace(verdict, what=f"{verdict.what}; {place} did not load: {program.problems[0]}")

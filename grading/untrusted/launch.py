@@ -40,7 +40,7 @@ class Launched:
     mark: str
 
     def output(self) -> str:
-        """Return the first ``OUTPUT_BYTES_MAX`` bytes of its stdout and stderr."""
+        """Return the first ``OUTPUT_BYTES_MAX`` bytes of the process's stdout and stderr."""
         with (self.scratch / "output").open("rb") as file:
             return file.read(OUTPUT_BYTES_MAX).decode(errors="replace")
 
@@ -91,9 +91,9 @@ def kill_group(pid: int) -> None:
 
 
 def processes_allowed() -> int:
-    """Return a value for RLIMIT_NPROC: this user's current processes and threads, plus a margin.
+    """Return a value for RLIMIT_NPROC: the number of this user's processes and threads, plus a margin.
 
-    The limit applies per user, not per submission, so it must allow for what is already running.
+    The limit applies per user, not per submission, so it must allow for processes that are already running.
     """
     mine = (path for path in Path("/proc").glob("[0-9]*/task") if _owner(path) == os.getuid())
     return sum(_count(path) for path in mine) + PROCESSES_MORE
@@ -112,14 +112,14 @@ def _environment(scratch: Path, hash_seed: int) -> dict[str, str]:
 
 
 def _marked(mark: str) -> list[int]:
-    """Return the live processes that have the marker, wherever they are in the process tree."""
+    """Return the pids of all live processes whose environment contains the marker `mark`."""
     wanted = f"{MARK}={mark}".encode()
     found = []
     for path in Path("/proc").glob("[0-9]*/environ"):
         try:
             if wanted in path.read_bytes():
                 found.append(int(path.parent.name))
-        except OSError:  # it has just exited, or belongs to another user
+        except OSError:  # the process has just exited, or belongs to another user
             continue
     return found
 

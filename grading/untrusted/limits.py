@@ -1,8 +1,8 @@
-"""Time limits per check and per submission that are independent of machine load.
+"""Per-check and per-submission time limits that are independent of machine load.
 
 Wall-clock time is not charged. The meter charges the CPU time of the judge (the process that runs the checks)
-and the nodes, plus any time that a node sleeps while a reply is outstanding. A correct node never sleeps
-then: the request wakes it, and it stays runnable until it has replied, however long it waits for a core.
+and the nodes, plus any time that a node sleeps while a reply is outstanding. A correct node is never charged
+for sleep: a request wakes it, and it stays runnable until it has replied, however long it waits for a core.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from labkit.nodes.program import ProgramError
 
 SAMPLE_S = 0.1
 BLOCKED_S = 2.0
-"""How long the nodes may be asleep in total during one check."""
+"""The maximum total time, in seconds, that nodes may sleep during one check while a reply is outstanding."""
 ASLEEP = "STt"
 """Process states in proc(5): sleeping, stopped, and stopped by a tracer."""
 TIME_LIMIT, NOT_LOADED, ENDED = "time limit", "the program cannot be loaded", "ended its process"
@@ -50,7 +50,7 @@ class Meter:
 
     @property
     def used_s(self) -> float:
-        """The time charged to the submission so far."""
+        """The number of seconds charged to the submission so far."""
         return time.process_time() - self._judge_started_s + self._nodes_s
 
     @property
@@ -101,7 +101,7 @@ class Usage(NamedTuple):
 
 
 def usage_of(pid: int) -> Usage | None:
-    """Read a process's usage from ``/proc``; None if it has ended or there is no ``/proc``."""
+    """Read a process's usage from ``/proc``. Return None if the process or ``/proc`` does not exist."""
     try:
         state, *fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
     except (OSError, ValueError):

@@ -36,6 +36,6 @@ def remote_program(
 ) -> RemoteProgram:
     """Load a bundle in forks of `host`. `given` is this process's copy of the code that the lab provides.
 
-    Raises ProgramError if it cannot be loaded at all.
+    Raises ProgramError if the bundle cannot be loaded at all.
     """
     return RemoteProgram(host, bundle, classes_of(vars(given)) if given else {}, meter)

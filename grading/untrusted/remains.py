@@ -47,11 +47,11 @@ class Remains:
             copied = [(part, _copy(part)) for value in values for part in _parts(value) if part is not None]
         except Exception:  # the state cannot be copied, so store an unequal pair to prevent reuse
             copied = [((), None)]
-        # deepcopy returns an immutable value itself, and such a value needs no comparison.
+        # deepcopy returns the same object for an immutable value, which needs no comparison.
         self._parts = [(part, copy) for part, copy in copied if copy is not part]
 
     def nothing(self) -> bool:
-        """Whether nothing has changed, so that a new or restarted node can reuse this process."""
+        """Whether the global state is unchanged, so that a new or restarted node can reuse this process."""
         return all(part == before for part, before in self._parts) and all(
             holder == before or _plain_names(holder) == _plain_names(before) for holder, before in self._names
         )
@@ -68,7 +68,7 @@ def _is_ours(thing: Any) -> bool:
 
 
 def _is_the_kits(value: Any) -> bool:
-    """Whether `value` is a labkit function, such as an exercise's stub. These hold no node state."""
+    """Whether `value` is a labkit function, such as an exercise stub. Such functions hold no node state."""
     if isinstance(value, types.FunctionType):
         return str(value.__module__).startswith("labkit.")
     return isinstance(value, types.MethodType) and (value is canonical or _is_the_kits(value.__func__))

@@ -30,7 +30,7 @@ LOST_MAX = 20
 """How many times nodes may kill their zygote in one check. This is only possible without a sandbox."""
 
 OPEN_MAX = 32
-"""Up to this many idle processes are kept for later runs."""
+"""The maximum number of idle processes that are kept for later runs."""
 
 _USED = b"\x92\xa4used\xc0"
 """The msgpack encoding of ``["used", None]``, the reply of a process that must not be reused."""
@@ -103,7 +103,7 @@ class RemoteProgram:
             return node, str(failed)
 
     def rest(self, lives: Iterable[RemoteNode]) -> None:
-        """Return a finished run's processes to the idle pool, or close them if it is full."""
+        """Return a finished run's processes to the idle pool, or close them if the pool is full."""
         for node in lives:
             if len(self._idle) < OPEN_MAX and node in self._open:
                 self._idle.append(node)
@@ -129,7 +129,7 @@ class RemoteProgram:
         return self._replies.setdefault(system, {})
 
     def count_cached(self, reply: bytes) -> None:
-        """Account for one more entry in ``replies``, and empty the caches when they are full."""
+        """Add the size of a newly cached reply to the total, and clear the reply caches if they are full."""
         self._cached_bytes += len(reply) + 100
         if self._cached_bytes > CACHE_BYTES_MAX:
             self._cached_bytes = 0
@@ -137,7 +137,7 @@ class RemoteProgram:
                 cache.clear()
 
     def reset(self) -> None:
-        """Release all nodes, between checks."""
+        """Release all nodes. Called between checks."""
         if self._functions is not None:
             self._functions.close()
         self._idle.clear()
@@ -284,7 +284,7 @@ class RemoteHandle:
         return [effect for effect in effects if effect[0] != "fact" or self._is_new(*effect[1:])]
 
     def _is_new(self, key: Any, value: Any) -> bool:
-        """Record a key and value that the node reported. Return False for a repeat, as after a restart."""
+        """Record a key and value from the node. Return False for a duplicate, which a restart can cause."""
         if key in self._stated and self._stated[key] == value:
             return False
         self._stated[key] = value

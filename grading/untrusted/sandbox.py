@@ -28,7 +28,7 @@ __all__ = ["FORBIDDEN", "MACHINES"]
 ROOT = Path(__file__).resolve().parents[2]
 """The checkout, or the site-packages folder of an installed grader."""
 KIT = ("labkit", "datasets", "grading/__init__.py", "grading/released_paths.py", "grading/untrusted")
-"""The paths under ``ROOT`` that the sandbox can read: the imports of ``host.py``, and the data sets."""
+"""The paths under ``ROOT`` that the sandbox can read: the data sets and the code that ``host.py`` imports."""
 
 SYSTEM = ("/usr", "/bin", "/lib", "/lib64", "/etc/ld.so.cache")
 DEVICES = ("/dev/null", "/dev/zero", "/dev/urandom")
@@ -101,7 +101,7 @@ def sandboxed(argv: Sequence[str], folder: Path, rules: int) -> list[str]:
 
 
 def forbidding() -> IO[bytes]:
-    """Return an open file with the seccomp filter that blocks the ``FORBIDDEN`` system calls."""
+    """Return an open file containing the seccomp filter that blocks the ``FORBIDDEN`` system calls."""
     file = tempfile.TemporaryFile()  # noqa: SIM115  the caller closes it
     file.write(filter_for(FORBIDDEN))
     file.seek(0)

@@ -17,9 +17,9 @@ from grading.untrusted.seccomp import MACHINES
 CLONE, MAXIMUM = "kernel.unprivileged_userns_clone", "user.max_user_namespaces"
 APPARMOR = "kernel.apparmor_restrict_unprivileged_userns"
 UNREADABLE = "unreadable"
-"""The value of a kernel setting that exists, but that this user may not read."""
+"""The placeholder value for a kernel setting that exists but that this user is not allowed to read."""
 BUBBLEWRAP_MIN = (0, 8)
-"""The first version that has ``--disable-userns``."""
+"""The first bubblewrap version that supports ``--disable-userns``."""
 
 INSTALL = {
     "apt-get": "apt-get install bubblewrap",
@@ -38,7 +38,7 @@ APPARMOR_PROFILE = "abi <abi/4.0>,\n  profile bwrap /usr/bin/bwrap flags=(unconf
 
 @dataclass(frozen=True, slots=True)
 class System:
-    """The facts about a system that decide whether bubblewrap can run."""
+    """The system properties that determine whether bubblewrap can run."""
 
     is_linux: bool = True
     has_bubblewrap: bool = True

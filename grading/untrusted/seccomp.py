@@ -9,7 +9,7 @@ import struct
 from collections.abc import Callable, Mapping
 
 Calls = Mapping[str, tuple[int | None, int | None]]
-"""System call numbers on x86_64 and aarch64; None where an architecture lacks the call."""
+"""Maps a system call's name to its numbers on x86_64 and aarch64. None means that the call does not exist."""
 
 MACHINES = {"x86_64": (0xC000003E, 0), "aarch64": (0xC00000B7, 1)}
 """The kernel's number for each architecture (linux/audit.h), and its column in the tables below."""
@@ -34,7 +34,7 @@ FORBIDDEN_IN_NODES: Calls = {
     # state that lives outside the process's own memory
     "pipe": (22, None), "pipe2": (293, 59), "socketpair": (53, 199), "memfd_create": (319, 279),
     "flock": (73, 32), "fcntl": (72, 25), "inotify_init": (253, None), "inotify_init1": (294, 26),
-    # settings of one process that another one can read
+    # process settings that other processes can read
     "setpriority": (141, 140), "ioprio_set": (251, 30), "prlimit64": (302, 261), "setrlimit": (160, 164),
     "sched_setparam": (142, 118), "sched_setscheduler": (144, 119), "sched_setaffinity": (203, 122),
     "sched_setattr": (314, 274),
@@ -44,13 +44,13 @@ _PR_SET_SECCOMP, _SECCOMP_MODE_FILTER = 22, 2
 
 
 class _Filter(ctypes.Structure):
-    """``struct sock_fprog`` of linux/filter.h."""
+    """``struct sock_fprog``, as defined in linux/filter.h."""
 
     _fields_ = (("length", ctypes.c_ushort), ("instructions", ctypes.c_char_p))
 
 
 def filter_for(calls: Calls) -> bytes:
-    """A classic BPF program that makes these calls fail with EPERM."""
+    """Return a classic BPF program that makes the given system calls fail with EPERM."""
     machine, column = MACHINES[platform.machine()]
     numbers = [number for row in calls.values() if (number := row[column]) is not None]
     load, is_equal, is_above, answer = 0x20, 0x15, 0x35, 0x06

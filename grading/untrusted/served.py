@@ -29,11 +29,11 @@ CPU_S = 2.0
 """The CPU time limit for one reply, and for loading the program."""
 TICK_S = 0.25
 PROCESS_CPU_S = 120
-"""The OS kills a process after this much CPU time. A process that has used half of it is not reused."""
+"""The CPU seconds after which the OS kills a process. A process is not reused after half this time."""
 
 
 class TooLong(BaseException):
-    """The CPU time for one reply is used up. ``except Exception`` does not catch this."""
+    """Raised when a request exceeds its CPU time limit. ``except Exception`` does not catch it."""
 
 
 class Stopwatch:
@@ -79,7 +79,7 @@ class ServedNode:
             return self.failure("error", explain(error))
 
     def failure(self, kind: str, text: str) -> bytes:
-        """An encoded reply that reports a failure."""
+        """Return an encoded reply that reports a failure."""
         return self.codec.pack([kind, wire.encodable(text)])
 
     def _contents(self, _: None) -> list[Any]:

@@ -125,7 +125,7 @@ class Expected:
     system: Collection[str]
     invoked: Collection[int]
     checked: Callable[[Any], Any] | None = None
-    """Validates a value that is already decoded. Without it, values are decoded from their JSON form."""
+    """A function that validates an already decoded value. If it is None, values are decoded from JSON."""
 
     def value(self, raw: Any) -> Any:
         """Return the plain data in `raw`. Raises ValueError for anything else."""
@@ -133,7 +133,10 @@ class Expected:
 
 
 def read_effects(raw: Any, expected: Expected) -> list[Effect]:
-    """Validate and return a reply's effects. Raises ValueError; callers prefix it with the node's id."""
+    """Validate and return a reply's effects.
+
+    Raises ValueError for an invalid effect. Callers prefix the error message with the node's id.
+    """
     if type(raw) not in _SEQUENCES:
         raise ValueError("answered without a list of effects")
     return [_read_effect(item, expected) for item in raw]
@@ -171,7 +174,7 @@ def read_name(raw: Any) -> str:
 
 
 def read_classes(raw: Any, known: Mapping[str, type]) -> dict[str, type]:
-    """Create stubs for the classes that the student defined, with the same name and members, but no code."""
+    """Create a stub for each student-defined class, with the same name and members but no code."""
     if type(raw) is not dict or len(raw) > CLASSES_MAX:
         raise ValueError("named its classes in an invalid form")
     return {name: _stand_in(name, body) for name, body in raw.items() if name not in known}
