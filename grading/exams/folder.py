@@ -1,4 +1,4 @@
-"""Write an exam to a folder that is hidden from students and Git, without overwriting it silently."""
+"""Write an exam to a folder hidden from students and Git. An existing exam is never silently replaced."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from labkit.notebook.lab import PACKED, CourseError
 RECORD = "used-questions.json"
 """The file that lists question fingerprints (hashes that identify a question) in each exam's folder.
 
-"fingerprints" has every question ever written to the folder, so that other exams can avoid them. "avoided"
-has the questions that were excluded when this exam was drawn.
+The key "fingerprints" lists every question ever written to the folder, so that other exams can avoid those
+questions. The key "avoided" lists the questions that were excluded when this exam was drawn.
 """
 PUBLISHED = ("labs", "datasets", "labkit", "grading")
 """The folders of a course that are copied into handouts or packages, regardless of ``.gitignore``."""
@@ -25,7 +25,7 @@ GITIGNORE = "# Exams and answer keys must not be committed.\n*\n"
 
 
 def require_private(folder: Path) -> None:
-    """Raise CourseError if files in `folder` could reach students, or if it is in use but not by an exam."""
+    """Raise CourseError if students could obtain files in `folder`, or if the path has another use."""
     if reason := _exposure(Path(os.path.realpath(folder))):
         raise CourseError(
             f"Students could get an exam in {folder}, because {reason}. Nothing was written. "
@@ -39,17 +39,18 @@ def require_private(folder: Path) -> None:
 
 
 def used_by_others(folder: Path) -> set[str]:
-    """The fingerprints of the questions of all other exams, which are in sibling folders of `folder`."""
+    """Return the question fingerprints of all other exams, which are stored in siblings of `folder`."""
     records = sorted(folder.parent.glob(f"*/{RECORD}"))
     others = (path for path in records if not (folder.exists() and path.parent.samefile(folder)))
     return {fingerprint for path in others for fingerprint in _recorded(path)}
 
 
 def to_avoid(folder: Path) -> set[str]:
-    """The fingerprints of the questions that the exam in `folder` must not have.
+    """Return the fingerprints of the questions that the exam in `folder` must not contain.
 
-    A reprint must draw the same questions, even if another exam has since been removed or this one has been
-    copied. The result therefore includes every question avoided before, and excludes this exam's own.
+    A reprint must draw the same questions, even if another exam has since been removed or this exam has been
+    copied. The result therefore includes every previously avoided question and excludes this exam's own
+    questions.
     """
     record, others = folder / RECORD, used_by_others(folder)
     if not record.is_file():
@@ -65,7 +66,7 @@ def write(
     *,
     force: bool,
 ) -> int:
-    """Write the pages that are new or different, and return their number.
+    """Write the pages that are new or have changed, and return the number of pages written.
 
     Changing an existing page requires `force`, which also deletes the versions that are not in `pages`.
     """
@@ -108,7 +109,7 @@ def _is_tracked(folder: Path) -> bool:
     """Whether Git tracks a file in the folder. A ``.gitignore`` has no effect on such a file."""
     try:
         listing = subprocess.run(["git", "ls-files"], cwd=folder, capture_output=True, check=False)
-    except OSError:  # there is no such folder yet, or no Git
+    except OSError:  # the folder does not exist yet, or Git is not installed
         return False
     return bool(listing.stdout)
 

@@ -15,7 +15,7 @@ from labkit.notebook.lab import CourseError
 from labkit.notebook.question_format import Question
 
 WORKING_PERCENT = 90
-"""The share of the duration that questions may fill. The rest is for the instructions and for checking."""
+"""The percentage of exam time available for questions. The rest is for reading instructions and review."""
 MAX_PER_KIND = 2
 MAX_DRAWS = 500
 """How many seeds to try for one question before concluding that its kind has no unused instance."""
@@ -53,7 +53,7 @@ def duration_for(minutes: int) -> int:
 
 
 def plan(labs: Sequence[str], duration: int | None) -> list[str]:
-    """Choose the kind (the generator's name) of each question of an exam, and return them in lab order.
+    """Return the kind (the generator's name) of each exam question, in lab order.
 
     Without a `duration` in minutes, every kind occurs once. Otherwise, each lab first gets one question. The
     remaining time is filled with the labs' other kinds, and then with a second question of each kind.
@@ -79,9 +79,10 @@ def plan(labs: Sequence[str], duration: int | None) -> list[str]:
 
 
 def draw(kinds: Sequence[str], count: int, seed: Callable[..., str], used: Iterable[str]) -> list[Version]:
-    """Draw `count` versions. No question is a practice question, is in `used`, or occurs twice.
+    """Draw `count` exam versions, each with one question per entry of `kinds`.
 
-    Versions are drawn in order, so asking for more versions does not change the first ones.
+    No question is repeated. Practice questions and questions whose fingerprints are in `used` are excluded.
+    Versions are drawn in order, so requesting more versions does not change the earlier ones.
     """
     taken = set(used).union(*map(practice_fingerprints, dict.fromkeys(kinds)))
 

@@ -17,7 +17,7 @@ MIN_OPTIONS_FOR_PARTIAL_CREDIT = 4
 
 
 def pages(versions: Sequence[Version], title: str, duration: int) -> dict[str, str]:
-    """The text of each exam and key, by its path in the exam's folder."""
+    """Return the HTML of each exam version and answer key, keyed by its path in the exam folder."""
     environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(Path(__file__).with_name("templates")),
         autoescape=True,

@@ -45,7 +45,7 @@ def add_users(names: Sequence[str]) -> Iterator[tuple[str, str]]:
 
 
 def create_group() -> None:
-    """Create the students' group, unless it exists."""
+    """Create the students' Unix group if it does not already exist."""
     _run("groupadd", "--force", GROUP)
 
 
@@ -68,7 +68,7 @@ def _valid(names: Sequence[str]) -> Sequence[str]:
 
 
 def _uid(name: str) -> int | None:
-    import pwd  # imported here because Windows lacks it, and the other commands must work there
+    import pwd  # imported here because Windows has no pwd, and the other commands must run on Windows
 
     try:
         return pwd.getpwnam(name).pw_uid

@@ -1,6 +1,6 @@
 """Create a control group (cgroup) for each student, with cgroup v2 or v1.
 
-All of them are below the cgroup that the hub was started in:
+All cgroups are created below the cgroup in which the hub was started:
 
     labkit-hub/                 the hub itself (v2 only, where an inner cgroup cannot contain processes)
     labkit-ID/student-NAME/     one student's server and everything that it starts
@@ -26,7 +26,7 @@ CPU_QUOTA_MIN_US = 1000
 DELEGATION_MARKS = ("trusted.delegate", "user.delegate")
 
 Cgroups = Mapping[str, Path]
-"""A cgroup's folder for each controller. With v2, all controllers have the same folder."""
+"""Maps each controller to a cgroup's folder. With cgroup v2, all controllers share one folder."""
 
 
 class CgroupError(Exception):
@@ -99,9 +99,9 @@ def create_student(parent: Cgroups, name: str, *, memory: int, cores: float, tas
 
 
 def join(group: Cgroups) -> None:
-    """Move this process into the cgroup. Its future children will start there."""
+    """Move this process into the cgroup. Child processes started afterwards inherit the cgroup."""
     for folder in dict.fromkeys(group.values()):
-        (folder / "cgroup.procs").write_text("0")  # 0 means the writer, in any PID namespace
+        (folder / "cgroup.procs").write_text("0")  # 0 denotes the writing process, in any PID namespace
 
 
 def oom_counter(folder: Path) -> Path:
@@ -147,7 +147,7 @@ def _limit_memory(folder: Path, limit: int) -> None:
     else:  # memsw counts memory and swap together, and must be set second
         memory, swap, swap_limit = "memory.limit_in_bytes", "memory.memsw.limit_in_bytes", limit
     (folder / memory).write_text(str(limit))
-    if (folder / swap).exists():  # only with swap accounting
+    if (folder / swap).exists():  # this file exists only if swap accounting is enabled
         (folder / swap).write_text(str(swap_limit))
 
 

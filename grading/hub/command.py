@@ -161,7 +161,7 @@ def _start(given: argparse.Namespace) -> int:
         raise CourseError("--idle-minutes must be at least 1.")
     hints = read_hint_policy(ROOT, given.settings)
     _require_root()
-    # Import these late, because they need modules that Windows lacks and the other commands must work there.
+    # Import these modules late: they depend on Unix-only modules, and the other commands must run on Windows.
     from grading.hub import accounts, install
 
     _require_namespaces()

@@ -22,14 +22,14 @@ HERE = Path(__file__).parent
 PACKAGES = ("jupyterhub", "jupyterhub-idle-culler")
 PROXY, PROXY_VERSION, NODE_MIN = "configurable-http-proxy", "5.3.0", 20
 COPIED = ("jupyterhub_config.py", "namespaces.py", "limits.py", "cgroups.py")
-"""The files copied into the installation: JupyterHub's configuration, then its ``grading.hub`` modules."""
+"""The files copied into the installation: JupyterHub's configuration, then the modules that it needs."""
 EXTRAS = "[databases]"
 """The labkit extras to install. Lab 22b needs database clients, and students cannot install packages."""
 
 
 @dataclass(frozen=True)
 class Layout:
-    """The folders of an installation. All belong to root."""
+    """The paths within a hub installation. All of them are owned by root."""
 
     prefix: Path
 
@@ -50,7 +50,7 @@ class Layout:
 
     @property
     def state(self) -> Path:
-        """The configuration, database, cookie secret and logs, which only root can read."""
+        """The folder for the configuration, database, cookie secret and logs. Only root can read it."""
         return self.prefix / "hub"
 
 
@@ -132,7 +132,7 @@ def install_packages(layout: Layout, python: str | None) -> None:
 
 
 def copy_configuration(state: Path) -> None:
-    """Copy the files of COPIED into the hub's private folder."""
+    """Copy the files listed in COPIED into the hub's private folder."""
     configuration, *modules = COPIED
     shutil.copyfile(HERE / configuration, state / configuration)
     (state / "grading" / "hub").mkdir(parents=True, exist_ok=True)
@@ -163,7 +163,10 @@ def install_proxy(layout: Layout) -> str:
 
 
 def _shared_python(named: str | None) -> str:
-    """Return a Python that students can run. One in root's home, as from pyenv or uv, does not qualify."""
+    """Return the path of a Python interpreter that students can run.
+
+    An interpreter in root's home directory, such as one installed by pyenv or uv, does not qualify.
+    """
     choices = [shutil.which(named) or named] if named else [sys.executable, "/usr/bin/python3"]
     for python in map(os.path.realpath, choices):
         is_new = [python, "-I", "-c", "import sys; sys.exit(sys.version_info < (3, 11))"]

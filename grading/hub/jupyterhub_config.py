@@ -1,7 +1,7 @@
 """JupyterHub's configuration, installed as PREFIX/hub/jupyterhub_config.py and replaced at each start.
 
-The options of ``labkit-grader hub start`` are in options.json beside it. Put your own settings in
-local_config.py, in the same folder.
+The options passed to ``labkit-grader hub start`` are stored in options.json, next to this file. Put your own
+settings in local_config.py in the same folder.
 """
 
 import atexit
@@ -28,7 +28,7 @@ from grading.hub import cgroups  # noqa: E402
 
 
 class NamespaceSpawner(LocalProcessSpawner):
-    """Start each server through namespaces.py, with its output in logs/USER.log."""
+    """Start each server through namespaces.py, and append the server's output to logs/USER.log."""
 
     async def start(self) -> Any:
         await self.require_access()
@@ -99,7 +99,8 @@ c.Spawner.cmd = [str(BIN / "labkit-singleuser")]
 c.Spawner.args = ["--KernelManager.transport=ipc"]
 c.Spawner.args += [
     "--ServerApp.kernel_websocket_connection_class=labkit_oom_notice.Connection",
-    # The server shuts down idle kernels itself, because an open browser tab stops the hub from culling it.
+    # The server shuts down idle kernels itself, because an open browser tab prevents the hub from culling the
+    # server.
     f"--MappingKernelManager.cull_idle_timeout={idle_s}",
     f"--MappingKernelManager.cull_interval={activity_s}",
     "--MappingKernelManager.cull_connected=True",

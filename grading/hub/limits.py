@@ -1,6 +1,7 @@
 """Enforce the memory and CPU limits of a student's Jupyter server, with a cgroup or else by polling.
 
-namespaces.py calls these methods as root. This file imports only the standard library and cgroups.py.
+namespaces.py calls the methods of `Limits` as root. This file imports only the standard library and
+cgroups.py.
 """
 
 from __future__ import annotations
@@ -19,21 +20,21 @@ POLL_S = 0.25
 SERVER_OOM_SCORE, CHILD_OOM_SCORE = 500, 1000
 """The ``oom_score_adj`` values of a student's server and of the processes that it starts.
 
-The OOM killer picks the process with the highest score: its memory use plus this many thousandths of the
-memory limit. The hub's value is 0, so it is killed last. A server is picked only if it is larger than each of
-its children by half the limit.
+The out-of-memory (OOM) killer picks the process with the highest score, which is the process's memory use
+plus ``oom_score_adj / 1000`` times the memory limit. The hub's adjustment is 0, so the hub is killed last. A
+server is picked only if its memory use exceeds that of each child process by half the limit.
 """
 NICENESS = 5
-"""Without a CPU cgroup, students run at a lower priority than the hub."""
+"""The nice increment that gives students' processes a lower priority than the hub if no CPU cgroup exists."""
 OOM_COUNTER = Path("/dev/shm/labkit-oom-kills")
-"""Without a memory cgroup, kills are counted here, in the format of a cgroup's memory.events."""
+"""The file that counts OOM kills if there is no memory cgroup. It uses the format of memory.events."""
 
 
 class Limits:
     """The limits of one student's server.
 
-    They come from the environment. JupyterHub sets MEM_LIMIT and CPU_LIMIT from the spawner's ``mem_limit``
-    and ``cpu_limit``, and LABKIT_CGROUPS has the result of ``cgroups.create_parent`` as JSON.
+    The limits come from environment variables. JupyterHub sets MEM_LIMIT and CPU_LIMIT from the spawner's
+    ``mem_limit`` and ``cpu_limit``. LABKIT_CGROUPS contains the result of ``cgroups.create_parent`` as JSON.
     """
 
     def __init__(self, name: str, tasks: int, environment: Mapping[str, str]) -> None:
@@ -74,8 +75,8 @@ class Limits:
     def poll(self, server: int) -> None:
         """Raise the OOM score of new processes, and enforce the memory limit if no cgroup does.
 
-        Call this every POLL_S from PID 1 of the student's namespace, where /proc lists only that student's
-        processes.
+        `server` is the Jupyter server's PID. Call this method every POLL_S seconds from PID 1 of the
+        student's namespace, where /proc lists only that student's processes.
         """
         if os.getpid() != 1:
             raise RuntimeError("Limits.poll must run in the student's PID namespace")
@@ -99,8 +100,8 @@ class Limits:
         }
         if sum(sizes.values()) <= self.memory:
             return
-        # RSS counts pages shared by forked processes repeatedly. Confirm the excess with the proportional set
-        # size (PSS), which counts them once but is slower to read.
+        # The resident set size (RSS) counts a shared page once per process. Confirm the excess with the
+        # proportional set size (PSS), which counts each page only once but is slower to read.
         total = sum(
             min(size, _size(pid, "smaps_rollup", b"Pss", b"SwapPss") or size) for pid, size in sizes.items()
         )
@@ -126,7 +127,7 @@ class Limits:
 
 
 def _size(pid: int, file: str, *fields: bytes) -> int:
-    """The sum of these fields of /proc/PID/FILE in bytes, or 0 if the process has exited."""
+    """Return the sum of `fields` in /proc/PID/FILE, in bytes, or 0 if the process has exited."""
     try:
         lines = Path(f"/proc/{pid}/{file}").read_bytes().split(b"\n")
     except OSError:

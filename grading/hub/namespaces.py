@@ -39,7 +39,7 @@ FORWARDED = (signal.SIGINT, signal.SIGTERM)
 
 
 def main(name: str, command: Sequence[str]) -> int:
-    """Run the command as this user, and return its exit status."""
+    """Run `command` as the user `name`, and return the command's exit status."""
     user = pwd.getpwnam(name)
     if user.pw_uid == 0:
         sys.exit("The hub does not start a server as root. Log in with an ordinary account.")
@@ -54,7 +54,8 @@ def main(name: str, command: Sequence[str]) -> int:
 
 def _init(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> int:
     _die_with_parent()
-    # Later host mounts, such as automounted homes, still propagate in; ours do not propagate out.
+    # Later mounts on the host, such as automounted home directories, still propagate into this namespace.
+    # Mounts made in this namespace do not propagate to the host.
     _libc("mount", None, b"/", None, ctypes.c_ulong(MS_REC | MS_SLAVE), None)
     _libc("mount", b"proc", b"/proc", b"proc", ctypes.c_ulong(MS_NOSUID | MS_NODEV | MS_NOEXEC), None)
     for folder in filter(os.path.isdir, PRIVATE_FOLDERS):
@@ -80,7 +81,10 @@ def _become(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> 
 
 
 def _supervise(run: Callable[[], int], poll: Callable[[int], None] | None = None) -> int:
-    """Call `run` in a child process. Until it exits, forward signals, reap orphans and call `poll(child)`."""
+    """Call `run` in a child process, and return the child's exit status.
+
+    While the child runs, forward signals to it, reap orphans, and periodically call `poll` with its PID.
+    """
     child = os.fork()
     if child == 0:
         status = 1

@@ -23,14 +23,14 @@ Look for a loop or a data structure that grows without bound.
 Free memory with Kernel > Shut Down All Kernels, then run the notebook again from the top."""
 
 _reported: dict[str, int] = {}
-"""For each kernel id, the number of out-of-memory kills that were already reported or predate its first use.
+"""Maps each kernel ID to the out-of-memory kill count at the kernel's first connection or last notice.
 
 This is module state because reloading the page creates a new Connection.
 """
 
 
 def count_kills() -> int:
-    """How many of this student's processes were killed for lack of memory."""
+    """Return the number of this student's processes that were killed for lack of memory."""
     try:
         found = re.search(r"(?m)^oom_kill (\d+)$", Path(os.environ["LABKIT_OOM_COUNTER"]).read_text())
     except (KeyError, OSError):
@@ -60,7 +60,7 @@ class Connection(ZMQChannelsWebsocketConnection):
         elif isinstance(incoming_msg, str):
             message = json.loads(incoming_msg)
             header, metadata = message["header"], message.get("metadata", {})
-        else:  # a widget's message with buffers
+        else:  # a widget message with binary buffers
             return
         # Track only requests from cells. A notice sent in reply to an extension's request would be invisible.
         if header["msg_type"] == "execute_request" and "cellId" in metadata:

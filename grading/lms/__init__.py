@@ -1,7 +1,7 @@
 """Learning management system (LMS) integration: import submissions and export grades.
 
 A *service* is an LMS or a similar system, such as Canvas or Gradescope. A *download* is the archive or folder
-of submissions that the instructor gets from it. An *upload* is one file of a download, attributed to a
-student. A *doubt* is a warning that becomes a flag on the grade. An *origin* holds a submission's metadata:
+of submissions that the instructor exports from a service. An *upload* is one file in a download, attributed
+to a student. A *doubt* is a warning that flags a grade for review. An *origin* holds a submission's metadata:
 its service, the student's identifiers and any doubts.
 """

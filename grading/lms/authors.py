@@ -86,7 +86,7 @@ class ClassList:
                     self._adopt(author, author.row, known.get(author.row, []))
 
     def absent(self, folders: StudentFolders, assignment: str) -> list[str]:
-        """The students on the roster who have no folder for this assignment."""
+        """Return the names of the students on the roster who have no folder for `assignment`."""
         present = [(name, own[assignment]) for name, own in folders.origins.items() if assignment in own]
         rows = {at for found in self._roster.match(present) for at in found.rows}
         return [self._roster.name(row) for at, row in enumerate(self._roster.rows) if at not in rows]
@@ -103,9 +103,9 @@ class ClassList:
         return "" if is_expected else f"this student is not in {name}"
 
     def _separate(self, authors: Sequence[Author]) -> None:
-        """Undo the match of two authors who matched the same roster row but have conflicting identifiers.
+        """Unassign a roster row from any two authors who both matched it but have conflicting identifiers.
 
-        The match stays if the row lists the identifiers of both, such as a student's two email addresses.
+        The matches are kept if the row lists both identifiers, such as a student's two email addresses.
         """
         by_row: dict[int, list[Author]] = {}
         for author in authors:

@@ -83,7 +83,7 @@ def write_autograder(lab: CourseLab, settings: Settings, file: Path, folder: Pat
 
 
 def run(id: str, budget: str, base: Path) -> int:
-    """Grade ``submission/`` into ``results/results.json``. If the grader fails, there are no results."""
+    """Grade ``submission/`` and write ``results/results.json``. If the grader fails, write no results."""
     lab, about = open_lab(id), json.loads((base / "submission_metadata.json").read_bytes())
     settings = read_settings(ROOT, ROOT / "course-secret", ROOT / "course.toml")
     if not settings.due(id) and (due := about.get("assignment", {}).get("due_date")):

@@ -50,7 +50,7 @@ class Collection:
     notebooks: int = 0
     roster: ClassList | None = None
     zone: tzinfo | None = None
-    """The default time zone for timestamps without one."""
+    """The time zone assumed for timestamps that do not specify a zone."""
 
     def __post_init__(self) -> None:
         self.ledger = Ledger(self.problems)
@@ -77,7 +77,7 @@ class Collection:
                 self._deliver(choice, listings.get(choice.latest.student, Listed()))
 
     def unused_times(self) -> list[str]:
-        """The students in the times file for whom there was no submission."""
+        """Return the students who are listed in the times file but have no submission."""
         return self._unused_times or []
 
     def _in_folders(
@@ -134,7 +134,7 @@ class Collection:
         return Author(student, origin, self.labs[lab].name if lab and lab in self.labs else "")
 
     def _find_named(self, authors: Sequence[Author], folders: StudentFolders) -> None:
-        """Assign authors to the folder of ``--student``. Warn if that name is new, since it may be a typo."""
+        """Assign unmatched authors to the ``--student`` folder. Warn if the name is new (a likely typo)."""
         for author in (one for one in authors if one.row is None):
             author.folder = folders.named(self.student)
             if folders.is_known(self.student):
@@ -268,8 +268,8 @@ def _warn_if_ambiguous(choices: Sequence[Choice], listings: Mapping[str, Listed]
 def _only_lab(uploads: Sequence[Upload], labs: Mapping[str, CourseLab]) -> str:
     """Return the lab that an LMS download is for, or "" if it cannot be inferred.
 
-    Raises CourseError if the download has notebooks of several labs. Collecting all of them would let a
-    notebook that was uploaded by mistake replace the student's real submission for an earlier lab.
+    Raises CourseError if the download contains notebooks from several labs. Collecting all of them would let
+    a notebook that was uploaded by mistake replace the student's real submission for an earlier lab.
     """
     submitted = {id(one.file): one for one in uploads if one.origin.service and content(one).lab in labs}
     chosen = [one for one in submitted.values() if not is_in_course_copy(one)] or submitted.values()

@@ -120,7 +120,7 @@ def _opened(
 def _zone(root: Path) -> tzinfo | None:
     try:
         return read_settings(root).timezone
-    except CourseError:  # grade reports what is wrong with the settings
+    except CourseError:  # the grade command reports invalid settings
         return None
 
 

@@ -53,7 +53,7 @@ class Examiner:
         self._total = self._unpacked = self._members = 0
 
     def examine(self, files: Iterable[File]) -> list[File]:
-        """Return the files with ``content`` set. An archive that has a notebook is replaced by its members.
+        """Return the files with ``content`` set. Archives that contain notebooks are expanded into members.
 
         Raises CourseError if the notebooks' total size exceeds ``download.TOTAL_BYTES_MAX``.
         """
@@ -88,7 +88,8 @@ class Examiner:
     def _program(self, file: File, depth: int) -> Content:
         """Copy a Python file to the scratch folder.
 
-        An oversized file is truncated to one byte over the limit, so that grading still reports its size.
+        An oversized file is truncated to one byte over the limit, so that grading still reports it as too
+        large.
         """
         data = file.read(FILE_BYTES_MAX + 1, True)
         if _is_json(data):  # a notebook that was saved under the wrong name
@@ -180,7 +181,7 @@ def is_one_students(path: Path) -> bool:
 
 
 def _detached(file: File) -> File:
-    """Return a copy that does not keep its archive in memory. Small metadata files stay readable."""
+    """Return a copy of `file` that holds no reference to its archive. Small metadata files stay readable."""
     if file.is_notebook or not file.parts[-1].endswith((".txt", ".yml")):
         return replace(file, read=partial(refuse, "it has been examined"))
     try:

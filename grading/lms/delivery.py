@@ -25,7 +25,7 @@ TIME = "timestamp.txt"
 
 @dataclass(frozen=True, slots=True)
 class Delivery:
-    """The move of one submission from the folder `staged` to its destination, `folder`."""
+    """Moves one submission from the folder `staged` to its destination, `folder`."""
 
     lab: CourseLab
     staged: Path
@@ -33,10 +33,14 @@ class Delivery:
     is_home: bool = False
     """True if the submission comes from a home directory.
 
-    Its time is then that of the last save. If no answer has changed, the previous submission time is kept.
+    The submission time is then the time of the last save. If no answer has changed, the previous submission
+    time is kept.
     """
     is_correction: bool = False
-    """True for ``collect --student``, which always replaces the submission but by default keeps its time."""
+    """True for ``collect --student``, which may replace even a newer submission.
+
+    The previous submission time is kept unless a new time is supplied.
+    """
     has_times: bool = False
     """True for ``collect --times``. Earlier warnings about a missing submission time then no longer apply."""
 
@@ -82,7 +86,7 @@ class Delivery:
         return read_submission(Location("", self.lab.name, self.lab.id, folder), self.lab)
 
     def _keep_other_notebooks(self, old: Submission) -> None:
-        """Keep the lab's other notebooks when a student resubmits only some of them."""
+        """Carry over the notebooks of the `old` submission that the student did not resubmit."""
         present = {one.number for one in self._read(self.staged).notebooks}
         kept = [one.path for one in old.notebooks if one.number not in present]
         for path in kept:
@@ -144,7 +148,7 @@ class Delivery:
 
 
 def write_origin(folder: Path, origin: Origin) -> None:
-    """Save the origin of the submission in `folder`."""
+    """Save `origin` as the metadata of the submission in `folder`."""
     origin_path(folder).write_text(json.dumps(origin.encoded()), encoding="utf-8")
 
 

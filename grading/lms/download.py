@@ -29,7 +29,7 @@ DEPTH_MAX = 12
 COURSE_DEPTH_MAX = 3
 """The maximum depth of the course folder below a home directory."""
 UTF8_NAMES = 0x800
-"""The flag of a zip entry whose name is UTF-8 (APPNOTE.TXT, 4.4.4)."""
+"""The flag bit indicating that a zip entry's name is encoded in UTF-8 (APPNOTE.TXT, 4.4.4)."""
 LOGIN_FILES = (".bashrc", ".bash_profile", ".profile", ".zshrc")
 
 
@@ -67,12 +67,15 @@ def files_in(source: Path, *, without: Path | None = None) -> Iterator[list[File
 
 
 def notebook_file(path: Path) -> File:
-    """Wrap a file that was passed directly on the command line."""
+    """Return a `File` for a path that was passed directly on the command line."""
     return File((normal(path.name),), partial(_read_file, path.resolve(), None))
 
 
 def in_archive(archive: zipfile.ZipFile, download: Download) -> Iterator[File]:
-    """Yield the files of a zip archive. Hidden and tool-generated ones only add to ``download.ignored``."""
+    """Yield the files in a zip archive.
+
+    Hidden and tool-generated files are skipped and counted in ``download.ignored``.
+    """
     for entry in archive.infolist():
         if not entry.filename.endswith(("/", "\\")):
             file = member(_entry_name(entry), partial(_read_entry, archive, entry))
@@ -178,8 +181,8 @@ def _courses(folder: Path, depth: int = COURSE_DEPTH_MAX) -> list[Path]:
 def _looks_like_home(folder: Path, courses: list[Path]) -> bool:
     """Return True if the folder looks like one user's home directory.
 
-    It must contain exactly one copy of the course, or have a copy as a direct child. Several copies further
-    down suggest that it holds a whole class.
+    The folder must contain exactly one copy of the course, or a copy must be its direct child. Several copies
+    at deeper levels suggest that the folder holds the work of a whole class.
     """
     return len(courses) == 1 or _is_directly_in((folder, courses))
 
@@ -199,7 +202,7 @@ def _in_home(home: Path, courses: Iterable[Path]) -> Iterator[File]:
 
 
 def _as_if_in_home(file: File, source: Path) -> File:
-    """Use the file's ctime as its submission time, with a warning that it is wrong for a copied file."""
+    """Use the file's ctime as its submission time, and warn that this time is wrong for a copied file."""
     doubt = "its time is when the file was last written here, which is wrong for a copy; pass --times"
     try:
         return replace(file, changed=_changed(source.joinpath(*file.parts)), doubt=doubt)

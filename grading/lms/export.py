@@ -26,7 +26,7 @@ class Export:
     notes: list[str] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
     without_submission: list[Record] = field(default_factory=list)
-    """Records of manual points for students who have no submission for the lab."""
+    """Records of manually awarded points for students who have no submission for the lab."""
     keep_existing: bool = False
 
     def usable(self, records: Iterable[Record]) -> list[Record]:
@@ -44,7 +44,8 @@ class Export:
     def without_roster(self, records: Sequence[Record]) -> list[Record]:
         """Return the records to export in a format that has no roster.
 
-        Manual points for a student with no submission cannot be exported this way, and become a problem.
+        Manually awarded points for a student with no submission cannot be exported without a roster. They are
+        reported in `problems`.
         """
         for record in self._manual(records):
             self.problems.append(
@@ -54,7 +55,7 @@ class Export:
         return self.usable(records)
 
     def match(self, records: Sequence[Record], roster: Roster) -> dict[int, Record]:
-        """Map roster row indexes to the records of one lab that have a grade or a comment."""
+        """Map roster row indexes to one lab's records, omitting records with neither grade nor comment."""
         candidates: dict[int, list[Record]] = {}
         matches = match_class(records, roster)
         for record in self.usable(records):
@@ -162,7 +163,7 @@ def _mismatch(match: Match, roster: Roster) -> str:
 def _is_test_student(record: Record, roster: Roster) -> bool:
     """Return True if the record belongs to Test Student, the dummy account of Canvas's Student View.
 
-    The submission's name is checked as well as the roster, because a gradebook may omit that account.
+    Both the submitter's name and the roster are checked, because a gradebook may omit that account.
     """
     origin = _origin(record)
     is_named_so = origin.service == "canvas" and heading_key(origin.name) in CANVAS_TEST_STUDENT

@@ -26,12 +26,12 @@ DATE = re.compile(r"20\d\d(?:[01]\d[0-3]\d(?:\d{4}|\d{6})?)?")
 
 
 def is_class_folder(name: str) -> bool:
-    """Return True if the name suggests a folder of several students, such as a section."""
+    """Return True if the name suggests that the folder holds several students' work, as a section does."""
     return bool(SECTION.fullmatch(name) or WRAPPER.fullmatch(name))
 
 
 def may_identify(word: str) -> bool:
-    """Whether a word in lower case may be part of a person's name or ID.
+    """Return True if a lowercase word could be part of a person's name or ID.
 
     >>> [word for word in ("ada", "101", "v2", "04a", "2027", "20270201") if may_identify(word)]
     ['ada', '101']

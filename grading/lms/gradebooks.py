@@ -165,7 +165,8 @@ def _canvas_column(table: Table, lab: str, heading: str) -> int | None:
 def _moodle_grade_column(table: Table) -> int:
     """Find the grade column, by its English heading or else by position.
 
-    In every language it precedes the maximum grade column, which has the same number in every row.
+    In every language, the grade column directly precedes the maximum grade column, which contains the same
+    number in every row.
     """
     if (column := table.column("Grade")) is not None:
         return column

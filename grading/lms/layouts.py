@@ -1,7 +1,7 @@
 """Attribute each downloaded file to a student, based on its path.
 
-A layout is a naming scheme, such as Canvas's file names or one folder per student. A download may mix
-several.
+A layout is a naming scheme, such as Canvas's file names or one folder per student. A download may mix several
+layouts.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def attribute(
     pattern: Pattern | None = None,
     is_on_roster: Callable[[str], bool] = lambda _: False,
 ) -> tuple[str, list[Upload]]:
-    """Return the names of the detected layouts, and an ``Upload`` for each file and each of its authors.
+    """Return the names of the detected layouts, and one ``Upload`` per author of each file.
 
     `course_names` are the names of the labs and notebooks. `source` is the name of the download itself.
     """

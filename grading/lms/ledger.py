@@ -14,7 +14,7 @@ from labkit.nodes.plain import counted
 class Fate(IntEnum):
     """The outcome of collecting a file. An archive's outcome is the highest value among its members.
 
-    NAMED means that the file was rejected, and that a message to the instructor names it.
+    NAMED means that the file was rejected and is listed in a message to the instructor.
     """
 
     IGNORED = 1

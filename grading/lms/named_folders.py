@@ -1,4 +1,4 @@
-"""Infer each file's student from file and folder names. Students may be grouped in class section folders."""
+"""Infer who submitted each file from file and folder names. Submissions may be grouped by class section."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ class NamedFolders:
         return "unclear" if has_copies(in_folders) else "student"
 
     def _holds_a_class(self, files: Sequence[File], depth: int) -> bool:
-        """Return True if a download's only folder holds several students rather than one student's work."""
+        """Return True if a download's only folder holds the work of several students rather than one."""
         name, children = files[0].parts[depth], self._named_children(files, depth)
         if len(children) > 1:
             return not ARCHIVE_SUFFIX.search(name) or has_copies(children.values())
@@ -99,9 +99,9 @@ class NamedFolders:
         return has_folders and (inner_name == "submitted" or has_copies(students.values()))
 
     def _named_children(self, files: Sequence[File], depth: int) -> dict[str, list[File]]:
-        """Group a folder's notebooks by the name of the file or subfolder directly inside it.
+        """Group a folder's notebooks by the first path component below that folder.
 
-        Keep only the names that could identify someone other than the person that the folder is named after.
+        Keep only names that could identify a different person than the folder's own name does.
         """
         children: dict[str, list[File]] = {}
         folder = files[0].parts[depth]
@@ -118,7 +118,7 @@ class NamedFolders:
     ) -> Iterator[Upload]:
         name, children = files[0].parts[depth], self._named_children(files, depth)
         student = self.name_in(name) if ARCHIVE_SUFFIX.search(name) else name
-        # Trust the roster first: a group that submits together may have a name that looks like a section's.
+        # Check the roster first, because a student group may have a name that looks like a section name.
         if self.is_on_roster(student):
             is_shared = has_copies(own for child, own in children.items() if self.is_on_roster(child))
         else:

@@ -11,7 +11,7 @@ from grading.lms.uploads import Upload
 from labkit.notebook.lab import CourseError
 
 IDENTITIES = ("id", "email", "login", "student", "name", "group")
-"""The placeholders that identify a student. The first one present names the student's folder."""
+"""The placeholders that identify a student, in order of preference for naming the student's folder."""
 PLACEHOLDERS = (*IDENTITIES, "section", "time")
 WILDCARDS_MAX = 8
 TOKEN = re.compile(r"(\{[^{}]*\}|\*+)")
@@ -21,7 +21,7 @@ SUFFIXES = r"(?: ?\(\d+\))?(?:\.(?:ipynb|json|txt|zip|tar|tgz|gz|pdf|html|py))*"
 
 
 class Pattern:
-    """A pattern for the start of a path. Raises CourseError if it is not valid."""
+    """A pattern that matches the start of a path. The constructor raises CourseError for invalid patterns."""
 
     def __init__(self, text: str) -> None:
         self.text = text
@@ -42,7 +42,7 @@ class Pattern:
         self._regex = _compiled(tokens)
 
     def uploads(self, files: Sequence[File]) -> list[Upload]:
-        """Return an ``Upload`` for each file. Its student is empty if the path does not match the pattern."""
+        """Return an ``Upload`` for each file, with an empty ``student`` if the path does not match."""
         return list(map(self._upload, files))
 
     def _upload(self, file: File) -> Upload:

@@ -37,7 +37,7 @@ GROUPS = ("Group", "Group name", "Team")
 NOT_STUDENTS = ("pointspossible", "studenttest", "teststudent")
 """The normalized names of the rows in a Canvas gradebook that are not real students."""
 PARTICIPANT = re.compile(r"[^\d@]+?(\d+)")
-"""Moodle's identifier: "Participant 657742", in the language of the site."""
+"""Matches a Moodle identifier such as "Participant 657742". The word depends on the site's language."""
 
 
 class Roster:
@@ -75,12 +75,12 @@ class Roster:
         return self._full_name(row) or next(filter(None, (row[at] for at in self._kinds)), "")
 
     def email(self, row: Sequence[str]) -> str:
-        """The student's email address, if the table has one."""
+        """Return the email address in a row, or "" if there is none."""
         columns = sorted(self._kinds, key=lambda at: self._kinds[at] != "email")
         return next((row[at] for at in columns if "@" in row[at]), "")
 
     def group(self, row: Sequence[str]) -> str:
-        """The group in which the student submits, if the table names one."""
+        """Return the name of the student's submission group, or "" if the row does not specify a group."""
         return next((row[at] for at in self._columns(*GROUPS) if row[at] != "-"), "")
 
     def match(self, students: Iterable[tuple[str, Origin]]) -> list[Match]:
@@ -88,7 +88,7 @@ class Roster:
         first: dict[tuple[str, ...], int] = {}
         for at, row in enumerate(self.rows):
             first.setdefault(tuple(row), at)
-        unique = set(first.values())  # a row that is repeated counts once
+        unique = set(first.values())  # duplicate rows count only once
         rows = [person if at in unique else Person(()) for at, person in enumerate(self.people)]
         return match([Person.submitting(student, origin) for student, origin in students], rows)
 
@@ -98,12 +98,12 @@ class Roster:
         return [self.rows[at] for at in found.rows]
 
     def is_test_student(self, student: str, origin: Origin) -> bool:
-        """Whether a submission is from the Test Student of Canvas's Student View."""
+        """Return True if a submission is from Test Student, the dummy account of Canvas's Student View."""
         person = Person.submitting(student, origin)
         return any(person.values("canvas") & row.values("canvas") for row in self._test_students)
 
     def has_namesakes(self, name: str) -> bool:
-        """Whether several rows have this name."""
+        """Return True if `name` matches more than one roster row."""
         return len(self._names.find(name)) > 1
 
     def _columns(self, *names: str) -> list[int]:
@@ -118,7 +118,10 @@ class Roster:
         return (has_heading or has_points) and bool(self._columns("ID"))
 
     def _has_participants(self) -> bool:
-        """Detect a Moodle worksheet: over five columns, with values like "Participant 123" in the first."""
+        """Return True if the table looks like a Moodle grading worksheet.
+
+        A worksheet has more than five columns, and its first column holds values such as "Participant 123".
+        """
         words = {re.sub(r"\d+$", "", row[0]).casefold() for row in self.table.rows}
         is_numbered = len(words) == 1 and all(PARTICIPANT.fullmatch(row[0]) for row in self.table.rows)
         is_labelled = heading_key(self.table.header[0]) == "identifier" or self._name[:1] != [0]

@@ -60,7 +60,7 @@ Parts = tuple[str, ...]
 
 
 class Services:
-    """Parses the service-generated names in one download. `source` is the download's own name."""
+    """Parses the service-generated names in a download. `source` is the download's file or folder name."""
 
     def __init__(self, files: Sequence[File], source: str = "") -> None:
         self._source = source
@@ -105,7 +105,7 @@ class Services:
         return 0, []
 
     def _is_canvas(self, file: File, depth: int) -> bool:
-        """Return True if Canvas could have generated this path component. It generates only file names."""
+        """Return True if Canvas could have generated this path component. Canvas never generates folders."""
         is_file = depth + 1 >= len((file.outer or file).parts)
         return is_file and file.parts[:depth] in self._canvas_folders
 
@@ -126,7 +126,7 @@ class Services:
         return Upload(file, login, origin, f"{day} {clock}", "Blackboard")
 
     def _gradescope(self, file: File, depth: int) -> list[Upload]:
-        """Attribute a file in a Gradescope export. Each member of a group gets the group's files."""
+        """Attribute a file in a Gradescope export to its submitters, with one upload per group member."""
         folder, part = file.parts[:depth], file.parts[depth]
         metadata = self._by_path.get((*folder, GRADESCOPE_METADATA))
         if metadata and file.parts == metadata.parts and folder in self._exports:
@@ -193,7 +193,7 @@ def _moodle(file: File, found: re.Match[str]) -> Upload:
 
 def _brightspace(file: File, found: re.Match[str]) -> Upload:
     name, time = found["name"], found["time"]
-    # "815 PM" means 8:15 PM. A time in another language stays unparsed, and ``grade`` flags it.
+    # "815 PM" means 8:15 PM. A non-English timestamp is left unparsed, and ``grade`` flags it.
     with suppress(ValueError):
         spelled = re.sub(
             r"(\d\d?)[:_]?(\d\d)\s*([AP]M)$", r"\1:\2 \3", re.sub(r"^(\w{3})\w*\.?", r"\1", time)

@@ -151,16 +151,17 @@ class Chooser:
         return choice
 
     def _add_programs(self, choice: Choice, programs: Sequence[Upload]) -> None:
-        """Add the Python files of the latest attempt that has any.
+        """Add the Python files from the latest attempt that includes Python files.
 
-        If they are newer than the notebook and the notebook has no answers, they set the submission time.
+        If those files are newer than the notebook and the notebook contains no answers, they determine the
+        submission time.
         """
         if not programs:
             return
         last, notebook = max(programs, key=self._order), self._order(choice.latest)
         if self._order(last) < notebook and not last.file.changed:
             if any(map(self._answers, choice.used)):
-                return  # the later notebook has its own program
+                return  # the more recent notebook contains its own program
             choice.notes.append(f"{_names([last])} was taken from an earlier attempt, as the latest lacks it")
         latest = [one for one in programs if one.file.changed or self._order(one) == self._order(last)]
         choice.programs = latest[:NOTEBOOKS_MAX]
@@ -195,7 +196,7 @@ def content(upload: Upload) -> Content:
 
 
 def is_in_course_copy(upload: Upload) -> bool:
-    """Whether a file is in the ``labs`` folder of a copy of the course, which holds every lab."""
+    """Return True if the file is inside ``labs/NN_name/``, as in an uploaded copy of the whole course."""
     parts = upload.file.parts
     return any(a == "labs" and re.match(r"\d\d_", b) for a, b in pairwise(parts[:-1]))
 
@@ -211,7 +212,7 @@ def _is_program(upload: Upload, lab: str, project: Project) -> bool:
 
 
 def _name(upload: Upload) -> str:
-    """The file's name as the student chose it."""
+    """Return the original file name that the student chose."""
     is_in_archive = upload.file.outer is not None and upload.file.outer.parts != upload.file.parts
     return upload.file.parts[-1] if is_in_archive else upload.name or upload.file.parts[-1]
 

@@ -1,4 +1,4 @@
-"""Choose each student's folder, so that one person keeps one folder and two people never share it."""
+"""Choose student folders so that each person keeps the same folder and no two people share a folder."""
 
 from __future__ import annotations
 
@@ -29,23 +29,23 @@ class StudentFolders:
         self._from_services = {student for student, origin in known if origin.service}
 
     def reserve(self, student: str, origin: Origin, assignment: str) -> None:
-        """Register an existing or planned folder as belonging to this person."""
+        """Register the existing or planned folder `student` as belonging to the person in `origin`."""
         self.origins.setdefault(student, {}).setdefault(assignment, origin)
         for key in _ids(Person.submitting(student, origin)):
             self._by_id.setdefault(key, set()).add(student)
 
     def origin(self, student: str, assignment: str) -> Origin:
-        """Return the student's metadata for this assignment, or else from another of their submissions.
+        """Return the metadata of the student's submission for `assignment`.
 
-        In the second case a Moodle participant number is dropped, because it is valid for one assignment
-        only.
+        If there is no such submission, use another of the student's submissions, but drop its Moodle
+        participant number, which is valid for only one assignment.
         """
         own = self.origins[student]
         origin = own.get(assignment) or max(own.values(), key=lambda one: bool(one.service))
         return replace(origin, id="") if origin.service == "moodle" and assignment not in own else origin
 
     def is_known(self, text: str) -> bool:
-        """Whether a student who was collected earlier has this name, address or ID."""
+        """Return True if `text` is the name, email address or ID of a student from an earlier run."""
         return bool(self._everyone.find(text)) and not self._everyone.is_guess(text)
 
     def named(self, text: str) -> str:
@@ -85,7 +85,8 @@ class StudentFolders:
     def _is_same(self, person: Person, student: str, assignment: str) -> bool:
         """Return True if shared IDs show that `person` owns the folder `student`.
 
-        Students may enter their student ID themselves, so it counts only if no other identifier conflicts.
+        Students may enter their student ID themselves, so a matching student ID is accepted only if no other
+        identifier conflicts.
         """
         other = Person.submitting(student, self.origin(student, assignment))
         shared, differing = {kind for kind, _ in _ids(person) & _ids(other)}, conflict(person, other)

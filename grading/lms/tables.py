@@ -34,7 +34,7 @@ class Table:
         return next((headings.index(key) for key in map(heading_key, names) if key in headings), None)
 
     def require(self, *names: str) -> int:
-        """Like `column`, but raises CourseError if there is none."""
+        """Like `column`, but raise CourseError if no heading matches."""
         column = self.column(*names)
         if column is None:
             raise CourseError(f"{self.name} has no column {names[0]!r}. It has: {', '.join(self.header)}.")
@@ -46,14 +46,15 @@ class Verbatim(str):
 
 
 def heading_key(heading: str) -> str:
-    """Normalize a heading by removing case, spaces and punctuation."""
+    """Normalize a heading by case-folding it and removing spaces and punctuation."""
     return re.sub(r"[\W_]+", "", heading.casefold())
 
 
 def read_table(path: Path, is_header: Callable[[Sequence[str]], bool] = lambda _: False) -> Table:
     """Read a CSV file, detecting its encoding and separator.
 
-    The header is the first row that satisfies `is_header` or, failing that, the first with several values.
+    The header is the first row that satisfies `is_header` or, failing that, the first row with several
+    non-empty cells.
     """
     text = _text_of(path)
     if declared := re.match(r'"?sep=(.)"?[,;]*\r?\n', text):  # Excel's separator declaration
@@ -86,7 +87,7 @@ def number(text: str) -> float | None:
 
 
 def points_text(points: float) -> str:
-    """Format points with at most two decimals.
+    """Format points with at most two decimal places.
 
     >>> points_text(71.5), points_text(80.0), points_text(2 / 3)
     ('71.5', '80', '0.67')

@@ -1,4 +1,4 @@
-"""``collect --times``: submission times from a CSV file or from Canvas's list of submissions."""
+"""Read submission times for ``collect --times`` from a CSV file or from Canvas's JSON submission list."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def contradict(one: str, other: str, zone: tzinfo | None) -> bool:
 
 
 def _submissions(text: str) -> Iterator[Any]:
-    """Yield the submissions in the JSON. Canvas sends pages of up to 100, so there may be several lists."""
+    """Yield the submissions in `text`, which holds one JSON list per Canvas page of up to 100 entries."""
     decoder = json.JSONDecoder()
     while text := BETWEEN_PAGES.sub("", text, count=1):
         page, end = decoder.raw_decode(text)

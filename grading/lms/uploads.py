@@ -11,7 +11,7 @@ from grading.lms.files import File
 
 @dataclass(frozen=True, slots=True)
 class Upload:
-    """A file, with its student and its submission time as far as they are known."""
+    """A submitted file, with its submitter and submission time if they are known."""
 
     file: File
     student: str = ""
@@ -25,7 +25,7 @@ class Upload:
     is_metadata: bool = False
     """True if the LMS generated the file, so it is not student work."""
     entry: str = ""
-    """The path prefix that identified the student. For an LMS download, the folder of all submissions.
+    """The path prefix that identified the student or, in an LMS download, the submissions' parent folder.
 
     Two copies of a notebook with different prefixes may come from different people with the same name.
     """
@@ -41,7 +41,7 @@ def joined(notes: Iterable[str]) -> str:
 
 
 def listed(names: Iterable[str], most: int = 10) -> str:
-    """Format names for a message, showing at most `most` of them.
+    """Format names for a message. Show the first `most` distinct names and a count of the rest.
 
     >>> listed("abc"), listed("abc", 2)
     ('a, b, c', 'a, b and 1 more')
@@ -51,7 +51,7 @@ def listed(names: Iterable[str], most: int = 10) -> str:
 
 
 def has_copies(groups: Iterable[Iterable[File]]) -> bool:
-    """Whether two of these groups of files contain the same notebook of the course."""
+    """Return True if the same course notebook appears in at least two of the file groups."""
     seen: set[str] = set()
     for files in groups:
         exercises = {id for file in files if file.content for id in file.content.exercises}

@@ -1,4 +1,4 @@
-"""For ``pytest -p``: load the grader's plugin if nbval is installed."""
+"""The entry point for ``pytest -p``. It loads the grader's plugin if nbval is installed."""
 
 from importlib.util import find_spec
 

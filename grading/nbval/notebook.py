@@ -36,21 +36,21 @@ class CheckCell(CourseCheck, LabCell):
 
 
 class LabNotebook(CourseNotebook):
-    """One submitted notebook of the course."""
+    """A pytest collector for one submitted course notebook."""
 
     cell_class, check_class = LabCell, CheckCell
     lab: CourseLab
     submitted: Notebook
 
     def setup(self) -> None:
-        """Copy the course, with the reference solutions of earlier notebooks, and start a kernel there."""
+        """Start a kernel in a fresh course copy that includes the solutions to earlier notebooks."""
         name = list(self.lab.cells_by_notebook)[self.submitted.number]
         self._open = ExitStack()
         self.addfinalizer(self._open.close)
         self._folder = self._open.enter_context(course_copy(self.lab, name))
         hide_installed_solutions(self._folder)
-        # Write the project's embedded program to its file. The byte order mark (BOM) makes the kit read it as
-        # UTF-8 even if it has a coding declaration.
+        # Write the project's embedded program to its file. The byte order mark (BOM) makes labkit read the
+        # file as UTF-8 even if the program declares another encoding.
         if self.lab.project and (text := embedded_in(self.cells)):
             (self._folder / self.lab.project.file).write_text(text, encoding="utf-8-sig", errors="replace")
         # nbval sends no cell ids to the kernel. Save the demonstration cells in a notebook, so that labkit
@@ -67,7 +67,7 @@ class LabNotebook(CourseNotebook):
 
 
 def collector(path: Path, parent: pytest.Collector, course: Path) -> pytest.File | None:
-    """Return a collector for a notebook that has course cells or is in a submission folder, else None.
+    """Return a collector if the notebook contains course cells or is in a submission folder, else None.
 
     An unreadable notebook gets a collector that reports the problem.
     """
@@ -95,7 +95,7 @@ def collector(path: Path, parent: pytest.Collector, course: Path) -> pytest.File
 
 
 def _recording_of_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
-    """Return code to prepend to each check cell, which registers a project's program cells with labkit.
+    """Return code that registers a project's program cells with labkit, to be prepended to check cells.
 
     The check then sees the whole program, including cells that have not run yet. The result is "" if the
     program is in a file or has not been written.
@@ -112,7 +112,8 @@ def _recording_of_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
 def _lab_of_folder(path: Path, course: Path) -> str:
     """Return the lab number of the submission folder that holds `path`, or "".
 
-    This lets the caller report a submitted notebook that has no course cells, instead of passing it silently.
+    The caller can then report a submitted notebook that contains no course cells, instead of letting the
+    notebook pass silently.
     """
     folder = path.resolve().parent.name
     is_lab = folder[:2].isdigit() and (course / "labs" / folder).is_dir()

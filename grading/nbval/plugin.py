@@ -77,7 +77,7 @@ def pytest_report_header(config: pytest.Config) -> str | None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> Generator[None, Any, Any]:
-    """Replace nbval's collector for notebooks of the course."""
+    """Replace nbval's collector with the grader's collector for course notebooks."""
     collected = yield
     course = Path(parent.config.option.course)
     return [
@@ -104,7 +104,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, Any]:
 
 
 def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> None:
-    """Print the table of points, and write it as CSV."""
+    """Print the points table, and also write it as CSV if ``--points-csv`` was given."""
     rows, flags = config.stash[TABLE], config.stash[FLAGS]
     if path := config.option.points_csv:
         with Path(path).open("w", encoding="utf-8", errors="backslashreplace", newline="") as file:

@@ -1,4 +1,4 @@
-"""Every kind of question, and the function that generates an instance from a seed."""
+"""The catalog of question kinds, and the function that generates a question from a kind and a seed."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ from labkit.notebook.question_format import Question
 class Kind:
     """A question template, whose instances all have the same subquestions and points.
 
-    `sample` generates a random instance, or returns None to be called again. `minutes` is the estimated time
-    to answer one.
+    `sample` generates a random instance. If it returns None, the instance was rejected and `sample` is called
+    again. `minutes` is the estimated time needed to answer one instance.
     """
 
     lab: str
@@ -78,7 +78,7 @@ def kinds_of(lab: str) -> list[Kind]:
 
 
 def generate(kind: str, seed: int | str) -> Question:
-    """The question of this kind for this seed, which is the same on every platform and Python version."""
+    """Generate a question from `kind` and `seed`, identically on every platform and Python version."""
     if kind not in KINDS:
         raise ValueError(f"There is no kind of question named {kind!r}. The kinds are: {', '.join(KINDS)}.")
     found, draw = KINDS[kind], Draw(f"{kind} {seed}")

@@ -50,7 +50,8 @@ class Execution:
     def crossing(self, counts: tuple[int, ...], *, backward: bool) -> list[int]:
         """Return the indexes of the messages that cross a cut, given as an event count per process.
 
-        These are sent inside the cut and received outside it or, with `backward`, the other way round.
+        By default, these are the messages sent inside the cut and received outside it. If `backward` is true,
+        they are the messages sent outside the cut and received inside it.
         """
         inside = self.cut(counts)
         ends = [(send in inside, receive in inside) for send, receive in self.messages]

@@ -24,7 +24,7 @@ class Draw:
         self.case = self.between(0, 3599)
 
     def between(self, low: int, high: int) -> int:
-        """An integer from `low` to `high`, both included."""
+        """Return a random integer from `low` to `high`, inclusive."""
         return low + int(self._random() * (high - low + 1))
 
     def chance(self, probability: float) -> bool:
@@ -76,7 +76,7 @@ def table(header: Iterable[str], rows: Iterable[Iterable[object]]) -> Table:
 
 
 def numbered(header: Iterable[str], rows: Iterable[Iterable[object]]) -> Table:
-    """A table whose first column counts from 1."""
+    """Return a table with an extra first column of row numbers, starting at 1."""
     return table(header, ((number, *row) for number, row in enumerate(rows, 1)))
 
 

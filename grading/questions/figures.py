@@ -68,7 +68,7 @@ def space_time(processes: dict[str, list[str]], order: list[str], messages: list
 
 
 def history(name: str, operations: list[dict[str, Any]]) -> Figure:
-    """Draw operations as bars from their start to their end, with one row per client."""
+    """Draw each operation as a bar from its start time to its end time, with one row per client."""
     shapes = [_text(24, 14, name)]
     for time in range(max(op["end"] for op in operations) + 1):
         shapes += [_line(52 + 26 * time, 26, 52 + 26 * time, 132, "silver"), _text(52 + 26 * time, 14, time)]
