@@ -1,4 +1,4 @@
-"""The library behind the course: write a node class, then simulate it, model-check it or run it for real.
+"""The course library: write a node class, then simulate it, model-check it or run it on real processes.
 
 A notebook starts with ``from labkit import Node, message, simulate, check``. Names are imported on
 first use, so importing the package is cheap.
@@ -148,9 +148,9 @@ _MOVED = {
     "judging": "by_hand parallel portfolio verdict",
     "notebook": "answers cells check datasets demo earlier exercise help lab simulate start_cluster",
 }
-"""For each subpackage, its modules that were top-level in the first release, such as ``labkit.network``.
+"""Maps each subpackage to the modules that were moved into it, such as the former ``labkit.network``.
 
-The old import paths still work, and return the same module objects as the new ones.
+The import paths of the first release still work, and return the same module objects as the new paths.
 """
 
 

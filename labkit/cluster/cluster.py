@@ -1,8 +1,8 @@
 """``Cluster``: the public API for running a system with one real process per node and client.
 
-It has most methods of ``Simulation`` and produces the same kinds of trace, history and facts, but runs in
-real time, from the moment it is constructed. Wait with ``await cluster.until(...)``, which keeps the notebook
-responsive. Inspect it or inject faults at any time, then ``close`` it (or use ``with``).
+A cluster supports most ``Simulation`` methods and produces the same kinds of trace, history and facts, but
+runs in real time once constructed. Wait with ``await cluster.until(...)``, which keeps the notebook
+responsive. Inspect the cluster or inject faults at any time, then ``close`` it (or use ``with``).
 
 ``launcher`` is "ray", "subprocess" or "either" (LABKIT_CLUSTER if it is set, or else Ray if it can start).
 """
@@ -119,7 +119,7 @@ class Cluster:
         return self.observations(id)[id]
 
     def observations(self, *ids: NodeId) -> dict[NodeId, dict[str, Any]]:
-        """Return the public state of the given nodes and clients, or of all of them."""
+        """Return the public state of the given nodes and clients, or of all if no ids are given."""
         return self._fleet.observe(ids or self._fleet.members)
 
     def is_up(self, id: NodeId) -> bool:
@@ -201,12 +201,12 @@ class Cluster:
             self._watch.add(self._fleet.kill(id))
 
     def crash_within(self, id: NodeId, effects: int | None) -> None:
-        """Crash the node in its next handler, after this many effects (sends, saves, ...); None cancels."""
+        """Crash the node in its next handler after `effects` sends, saves or other effects. None cancels."""
         if self._open().members[id].up:
             self._fleet.tell(id, "crash_within", effects)
 
     def restart(self, id: NodeId) -> None:
-        """Restart a crashed node in a new process, with the storage that it left behind."""
+        """Restart a crashed node in a new process, with its stable storage intact."""
         self._watch.pull()
         if not self._open().members[id].up:
             self.faults["restart"] += 1
@@ -243,7 +243,7 @@ class Cluster:
         self._change("slow", f"{id} takes up to {delay_ms[1]:g} ms", "slow", id, delay_ms)
 
     def heal(self, *ids: NodeId) -> None:
-        """Undo cuts, partitions and ``slow``, for all nodes or the given ones, but not ``set_link``."""
+        """Undo cuts, partitions and ``slow`` for `ids` (default: all nodes). ``set_link`` is not undone."""
         for id in ids or (None,):
             self._change("", f"{id or ''} healed".strip(), "heal", id)
 
@@ -259,7 +259,7 @@ class Cluster:
         """Offset the node's clock by `skew_ms`, and make it run fast by `drift_ppm` parts per million."""
         member = self._open().members[id]
         member.clock = round(skew_ms * 1000), drift_ppm
-        if member.up:  # otherwise it takes effect at the next restart
+        if member.up:  # otherwise the clock setting takes effect at the next restart
             self._fleet.tell(id, "set_clock", *member.clock)
         self.faults["clock"] += 1
 

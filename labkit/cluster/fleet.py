@@ -37,7 +37,7 @@ LEAD_US = 50_000
 
 
 class Fleet:
-    """One process for each member of `system`, and each member's last known state."""
+    """Manages one process for each member of `system`, and tracks each member's last known state."""
 
     def __init__(
         self, bundle: Bundle, system: System, launcher: str, address: str | None, *,
@@ -68,12 +68,15 @@ class Fleet:
             raise
 
     def _member(self, system: System, id: NodeId, number: int, places: list[str]) -> LiveMember:
-        """Assign a member to a machine: nodes round-robin, and all clients to the first to share a clock."""
+        """Assign a member to a machine.
+
+        Nodes are assigned round-robin. All clients run on the first machine, so that they share a clock.
+        """
         place = places[number % len(places)] if id in system.node_ids else places[0]
         return LiveMember(id, place, f"{self._launcher.folder_on(place, self._folder)}/{log_name(id)}")
 
     def host_of(self, id: NodeId) -> str:
-        """The IP address of the machine that runs this member."""
+        """Return the IP address of the machine that runs member `id`."""
         return self._launcher.name_of(self.members[id].place)
 
     # -- process lifecycle ----------------------------------------------------------------------
@@ -185,7 +188,10 @@ class Fleet:
         self._ask({id: self.members[id]}, command, *given)
 
     def observe(self, ids: Iterable[NodeId]) -> dict[NodeId, dict[str, Any]]:
-        """Return each member's public state: empty if down, the last known state if it does not respond."""
+        """Return each member's public state.
+
+        The state of a crashed member is empty. If a member does not respond, its last known state is used.
+        """
         members = [self.members[id] for id in ids]
         for member in members if self._finish.alive else ():
             if member.up and (member.asked is None or member.asked.done()):
@@ -199,7 +205,7 @@ class Fleet:
         return {member.id: member.seen if member.up else {} for member in members}
 
     def _broadcast(self, ids: Iterable[NodeId], command: str, *given: Any) -> dict[NodeId, Any]:
-        """Send a command to these members. Those that are paused or unreachable run it later."""
+        """Send a command to the members in `ids`. Paused or unreachable members run the command later."""
         asked = {id: self.members[id].process.ask(command, *given) for id in ids}
         wait(asked.values(), ANSWER_S)
         for id, future in list(asked.items()):

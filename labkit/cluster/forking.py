@@ -1,7 +1,7 @@
 """The client of the fork server (``host.fork_server``), which starts node processes quickly on Linux.
 
-A *host* is a process that runs one node. Forked hosts share one hash seed, which would hide the bug of
-expecting ``hash()`` to agree across processes. The fork server is therefore used only with
+A *host* is a process that runs one node. Forked hosts share one hash seed, which would hide bugs in code that
+expects ``hash()`` to agree across processes. The fork server is therefore used only with
 LABKIT_FORK_SERVER=1, which is set when the course notebooks are executed in a batch.
 """
 
@@ -32,7 +32,7 @@ def is_enabled() -> bool:
 
 
 class ForkServer:
-    """A running fork server. Its hosts inherit `environment`."""
+    """A running fork server. The hosts that it forks inherit `environment`."""
 
     def __init__(self, session: Session, environment: Mapping[str, str]) -> None:
         self._socket, theirs = socket.socketpair()
@@ -71,7 +71,7 @@ class ForkServer:
             os.close(their_output)
 
     def close(self) -> None:
-        """Stop the server. Its hosts keep running."""
+        """Stop the server. The hosts that it has forked keep running."""
         self._socket.close()
         self._child.kill()
         self._child.wait()

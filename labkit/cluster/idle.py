@@ -10,7 +10,7 @@ from queue import Empty, SimpleQueue
 
 
 class IdleTimer:
-    """Calls `expire` once a resource has had no user for the timeout given to ``hold``.
+    """Calls `expire` once a resource has been unused for the timeout passed to ``hold``.
 
     `expire` runs in a background thread, with ``lock`` held. To use the resource without racing against
     `expire`, acquire ``lock`` and call ``cancel``.

@@ -36,14 +36,14 @@ from labkit.cluster.ray_refusals import WITHOUT, explained, look_before, stop
 from labkit.cluster.session import Session, end, users_of
 
 UV_HOOK = "RAY_ENABLE_UV_RUN_RUNTIME_ENV"
-"""The variable that controls Ray's uv integration, which labkit turns off.
+"""The environment variable that controls Ray's uv integration, which labkit turns off.
 
 Under ``uv run``, Ray by default rebuilds the uv project for its workers, and refuses to start in a subfolder
-of that project, such as a lab's (``ray/_private/runtime_env/uv_runtime_env_hook.py``).
+of that project, such as a lab folder (``ray/_private/runtime_env/uv_runtime_env_hook.py``).
 """
 
 LOCAL_SETTINGS = {
-    "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",  # listen on loopback only, as Ray does on those systems
+    "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",  # listen on loopback only, as on Windows and macOS
     "RAY_worker_niceness": "0",  # at the default niceness of 15, timers fire late under load
     "RAY_DISABLE_FAILURE_SIGNAL_HANDLER": "1",
     "RAY_USAGE_STATS_ENABLED": "0",
@@ -61,7 +61,7 @@ LOCAL_OPTIONS: dict[str, Any] = {
     "logging_level": logging.ERROR,
 }
 TOKEN = secrets.token_hex(32)
-"""The local Ray's auth token. Ray reads it once per process, so a restarted Ray must use the same one."""
+"""The local Ray instance's auth token. Ray reads it once per process, so it must be reused on restart."""
 
 EXTRAS = ("start_api_server", "start_monitor", "start_log_monitor")
 """Methods of Ray's head node that start its dashboard, autoscaler and log processes.
@@ -101,7 +101,7 @@ class RayLauncher:
         self.take, self.warm = self._spares.take, self._spares.warm
 
     def places(self) -> list[str]:
-        """The machines that are in the Ray cluster now, with its head first."""
+        """Return the reachable machines in the Ray cluster, with the head node first."""
         if self._is_local:
             return [""]
         known = {one.node_id: place for place, one in self._machines.items() if not one.is_lost}
@@ -141,7 +141,7 @@ class RayLauncher:
 
     def close(self) -> None:
         if self._is_closed:
-            return  # closing again could shut down a Ray that a later launcher started
+            return  # closing again could shut down a Ray instance that a later launcher started
         self._is_closed = True
         atexit.unregister(self.close)
         self._spares.close()
@@ -158,7 +158,7 @@ class RayLauncher:
 
 
 def _started(session: Session) -> Any:
-    """Start a private Ray on this machine, retrying once after a timeout. Return the ``ray`` module."""
+    """Start a private, local Ray instance, retrying once after a timeout. Return the ``ray`` module."""
     os.environ.update(LOCAL_SETTINGS)
     os.environ["RAY_AUTH_TOKEN"] = TOKEN
     os.environ.pop("RAY_ADDRESS", None)
@@ -186,7 +186,7 @@ def _shut_down(session: Session) -> None:
 
 @contextmanager
 def _without_extras() -> Iterator[None]:
-    """Temporarily disable ``EXTRAS``, so that a starting Ray contacts no address outside the machine."""
+    """Temporarily disable ``EXTRAS``, so that Ray contacts no address outside the machine during startup."""
     from ray._private.node import Node
 
     theirs = {name: getattr(Node, name, None) for name in EXTRAS}

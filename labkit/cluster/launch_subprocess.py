@@ -91,7 +91,7 @@ class Piped:
         self._child.kill()
         self._child.wait(END_S)
         self._reader.join(END_S)
-        with contextlib.suppress(PermissionError):  # on Windows, a virus scanner may have it open
+        with contextlib.suppress(PermissionError):  # on Windows, a virus scanner may have the file open
             self._errors.unlink(missing_ok=True)
         for pipe in (self._child.stdin, self._child.stdout):
             with contextlib.suppress(OSError):  # unflushed data cannot be written to a dead process
@@ -160,7 +160,7 @@ class SubprocessLauncher:
         return folder
 
     def adopt(self, place: str, pid: int, since: str) -> None:
-        """Nothing to do: each child process is recorded as it starts."""
+        """Do nothing, because each child process is registered with the session when it starts."""
 
     def forget(self, folder: str) -> None:
         remove(folder)

@@ -51,7 +51,11 @@ def launcher_for(name: str, address: str | None) -> Launcher:
 
 
 def hold(launcher: Launcher) -> Callable[[], None]:
-    """Keep `launcher` running until the returned function is called.  Ray stops once it has been idle."""
+    """Keep `launcher` running until the returned function is called.
+
+    Releasing the last hold starts Ray's idle timeout. This has no effect on the subprocess launcher, or on a
+    Ray connection that other code opened.
+    """
     is_ours = isinstance(launcher, RayLauncher) and not launcher.is_borrowed
     return _idle.hold(idle_seconds()) if is_ours else lambda: None
 
@@ -89,7 +93,7 @@ def _refuse_a_second_ray() -> None:
 
 @atexit.register
 def close_all() -> None:
-    """Close every launcher, with its processes."""
+    """Close every launcher and stop its processes."""
     with _idle.lock:
         while _running:
             _, launcher = _running.popitem()

@@ -1,8 +1,8 @@
 """Find the Ray and node processes that use a cluster session's temporary folder, so they can be killed.
 
-A process must both be one of these programs and refer to the folder. A ``tail -f`` or an editor on a log file
-refers to the folder too, and is left alone. Processes are listed through /proc on Linux, and with ``ps`` and
-``lsof`` elsewhere.
+A process matches only if it is a Ray or node process and also refers to the folder. Other programs that use
+the folder, such as ``tail -f`` or an editor, are left alone. Processes are listed through /proc on Linux, and
+with ``ps`` and ``lsof`` elsewhere.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ PROGRAMS = re.compile(
 )
 """Matches the command lines of Ray's servers, workers and agents, and of labkit's node processes."""
 RENAMED = "ray::"
-"""Once started, Ray's workers and agents replace their command line with a title that begins like this."""
+"""The prefix of the process title that replaces the command line of a running Ray worker or agent."""
 
 
 def users_of(folder: Path) -> Iterator[tuple[int, str]]:
     """Yield the pid and start time of this user's Ray and node processes that use `folder`.
 
-    A renamed process is recognised by the log files it has open. This matters for ``ray::DashboardAgent`` and
-    ``ray::RuntimeEnvAgent``, which outlive a killed raylet because each keeps open the pipe whose closing
-    would tell the other that the raylet died.
+    A renamed process is recognised by its open log files. This matters for ``ray::DashboardAgent`` and
+    ``ray::RuntimeEnvAgent``, which outlive a killed raylet. Each agent detects the raylet's death by waiting
+    for a pipe to close, but the other agent keeps that pipe open.
     """
     # Ray is not used on Windows, and the session already has the pids of all node processes.
     if windows.IS_WINDOWS:

@@ -21,7 +21,7 @@ MEMORY_FILES = (
 
 
 def free_bytes() -> int:
-    """The memory that this process can still allocate.  Page cache counts as free: it can be reclaimed."""
+    """Return how many bytes this process can still allocate. Reclaimable page cache counts as free."""
     found = re.search(r"MemAvailable: *(\d+)", _text(PROC / "meminfo"))
     free = [int(found[1]) << 10 if found else 1 << 60]
     for group in _groups("memory"):
@@ -36,7 +36,7 @@ def free_bytes() -> int:
 
 
 def cores() -> int:
-    """The number of CPUs that this process can keep busy: at least one."""
+    """Return the number of CPUs that this process can keep busy. The result is at least 1."""
     allowed = [len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1]
     for group in _groups("cpu"):
         version_1 = f"{_text(group / 'cpu.cfs_quota_us')} {_text(group / 'cpu.cfs_period_us')}"
@@ -59,7 +59,7 @@ def _groups(controller: str) -> Iterator[Path]:
 
 
 def _mounts(controller: str) -> Iterator[tuple[str, str]]:
-    """Yield (root cgroup, mount point) for each mount of a v1 `controller`, or of cgroups v2 if it is ""."""
+    """Yield (root cgroup, mount point) for each mount of a cgroups v1 `controller`. Pass "" for v2."""
     for line in _text(PROC / "self" / "mountinfo").split("\n"):
         found = re.fullmatch(r"\S+ \S+ \S+ (\S+) (\S+) .* - (cgroup2?) \S* (\S+)", line)
         if found and (controller in found[4].split(",") if controller else found[3] == "cgroup2"):

@@ -23,6 +23,6 @@ class Links:
         return self._network.cuts
 
     def heal(self, source: NodeId | None = None, destination: NodeId | None = None) -> None:
-        """Restore one direction of a link, all links of a node (one argument), or all links (none)."""
+        """Restore a one-way link (two arguments), a node's links (one argument) or all links (default)."""
         ends = source, destination
         self._heal("", f"{' → '.join(filter(None, ends))} healed".strip(), "heal", *ends)

@@ -20,8 +20,8 @@ from labkit.nodes.system import System
 def played(program: Bundle, system: System, play: Callable[[Cluster], Any], **options: Any) -> Cluster:
     """Start `system`, run the scenario ``await play(cluster)``, and return the closed cluster.
 
-    `options` go to ``Cluster``. The scenario runs in its own thread, because a notebook's event loop is busy
-    with the calling cell.
+    `options` are passed to ``Cluster``. The scenario runs in its own thread, because a notebook's event loop
+    is busy running the calling cell.
     """
     with ThreadPoolExecutor(1) as aside, Cluster(program, system, launcher="subprocess", **options) as run:
         aside.submit(asyncio.run, play(run)).result()

@@ -1,9 +1,9 @@
 """The ``Launcher`` and ``Process`` interfaces, which both the Ray and subprocess back ends implement.
 
-A launcher creates processes for the *controller*, the process that owns the ``Cluster``. Each contains a
-*host* (``host.Host``), which runs one node or client. A *place* is a launcher's name for a machine. A process
-accepts commands, which return futures, and signals. Its files are read without its help, so they are
-available even when it is paused, busy or dead.
+A launcher creates processes for the *controller*, the process that owns the ``Cluster``. Each new process
+contains a *host* (``host.Host``), which runs one node or client. A *place* is a launcher's name for a
+machine. A process accepts signals and commands, and each command returns a future. Its files are read
+directly from disk, so they are available even when the process is paused, busy or dead.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ class Launcher(Protocol):
     """Creates processes on one or more machines."""
 
     def places(self) -> list[str]:
-        """The machines on which processes can run. There is at least one."""
+        """Return the machines on which processes can run. The list is never empty."""
 
     def name_of(self, place: str) -> str:
         """Return the IP address of the machine `place`."""
@@ -115,7 +115,7 @@ class Spares:
         self._spawn, self._spare = spawn, None
 
     def take(self, place: str) -> Any:
-        """Return the spare if it is alive and on that machine, or else a new process."""
+        """Return the spare process if it is alive and on the machine `place`. Otherwise start a new one."""
         spare = self._spare
         if spare is not None and spare.place == place:
             self._spare = None
@@ -124,13 +124,13 @@ class Spares:
         return self._spawn(place)
 
     def warm(self, place: str) -> None:
-        """Start a spare, if there is no live one."""
+        """Start a spare process on `place`, unless a spare is already running."""
         if self._spare is None or self._spare.dead.is_set():
             self.close()
             self._spare = self._spawn(place)
 
     def close(self) -> None:
-        """Stop the spare."""
+        """Stop the spare process, if there is one."""
         spare, self._spare = self._spare, None
         if spare is not None:
             spare.end()

@@ -37,9 +37,9 @@ def live_nodes() -> dict[str, str]:
 
 
 class RemoteMachine:
-    """A machine of an existing Ray cluster, whose files and processes are reached through an agent.
+    """A machine in an existing Ray cluster. Its files and processes are accessed through an agent.
 
-    After one request has timed out, further ones fail at once until that request is answered.
+    After a request times out, later requests fail immediately until the agent answers the overdue request.
     """
 
     def __init__(self, node_id: str, address: str) -> None:
@@ -77,7 +77,7 @@ class RemoteMachine:
             return False
 
     def request(self, command: str, *given: Any) -> Any:
-        """Have the agent carry out a command, and return its result.  Raises Unreachable."""
+        """Run a command on the agent and return its result. Raises Unreachable if there is no response."""
         if not self.is_lost and (self._overdue is None or self._overdue.done()):
             future = self._ask(command, *given)
             if not wait([future], END_S).done:
@@ -149,7 +149,7 @@ class RayProcess:
         import ray
 
         if not ray.is_initialized():
-            return  # no actor is alive, and ray.kill would start a new Ray
+            return  # no actor is alive, and ray.kill would start a new Ray instance
         if not self.dead.is_set() and self._hello.done() and not self._hello.exception():
             with suppress(Unreachable):  # send SIGKILL first: ray.kill takes 5 s for a paused process
                 self.strike(self._hello.result()["pid"], "SIGKILL")
@@ -159,7 +159,7 @@ class RayProcess:
 
 
 def _settle(call: Callable[[], Any], future: Future[Any]) -> Future[Any]:
-    """Complete `future` with the outcome of `call`, translating Ray's exceptions into ours.
+    """Complete `future` with the outcome of `call`, converting Ray's errors to HostError or ProcessDied.
 
     Ray reports a process that has been paused for minutes as "unavailable". Retrying distinguishes it from a
     dead one: Ray fails immediately for a dead process, and waits for a paused one.

@@ -66,7 +66,7 @@ def _how_to_install() -> str:
 
 def _require_reachable(address: str) -> None:
     """Fail fast if `address` is malformed or unreachable. Ray itself would retry for minutes."""
-    if address == "auto" or re.fullmatch(r"ray://[\w.-]+", address):  # Ray resolves these itself
+    if address == "auto" or re.fullmatch(r"ray://[\w.-]+", address):  # Ray resolves these addresses
         return
     found = re.fullmatch(r"(?:ray://)?\[?([\w.:%-]+?)\]?:(\d{1,5})", address, re.ASCII)
     if not found or int(found[2]) > 65535:

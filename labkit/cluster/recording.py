@@ -36,7 +36,7 @@ Either ``["invoke", client, f, key, value, time_us]`` or ``[outcome, operation, 
 
 
 class Decoder:
-    """A memoized ``unpack``. Most payloads occur twice: when sent and when delivered."""
+    """A memoized ``unpack``. Most payloads occur twice, once when sent and once when delivered."""
 
     def __init__(self, classes: Mapping[str, type]) -> None:
         self.classes = classes
@@ -51,7 +51,7 @@ class Decoder:
 def merged(logs: Iterable[list[Row]], until_us: float) -> list[Row]:
     """Return all rows up to `until_us`, in an order consistent with causality and with each log."""
     rows = [row for log in logs for row in log if row[0] <= until_us]
-    rows.sort(key=lambda row: row[0])  # stable: equal times keep the order of the logs
+    rows.sort(key=lambda row: row[0])  # the sort is stable, so rows with equal times keep their order
     return rows
 
 
@@ -62,7 +62,10 @@ def trace_of(nodes: Iterable[NodeId], rows: list[Row], decoded: Decoder) -> Trac
 
 
 def said_in(rows: list[Row], decoded: Decoder) -> list[Said]:
-    """Return the client events in real-time order. Invocations win ties, so ties count as concurrent."""
+    """Return the client events in real-time order.
+
+    An invocation sorts before a response with the same timestamp, so the two operations count as concurrent.
+    """
     numbers = {row[5]: number for number, row in enumerate(_invocations(rows))}
     said: list[Said] = []
     ended: set[int] = set()
@@ -148,8 +151,8 @@ def _is_client_event(row: Row) -> bool:
 class Recording:
     """The record of a run on real processes, which can be inspected, checked and replayed.
 
-    ``lag_ms`` is the longest scheduling delay of a node that was not paused. If a timeout shorter than that
-    fired, the cause may be the machine and not the program.
+    ``lag_ms`` is the longest scheduling delay of a node that was not paused. If a timeout shorter than this
+    delay fired, the cause may be machine load rather than the program.
     """
 
     bundle: Bundle
@@ -185,7 +188,10 @@ class Recording:
 
 
 def load_recording(path: str | Path, classes: Mapping[str, type] | None = None) -> Recording:
-    """Load a file written by ``Recording.save``. Message `classes` default to those of its own program."""
+    """Load a file written by ``Recording.save``.
+
+    `classes` contains the message classes used for decoding. It defaults to the recorded program's classes.
+    """
     raw = json.loads(Path(path).read_text(encoding="utf-8"))
     bundle = Bundle.from_encoded(raw["bundle"])
     known = LocalProgram(bundle.load().namespace).classes if classes is None else classes

@@ -29,7 +29,10 @@ from labkit.cluster.process import ClusterError
 from labkit.cluster.watchdog import Watchdog, WindowsWatchdog
 
 SOCKET_BYTES = 66
-"""The length that Ray's longest socket path adds: ``/r/session_DATE_PID/sockets/plasma_store``."""
+"""The number of bytes that Ray's longest socket path adds to the session folder's path.
+
+The added suffix is ``/r/session_DATE_PID/sockets/plasma_store``.
+"""
 SESSION_BYTES_MAX = (103 if sys.platform == "darwin" else 107) - SOCKET_BYTES
 KILL_ROUNDS = 20
 
@@ -110,7 +113,8 @@ def end(processes: Iterable[tuple[int, str]]) -> None:
 def _name(pid: int, since: str) -> str:
     """Return a folder name that encodes its owner's pid, start time and pid namespace.
 
-    Without a start time, it is just the pid. That is the case on macOS, whose path limit is shorter.
+    If `since` (the start time) is empty, the name encodes only the pid. This is the case on macOS, where the
+    socket path limit is shorter.
     """
     return f"{pid:06x}" + (f"{int(since):08x}{_pid_space():04x}" if since else "")
 
@@ -159,7 +163,8 @@ def _root() -> Path:
 def _windows_root() -> Path:
     """Return the parent folder of all sessions on Windows.
 
-    It needs no checks: the temporary folder is per user, and Ray's limits on paths do not apply.
+    The folder needs no validation: each user has a separate temporary folder, and Ray's path limits do not
+    apply.
     """
     root = Path(tempfile.gettempdir(), "labkit-clusters")
     try:
@@ -172,7 +177,10 @@ def _windows_root() -> Path:
 
 
 def _private(root: Path) -> bool:
-    """Create `root` if necessary. Return True if it is a writable, private folder of ours, not a symlink."""
+    """Create `root` if necessary, and return whether it is safe to use.
+
+    It must be a writable folder, not a symlink, that the current user owns and no other user can access.
+    """
     try:
         root.mkdir(mode=0o700, exist_ok=True)
         found = root.lstat()

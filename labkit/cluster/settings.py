@@ -22,12 +22,12 @@ def default_launcher() -> str:
 
 
 def default_address() -> str | None:
-    """The existing Ray cluster to use instead of starting one, if any."""
+    """Return the address of an existing Ray cluster (LABKIT_RAY_ADDRESS), or None if it is not set."""
     return os.environ.get("LABKIT_RAY_ADDRESS") or None
 
 
 def idle_seconds() -> float:
-    """How long Ray keeps running after its last cluster or task."""
+    """Return the number of seconds that Ray keeps running after its last cluster or task has finished."""
     text = os.environ.get("LABKIT_RAY_IDLE_SECONDS") or str(IDLE_S)
     try:
         seconds = float(text)

@@ -76,7 +76,7 @@ def on_ray(
             if number * TOLD // count > (number - 1) * TOLD // count:
                 print(f"\r{number} of {count} {what} completed", end="", flush=True)
     finally:
-        if ray.is_initialized():  # otherwise ray.cancel would start a new Ray
+        if ray.is_initialized():  # otherwise ray.cancel would start a new Ray instance
             for reference in running:
                 ray.cancel(reference, force=True)
         leave()
@@ -84,7 +84,7 @@ def on_ray(
 
 
 def _result(reference: Any) -> Any:
-    """The result of a finished task.  Raises ClusterError if its worker process died."""
+    """Return the result of a finished task. Raises ClusterError if its worker process died."""
     import ray
     from ray.exceptions import LocalRayletDiedError, NodeDiedError, OutOfMemoryError, WorkerCrashedError
 

@@ -1,4 +1,4 @@
-"""``hand_in()`` and ``labkit hand-in``: write the file to upload for a lab, and check what is in it."""
+"""``hand_in()`` and ``labkit hand-in``: create a lab's submission ZIP, and check the answers in it."""
 
 from __future__ import annotations
 
@@ -34,20 +34,21 @@ Argument = str | int | os.PathLike[str]
 
 
 class HandInError(CourseError):
-    """The hand-in did not complete. A notebook shows the message without a traceback."""
+    """The submission could not be created or checked. Notebooks show the message without a traceback."""
 
     def _render_traceback_(self) -> list[str]:
         return [str(self)]
 
 
 def hand_in(*what: Argument, to: str | os.PathLike[str] | None = None, budget: str = "public") -> None:
-    """Write the one file to upload for a lab, and show which exercises in it pass.
+    """Create a lab's submission ZIP, and show which of its exercises pass the public checks.
 
-    The file has the lab's notebooks as they were last saved, so save them first. A project's
-    ``.py`` file is embedded in its notebook. Without arguments, the lab is this notebook's. Pass a
-    lab's number for another lab, or the names of notebooks to choose among copies. `to` is the file
-    or folder to write to; the default is the lab's folder.
-    ``budget="small"`` makes the checks faster but less thorough.
+    The archive contains the last saved versions of the lab's notebooks, so save them first. A project's
+    ``.py`` file is embedded in its notebook.
+
+    By default, the current notebook's lab is used. Pass a lab number to select another lab, or notebook file
+    names to choose among several copies. `to` is the destination file or folder, and defaults to the lab's
+    folder. ``budget="small"`` makes the checks faster but less thorough.
     """
     if is_strict():
         print("hand_in() does nothing while a notebook is being graded.")
@@ -59,7 +60,7 @@ def hand_in(*what: Argument, to: str | os.PathLike[str] | None = None, budget: s
 
 
 def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> int:
-    """Write the file, and then check it. Returns 0 if everything in the lab passes, and otherwise 1."""
+    """Write the submission ZIP and run the public checks. Return 0 if they all pass, and 1 otherwise."""
     if budget not in ("small", "public"):
         raise ValueError(f'budget={budget!r} is not valid; use "public" or "small"')
     shell = notebook_shell()
@@ -204,10 +205,10 @@ def _failure(report: Report) -> str:
 def _with_earlier_answers(lab: Lab, earlier: Sequence[Cell], cells: Sequence[Cell]) -> list[Cell]:
     """Return `cells` plus the answers from earlier notebooks that they load with ``use_answers``.
 
-    The kit stores each answer that passes, together with its helper functions. The grader sees only the
-    submitted notebooks, so two corrections make the result match the grader's. First, a stored helper that
-    `cells` need is removed if no submitted notebook defines it. Second, if an answer was never stored but
-    appears in `earlier` (the cells of the preceding notebooks), those cells are prepended.
+    labkit stores each passing answer together with its helper functions. The grader sees only the submitted
+    notebooks, so two corrections are needed to match its result. First, a stored helper that `cells` need is
+    removed if no submitted notebook defines it. Second, if an answer was never stored but appears in
+    `earlier` (the cells of the preceding notebooks), those cells are prepended.
     """
     program = list(filter(is_in_program, cells))
     every = (use for cell in (*earlier, *program) for use in parsed(cell.source).every)

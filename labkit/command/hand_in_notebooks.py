@@ -1,4 +1,4 @@
-"""Find a student's saved notebooks of one lab by their content, and choose among copies."""
+"""Identify a student's saved notebooks for one lab by their content, and choose among duplicates."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ class Copy:
     program: Code | None = None
     """The project's code, if the lab is a project. Code from a separate file is embedded in `data`."""
     classes: str = ""
-    """The text of the cells that define the node classes that a project lab requires."""
+    """The source of the cells that define a project lab's required node classes."""
 
     @property
     def answers(self) -> dict[str, str]:
-        """The text of the last cell that answers each exercise."""
+        """A mapping from each exercise id to the source of the last cell that answers the exercise."""
         found = {id: cell.source.strip() for cell in self.cells for id in sorted(written_in(cell))}
         return found | ({"project": self.classes} if self.classes else {})
 
@@ -72,7 +72,7 @@ class LabNotebooks:
             ]
             for name, one in sorted(history.items())
         }
-        """The ids that each notebook checks, such as "9.1" or "9.E", by its original file name."""
+        """Maps each notebook's original file name to the ids that it checks, such as "9.1" or "9.E"."""
 
     def choose(self, named: Sequence[Path], current: Path | None) -> list[Copy]:
         """Choose one file for each of the lab's notebooks.
@@ -141,7 +141,10 @@ class LabNotebooks:
         return copy
 
     def _with_released_id(self, cell: Cell) -> Cell:
-        """Return `cell` with its original id, if an editor replaced it. Like the grader, match by text."""
+        """Return `cell` with its original id, in case an editor has replaced the id.
+
+        The original cell is identified by its source text, as it is in the grader.
+        """
         return (
             replace(cell, id=self._ids.get(cell_digest(cell.source), cell.id))
             if kind_of(cell.id) == OWN

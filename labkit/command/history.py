@@ -15,7 +15,10 @@ from labkit.consistency.models import same
 from labkit.nodes.history import History, Operation
 
 OPERATIONS_MAX = 60
-"""The most operations to draw. A longer history is reduced to its counterexample and nearby operations."""
+"""The maximum number of operations to draw.
+
+A longer history is reduced to its counterexample and nearby operations.
+"""
 
 
 def main(argv: list[str]) -> int:

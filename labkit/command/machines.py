@@ -1,6 +1,6 @@
 """The table of supported platforms in ``docs/machines.md``, and detection of the current platform.
 
-This module only looks up the platform. ``doctor`` tests whether things work on it.
+This module only identifies the platform. The ``doctor`` module tests whether the installation works.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 
 class Machine(NamedTuple):
-    """A platform, its Python versions and how it runs clusters. `seen` says how far it has been tested."""
+    """A platform, its Python versions and how it runs clusters. `seen` describes its testing status."""
 
     name: str
     python: str

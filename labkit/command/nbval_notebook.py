@@ -98,14 +98,14 @@ class CourseNotebook(IPyNbFile):
         self._ran.append(source)
 
     def recover(self) -> None:
-        """If the last cell timed out or killed the kernel, start a new one and replay the cells before it.
+        """If the last cell timed out or killed the kernel, restart the kernel and replay earlier cells.
 
         Otherwise nbval would mark all later cells as expected failures, and each check would execute the
         faulty cell again as part of the student's program.
         """
         if not self.timed_out and self.kernel.is_alive():
             return
-        with suppress(AttributeError):  # nbval has stopped it already
+        with suppress(AttributeError):  # nbval has already stopped the kernel
             self.kernel.stop()
         self.kernel, self.timed_out = self._new_kernel(), False
         for source in self._ran:

@@ -26,7 +26,7 @@ def pytest_report_header(config: pytest.Config) -> str | None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> Generator[None, Any, Any]:
-    """Replace nbval's collector for notebooks of the course, and leave other notebooks alone."""
+    """Replace nbval's collector for course notebooks, and leave other notebooks alone."""
     collected = yield
     return [
         _course_collector(file_path, parent) or one if type(one) is IPyNbFile else one for one in collected
@@ -50,7 +50,7 @@ def _course_collector(path: Path, parent: pytest.Collector) -> CourseNotebook | 
 
 
 def _released_checks(cells: list[Cell]) -> dict[str, str]:
-    """Find the installed notebook that best matches `cells`, and return its check cells' source by id."""
+    """Return a map from check cell id to source, from the installed notebook that best matches `cells`."""
     released = [read_notebook(path) for path in sorted(PACKED.glob(f"labs/{lab_in(cells)}_*/*.ipynb"))]
     best = max(released, key=lambda other: len(_features(other) & _features(cells)), default=[])
     if not _features(best) & _features(cells):

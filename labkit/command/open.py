@@ -46,7 +46,10 @@ def main(argv: Sequence[str]) -> int:
 
 
 def course_source(named: Path | None = None) -> Path:
-    """The course to copy from: the named folder, else LABKIT_SOURCE, else the installed course."""
+    """Return the folder to copy the course from: `named`, LABKIT_SOURCE or the installed course.
+
+    The first of these that is set is used.
+    """
     chosen = named or os.environ.get("LABKIT_SOURCE")
     source = Path(chosen or _source()).resolve()
     labs = [lab for lab in lab_folders(source) if not chosen or uses_labkit(lab)]
@@ -94,7 +97,7 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _split(words: Sequence[str]) -> tuple[str, list[str]]:
-    """Separate the folder from JupyterLab's arguments, which may come before or after it."""
+    """Separate the FOLDER argument from JupyterLab's arguments, which may come before or after it."""
     for index, word in enumerate(words):
         if word.startswith("-"):
             continue
@@ -104,7 +107,7 @@ def _split(words: Sequence[str]) -> tuple[str, list[str]]:
 
 
 def _takes_value(option: str) -> bool:
-    """Is the next word this option's value, as in ``--port 8899``?"""
+    """Return whether `option` takes the next argument as its value, as in ``--port 8899``."""
     if not option.startswith("-") or "=" in option or option == "--":
         return False
     from jupyterlab.labapp import LabApp
@@ -116,7 +119,8 @@ def _takes_value(option: str) -> bool:
 def _folder(named: str, fresh: Path | None) -> Path:
     """Choose the course folder: `named`, or else an existing copy, or else a new folder.
 
-    An existing copy is searched for around the notebook `fresh`, and then around the current directory.
+    The search for an existing copy starts from the folder of `fresh` (the notebook passed to ``--fresh``),
+    and then from the current directory.
     """
     if named:
         return Path(named).resolve()
@@ -127,7 +131,7 @@ def _folder(named: str, fresh: Path | None) -> Path:
 
 
 def _is_our_copy(source: Path, folder: Path) -> bool:
-    """Is this a copy of this course, made by ``labkit lab`` or by hand?"""
+    """Return whether `folder` is a copy of the course in `source`, made by ``labkit lab`` or by hand."""
     labs, ours = lab_folders(folder), {lab.name for lab in lab_folders(source)}
     return has_record(folder) or (all(map(uses_labkit, labs)) and any(lab.name in ours for lab in labs))
 

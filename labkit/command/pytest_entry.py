@@ -1,4 +1,7 @@
-"""The kit's pytest entry point: if nbval is installed, load the grader's plugin, or else the kit's own."""
+"""labkit's pytest entry point.
+
+If nbval is installed, it loads the grader's plugin, or labkit's own plugin if the grader is not installed.
+"""
 
 from importlib.util import find_spec
 from pathlib import Path

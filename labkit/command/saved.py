@@ -42,9 +42,9 @@ class SavedNotebook:
     def report(self, question: str, budget: str) -> Report:
         """Run the checks of `question`, such as "9.1" or "9.E", and return the report.
 
-        Up to three versions of the program are tried: without the changes that cells below the check cell
-        make, with those changes, and without the student's top-level experiments. If the report comes from
-        the second or third version, it includes a warning.
+        Up to three versions of the program are tried. The first ignores changes made by cells below the check
+        cell, the second includes those changes, and the third omits the student's top-level experiments. A
+        report from the second or third version includes a warning.
         """
         if self._code and (report := self._code.report(question)):
             return report
@@ -111,7 +111,7 @@ def _points(report: Report) -> float:
 
 
 def _lab_of(path: Path) -> Lab:
-    """The lab whose number starts the name of the file or of its folder."""
+    """Return the lab identified by the two-digit prefix of the file's name or its folder's name."""
     place = path.resolve().parent
     for part in (path.stem, place.name):
         if part[:2].isdigit():

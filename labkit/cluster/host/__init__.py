@@ -27,7 +27,7 @@ from labkit.nodes.system import System
 from labkit.runs.network import Link, Network
 
 Change = tuple[str, list[Any], dict[str, Any]]
-"""A call of a ``Network`` method: its name, positional arguments and keyword arguments."""
+"""A ``Network`` method call, as (method name, positional arguments, keyword arguments)."""
 
 GC_ALLOCATIONS = 20_000
 CHANGES = ("cut", "partition", "heal", "set_link", "slow")
@@ -83,7 +83,7 @@ class Host:
         network = Network(f"{birth.seed}/{birth.id}/{birth.number}", link, fifo=system.fifo)
         Path(birth.folder).mkdir(mode=0o700, parents=True, exist_ok=True)
         self._life, self._classes = Life(program, system, birth, network), program.classes
-        # Collect garbage less: the objects loaded so far are permanent, and messages form no cycles.
+        # Collect garbage less often: the objects loaded so far are permanent, and messages form no cycles.
         gc.freeze()
         gc.set_threshold(GC_ALLOCATIONS)
         for change in config["changes"]:

@@ -27,7 +27,7 @@ class Calls:
 
     @property
     def left(self) -> bool:
-        """Whether any call has not been invoked yet."""
+        """Whether any calls are still waiting to be invoked."""
         return self._waiting < len(self._calls)
 
     def add(self, call: Call) -> bool:
@@ -43,7 +43,7 @@ class Calls:
         operation = self._history.invoke(self._client, f, key, value)
         numbered = replace(operation, id=self._first + operation.id * self._step)
         while (now_ns := monotonic_ns()) <= self._last_ns:
-            pass  # wait for the clock to tick, so that the operation starts strictly after the last ended
+            pass  # wait for a clock tick, so this operation starts strictly after the previous one ends
         invoke(numbered, now_ns)
 
     def end(self, kind: str, id: int, result: Any = None) -> int:

@@ -69,7 +69,7 @@ def started(pid: int) -> str:
 
 
 def is_alive(pid: int, since: str) -> bool:
-    """Whether the process with this pid and start time is running. On macOS, only the pid counts."""
+    """Whether the process with this pid and start time is running. On macOS, only the pid is checked."""
     if has_numeric_start_times():
         return started(pid) == since
     try:

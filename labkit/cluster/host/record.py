@@ -67,7 +67,7 @@ class Clock:
         return monotonic_ns() // 1000 - self.epoch_us
 
     def tick(self, seen: int = 0) -> int:
-        """Return the timestamp of a new event, later than both the previous event and `seen`."""
+        """Return a timestamp that is later than both the previous event and the received time `seen`."""
         now_us = self.read_us = monotonic_ns() // 1000 - self.epoch_us
         last_us = self._last if self._last > seen else seen
         self._last = now_us if now_us > last_us else last_us + 1
@@ -75,13 +75,13 @@ class Clock:
 
 
 def log_name(id: str) -> str:
-    """The file name of a member's log. Ids that are not safe file names on every platform are hashed.
+    """Return a member's log file name. An id that is not a safe file name on every platform is hashed.
 
     Windows forbids ``a:1`` and ``aux``. Like macOS, it also treats ``A`` and ``a`` as the same file.
     """
     name = str(id)
     if not re.fullmatch(r"(?!(con|prn|aux|nul|com\d|lpt\d)$)[a-z0-9_-]{1,32}", name):
-        # 40 characters, so it cannot collide with an unhashed id
+        # The digest is 40 characters long, so it cannot collide with an unhashed id.
         name = hashlib.sha256(ascii(id).encode()).hexdigest()[:40]
     return f"{name}.log"
 
@@ -141,7 +141,7 @@ def parse(data: bytes, latest: int = 0) -> tuple[list[Row], int]:
 
 
 def read(path: str, offset: int) -> bytes:
-    """Read up to 16 MB of a log from `offset`. Return no bytes if the log does not exist yet."""
+    """Read up to 16 MB of a log, starting at `offset`. Return ``b""`` if the log does not exist yet."""
     try:
         with open(path, "rb") as file:
             size = file.seek(0, os.SEEK_END) - offset  # a larger buffer than needed is slow on Windows
@@ -158,7 +158,7 @@ def pack(value: Any) -> bytes:
 
 
 def unpack(data: bytes, classes: Mapping[str, type]) -> Any:
-    """The inverse of ``pack``. Raises ValueError for malformed data."""
+    """Deserialize the output of ``pack``. Raises ValueError for malformed data."""
     import msgpack
 
     try:
@@ -169,14 +169,14 @@ def unpack(data: bytes, classes: Mapping[str, type]) -> Any:
 
 @cache
 def _packer(_thread: int) -> Any:
-    """Return this thread's packer. A shared one is unsafe: threads can switch during ``_tagged``."""
+    """Return this thread's packer. Sharing a packer is unsafe, as threads can switch during ``_tagged``."""
     import msgpack
 
     return msgpack.Packer(strict_types=True, default=_tagged).pack
 
 
 def _tagged(value: Any) -> Any:
-    """Convert one level of a value that msgpack does not support into types that it does."""
+    """Convert the outermost level of an unsupported value to types that msgpack can serialize."""
     if value.__class__ is tuple:
         return [*value]
     return _reader(value.__class__)(value) if is_message(value) else encode(value)
@@ -191,7 +191,7 @@ def _reader(cls: Any) -> Callable[[Any], Any]:
 
 
 def _built(classes: Mapping[str, type], tagged: dict[str, Any]) -> Any:
-    """The inverse of ``_tagged`` for tagged values. Nested values have already been decoded."""
+    """Rebuild a value from the dict that ``_tagged`` produced. Nested values are already decoded."""
     ((tag, body),) = tagged.items()
     if tag != "message":
         return frozenset(body) if tag == "set" else decode(tagged, classes)

@@ -78,10 +78,10 @@ def _pipe() -> tuple[IO[bytes], IO[bytes]]:
 
 
 def forward_input(received: Callable[[bytes], None]) -> None:
-    """Pass standard input to `received` in the running event loop, and exit the process when it closes.
+    """Pass standard input to `received` in the running event loop, and exit the process at end of input.
 
-    A thread reads a private copy of the pipe. Any other use of standard input, which loading a DLL can
-    involve, would otherwise wait for the pending read.
+    A thread reads from a duplicate of the pipe, and standard input is redirected to the null device.
+    Otherwise the pending read would block any other use of standard input, such as while loading a DLL.
     """
     loop, pipe = asyncio.get_running_loop(), os.dup(0)
     with open(os.devnull, "rb") as nothing:

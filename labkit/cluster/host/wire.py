@@ -26,7 +26,7 @@ RETRY_S = 0.1
 NONCE_BYTES = 32
 
 Frame = tuple[int, int, bytes]
-"""(send time, message number, packed message)."""
+"""A message in transit, as (send time in microseconds, message number, packed message)."""
 
 
 class Receiver(Protocol):
@@ -76,7 +76,7 @@ class Incoming(asyncio.Protocol):
             self._receiver.arrived(self._source, frames)
 
     def _greet(self, greeting: Any) -> None:
-        """Authenticate the peer and send our own proof. Raises ValueError if it is not a member."""
+        """Authenticate the peer and send our own proof. Raises ValueError if authentication fails."""
         source, nonce, proven = greeting
         expected = proof(self._receiver.secret, b"to " + self._receiver.id.encode(), self._nonce, nonce)
         if not hmac.compare_digest(proven, expected) or not self._receiver.knows(source):
@@ -87,7 +87,7 @@ class Incoming(asyncio.Protocol):
 
 
 class Outgoing(asyncio.Protocol):
-    """Our connection to one peer. Frames are queued while it connects, and dropped if that fails."""
+    """A connection to one peer. Frames are queued while connecting, and dropped if connecting fails."""
 
     def __init__(self, sender: Receiver, peer: NodeId, lost: Callable[[NodeId, list[Frame]], None]) -> None:
         import msgpack
@@ -117,7 +117,7 @@ class Outgoing(asyncio.Protocol):
         self._transport, self._connecting, self._ready = None, None, False
 
     def push(self) -> None:
-        """Write the queued frames, or start connecting. Drop them if the send buffer is over its limit."""
+        """Write the queued frames, or start connecting. Drop the frames if the send buffer is full."""
         if not self._ready:
             self._connect()
         elif self._transport.get_write_buffer_size() > BUFFER_BYTES_MAX:
@@ -167,7 +167,7 @@ class Outgoing(asyncio.Protocol):
         self._transport = transport
 
     def data_received(self, data: bytes) -> None:
-        """Handle the peer's side of the handshake: its nonce, then its proof. It sends nothing else."""
+        """Receive the peer's handshake: its nonce, then its proof. The peer sends no other data."""
         import msgpack
 
         self._received += data
