@@ -72,14 +72,14 @@ class Analysis:
         return ()
 
     def overwritten(self, edges: Edges) -> list[tuple[int, int]]:
-        """Return the (read, write) pairs where `edges` orders the write after the value that was read."""
+        """Return the (read, write) pairs in which, under `edges`, the write overwrites the value read."""
         return [(r, w) for r, w in self.rivals if r not in self.source or _path(edges, self.source[r], w)]
 
     def contradiction(self, edges: Edges) -> list[str]:
         """Explain why no valid total order respects `edges`, with a sentence for each edge of a cycle.
 
-        One rule adds edges, in a single pass: a read precedes every write that overwrites the value it
-        returned. Return [] if that creates no cycle.
+        A single pass first adds an edge from each read to every write that overwrites the value read. Return
+        [] if the resulting graph has no cycle.
         """
         forced = dict(edges)
         for read, write in self.overwritten(edges):
@@ -114,7 +114,7 @@ class Analysis:
         return ("none of these", stale[0]) if stale else ("causal", ())
 
     def explain(self, model: str, witness: tuple[int, ...]) -> list[str]:
-        """The worked answer, or [] if the history is too easy or has no short proof."""
+        """Return the worked answer, or [] if the history is too easy or has no short proof."""
         order = "; ".join(self.names[i] for i in witness)
         if model == "linearizable":
             is_obvious = list(witness) == sorted(witness, key=lambda i: self.ops[i]["start"])
@@ -146,7 +146,7 @@ class Analysis:
 
 
 def _operations(draw: Draw) -> list[dict[str, Any]]:
-    """Draw three writes and three reads. Start times are even and end times odd, to avoid ties."""
+    """Generate three writes and three reads. Start times are even and end times are odd, to avoid ties."""
     free = [2 * draw.between(0, 2) for _ in range(3)]
     clients = draw.pick([[0, 0, 1, 1, 2, 2], [0, 1, 2, *draw.sample([0, 0, 1, 1, 2, 2], 3)]])
     ops: list[dict[str, Any]] = []

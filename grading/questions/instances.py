@@ -1,4 +1,4 @@
-"""Detect questions that show the same scenario, so that an exam can avoid repeating one.
+"""Detect questions that present the same scenario, so that exams can avoid repeating a scenario.
 
 Each question's raw data is reduced to a canonical form. The form ignores the names of servers, clients, keys
 and values, and keeps only the relative order of terms and ballots. It also omits details that appear only in
@@ -17,7 +17,7 @@ Data = dict[str, Any]
 
 
 def _renamed(rows: Iterable[Iterable[Any]], *columns: int) -> list[list[Any]]:
-    """The rows, with each name in these columns replaced by its order of first appearance."""
+    """Return the rows with the names in `columns` replaced by "#0", "#1", ... in order of appearance."""
     names: dict[str, str] = {}
     return [
         [

@@ -19,7 +19,10 @@ Graph = dict[tuple[str, str], dict[str, str]]
 
 
 def _schedule(draw: Draw) -> list[list]:
-    """Draw eight steps [transaction, "read" or "write", key, version], with no concurrency control."""
+    """Generate a random eight-step schedule without concurrency control.
+
+    Each step is [transaction, "read" or "write", key, version].
+    """
     versions = dict.fromkeys("xyz", 0)
     allowed = {name: list(product(["read", "write"], "xyz")) for name in TRANSACTIONS}
     steps: list[list] = []

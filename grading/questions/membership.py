@@ -19,7 +19,7 @@ def swim_updates(draw: Draw) -> Draft | None:
     updates, accepted, notes, own_notes = [], [], [], []
     for row, member in enumerate(draw.shuffled(["n1"] * 3 + ["n2"] * 4 + ["n3"] * 2), 1):
         (current, rank), status = entries[member], draw.between(0, 2)
-        # Only n1 increases its own incarnation, so no update about n1 can be ahead of it.
+        # Only n1 increments its own incarnation number, so no update about n1 can carry a higher number.
         number = current - draw.pick([0, 0, 1]) if member == "n1" else start[member] + draw.between(0, 2)
         updates.append([member, STATUSES[status], number])
         if member == "n1":
@@ -98,7 +98,7 @@ class ViewService:
             self.lost += [server] * (server in (self.primary, self.backup))
 
     def review(self) -> tuple[bool, str]:
-        """Install the next view if there is one. Return whether the view changed, and why."""
+        """Install a new view if the rules call for a view change. Return (changed, reason)."""
         has_backup = self.backup is not None and self.backup not in self.lost
         if self.primary in self.lost:
             if self.backup is None or not has_backup:

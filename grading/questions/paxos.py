@@ -11,7 +11,7 @@ VALUES = ["blue", "green", "red", "white"]
 
 
 def _run(draw: Draw, values: list[str]) -> tuple[dict[str, dict[str, Any]], list[dict[str, Any]]]:
-    """Run five ballots with lost messages. Return the acceptors' states and what each ballot did."""
+    """Simulate five ballots with message loss. Return the acceptor states and a record of each ballot."""
     states: dict[str, dict[str, Any]] = {a: {"promised": 0, "ballot": 0, "value": None} for a in ACCEPTORS}
     ballots = []
     for ballot in sorted(draw.sample(range(1, 10), 5)):

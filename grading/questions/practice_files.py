@@ -1,4 +1,4 @@
-"""The practice questions that students receive. Run this module in a clone to rewrite their files."""
+"""Generate the students' practice questions. Run this module in a Git clone to update the practice files."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ def _practice_set(kind: str) -> tuple[Question, ...]:
 
 
 def practice_fingerprints(kind: str) -> frozenset[str]:
-    """The fingerprints of the shipped questions of a kind, which an exam must avoid."""
+    """Return the fingerprints of the practice questions of this kind. Exams must avoid these questions."""
     return frozenset(question.fingerprint for question in _practice_set(kind))
 
 
 def practice_questions(lab: str) -> list[Question]:
-    """A lab's practice questions, alternating between its kinds."""
+    """Return a lab's practice questions, cycling through the lab's question kinds."""
     rounds = zip(*(_practice_set(kind.name) for kind in kinds_of(lab)), strict=True)
     return [question for questions in rounds for question in questions]
 
 
 def write_practice_files(labs: Path) -> None:
-    """Write the practice file of every lab in the folder `labs` that has questions."""
+    """Write a practice file for each lab that has questions. `labs` is the parent of the lab folders."""
     for folder in sorted(labs.glob("[0-9][0-9]_*/")):
         if questions := practice_questions(folder.name[:2]):
             text = practice_text(folder.name[:2], questions)

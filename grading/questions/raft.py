@@ -21,7 +21,10 @@ def _voters(logs: Logs, candidate: str) -> list[str]:
 
 
 def _shared(one: list[int], other: list[int]) -> int:
-    """The length of the common prefix. By Log Matching, equal terms at an index imply equal prefixes."""
+    """Return the length of the common prefix of two logs.
+
+    By the Log Matching Property, logs with the same term at an index are identical up to that index.
+    """
     return sum(a == b for a, b in zip(one, other, strict=False))
 
 

@@ -81,7 +81,10 @@ RECORDS = {
     "abort": ["no record", "prepared", "prepared", "aborted", "aborted"],
     "undecided": ["no record", "prepared", "prepared"],
 }
-"""A participant's possible last log records for each coordinator state. Repeats weight the random draw."""
+"""A participant's possible last log records for each coordinator state.
+
+A record that is listed twice is twice as likely to be drawn.
+"""
 MEANING = {
     "no record": "has not voted yes, so the transaction can safely abort",
     "committed": "has the decision to commit",

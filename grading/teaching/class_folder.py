@@ -13,7 +13,10 @@ from labkit.notebook.lab import CourseError
 
 
 def initialise(root: Path, file: Path) -> Iterator[str]:
-    """Create the settings `file` and the secret that it names. Neither is ever overwritten."""
+    """Create the settings `file` and the secret file that it refers to, and yield status messages.
+
+    Existing settings and an existing non-empty secret are never overwritten.
+    """
     try:
         if not file.exists():
             file.parent.mkdir(parents=True, exist_ok=True)
@@ -37,6 +40,6 @@ def initialise(root: Path, file: Path) -> Iterator[str]:
 
 
 def default_settings() -> str:
-    """The text of a new ``course.toml``, with every setting explained."""
+    """Return the text of a new ``course.toml``, with comments that explain every setting."""
     text = (GRADING / "course.toml").read_text(encoding="utf-8")
     return text.replace('".labkit/course-secret"', '"course-secret"')

@@ -1,4 +1,4 @@
-"""The commands before and after grading: init, handout, release, feedback, overview and sample."""
+"""The commands used before and after grading: init, handout, release, feedback, overview and sample."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ Created a sample class of {students} students. Try:
 
 
 def add_to(commands: Any) -> None:
-    """Add these commands to a parser's subcommands."""
+    """Add this module's commands to a parser's subcommands."""
     parser = commands.add_parser("init", help="create course.toml and the course's secret")
     parser.add_argument("--settings", type=Path, metavar="FILE", help="the course.toml to use or create")
     parser.set_defaults(run=_init)

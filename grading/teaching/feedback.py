@@ -25,7 +25,10 @@ from labkit.notebook.lab import CourseError
 from labkit.notebook.report import name_of
 
 STEPS_MAX = 60
-"""The page lists at most this many final steps of a counterexample. The attached file has all of them."""
+"""The maximum number of counterexample steps shown on a feedback page.
+
+The page shows the final steps. The attached file contains the complete counterexample.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +59,7 @@ class Question:
 def write_pages(
     records: Sequence[Record], folder: Path, names: Mapping[str, str] | None = None
 ) -> dict[str, Path]:
-    """Write ``STUDENT.html`` for each student who has one of these records."""
+    """Write ``STUDENT.html`` for each student in `records`, and return the paths keyed by student."""
     by_student: dict[str, list[Record]] = {}
     for record in records:
         by_student.setdefault(record["student"], []).append(record)
@@ -67,7 +70,7 @@ def write_pages(
 
 
 def write_archive(records: Sequence[Record], pages: dict[str, Path], path: Path) -> None:
-    """Zip one lab's pages, with the file names that Canvas or Moodle uses to assign them to students."""
+    """Zip one lab's feedback pages, named so that Canvas or Moodle can match each page to its student."""
     if len({record["assignment"] for record in records}) > 1:
         raise CourseError("An archive holds the feedback for one lab. Choose it with --lab.")
     with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
@@ -161,7 +164,7 @@ def _result(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -> str
 def _failures(checks: Sequence[CheckResult]) -> Iterator[Failure]:
     """Yield a Failure for each of these checks.
 
-    Only the first counterexample starts expanded on the page, because the rest usually have the same cause.
+    Only the first counterexample is expanded by default, because the others usually have the same cause.
     """
     is_first = True
     for check in checks:

@@ -56,7 +56,7 @@ def hand_out(
     found = {name: path for name, path in learners_files(root).items() if name.split("/")[1] not in withheld}
     strays = _strays(root, found, chosen)
     for name, reason in strays.items():
-        yield f"Left out {name}: {reason}.".encode(errors="replace").decode()  # a name may not be UTF-8
+        yield f"Left out {name}: {reason}.".encode(errors="replace").decode()  # names may be invalid UTF-8
     with TemporaryDirectory(prefix="labkit-handout-") as stage:
         for name in found.keys() - strays.keys():
             Path(stage, name).parent.mkdir(parents=True, exist_ok=True)
@@ -114,7 +114,7 @@ def solved_by(root: Path, name: str) -> tuple[CourseLab, set[str]]:
 
 
 def release_solutions(root: Path, name: str, course: Path) -> Path:
-    """Add the solutions of a lab or notebook to the course folder `course`, and return their file's path."""
+    """Add a lab's or notebook's solutions to the folder `course`. Return the path of the solutions file."""
     lab, exercises = solved_by(root, name)
     if not (course / "labs" / lab.name).is_dir():
         raise CourseError(f"{course} has no folder labs/{lab.name}. Name the students' copy of the course.")
@@ -161,7 +161,7 @@ def _strays(root: Path, names: Collection[str], labs: Mapping[str, CourseLab]) -
     folders = [root / "labs" / lab.name for lab in labs.values()]
     needed = {path for folder in folders for kind in ("given", "checks") for path in files_of(folder, kind)}
     for name in (name for name in names if name not in notebooks):
-        if ".ipynb" in name.lower():  # also a copy such as 01_rpc.ipynb.bak
+        if ".ipynb" in name.lower():  # also matches backups such as 01_rpc.ipynb.bak
             strays[name] = "it is not one of the course's notebooks"
         elif tracked is not None and name not in tracked:
             if root / name in needed:
@@ -174,7 +174,7 @@ def _strays(root: Path, names: Collection[str], labs: Mapping[str, CourseLab]) -
 
 
 def _tracked_files(root: Path) -> set[str] | None:
-    """The files in Git's index, or None if the course is not a clone."""
+    """Return the paths in Git's index, or None if the course is not a Git clone."""
     if not (root / ".git").exists():
         return None
     try:
@@ -201,7 +201,7 @@ def _stage(
         if page.name == "README.md":
             text = text.replace("\n\n", f"\n\n{PARTIAL_TEXT}\n\n", 1)
         page.write_text(text, encoding="utf-8")
-    # Regenerate the notebooks, because the instructor may have typed answers into those in a Git clone.
+    # Regenerate the notebooks, because an instructor working in a Git clone may have typed answers into them.
     for id, lab in labs.items():
         for name, text in lab.notebooks().items():
             (stage / "labs" / lab.name / name).write_text(text, encoding="utf-8")

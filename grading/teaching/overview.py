@@ -1,4 +1,4 @@
-"""The class overview: a table of students, score distributions, and the checks that most students fail."""
+"""Render the class overview: a student table, score distributions and the most frequently failed checks."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from labkit.figures.theme import NODE_COLOURS
 from labkit.figures.vega import enable
 
 PAGES = "overview_pages"
-"""The folder, next to the overview, with the feedback pages that it links to."""
+"""The folder for the feedback pages that the overview links to. It is a sibling of overview.html."""
 CHECKS_SHOWN = 10
 BINS = 10
 NOT_ATTEMPTED = ("unwritten", "waits")
@@ -100,7 +100,7 @@ def _lab(
 
 
 def _student(record: Record, name: str, linked: Collection[str]) -> dict[str, Any]:
-    """One row of the table of students."""
+    """Return one student's row for the overview table."""
     by_hand = [f"{id} set" for id, one in record.get("overrides", {}).items() if "points" in one]
     by_hand += [f"{record['adjustment']:+g}"] if "adjustment" in record else []
     lateness = [lateness_text(record)] if record.get("days_late") else []
