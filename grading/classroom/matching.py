@@ -191,7 +191,7 @@ def _has_lookalike_id(person: Person, row: Person) -> bool:
 
 
 def _matches_alias(one: Person, other: Person) -> bool:
-    """Return True if a name, alias or generic ID of `one` exactly equals an ID or alias of `other`."""
+    """Return True if a normalized name, alias or ID of `one` equals a comparable identifier of `other`."""
     ids = other.values(*KINDS.keys() - {"moodle"})
     return bool(
         one.values("name", "alias") & (ids | other.values("alias"))

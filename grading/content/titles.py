@@ -33,5 +33,5 @@ def first_titles(folder: Path, checks: Iterable[Check]) -> dict[str, str]:
 
 
 def titles_text(titles: dict[str, str]) -> str:
-    """Return the text of the file that records the checks' first titles."""
+    """Serialize the checks' original titles as JSON, for ``check_titles.json``."""
     return json.dumps(titles, ensure_ascii=False, indent=1, sort_keys=True) + "\n"

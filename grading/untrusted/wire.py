@@ -60,14 +60,17 @@ def _refuse_constant(name: str) -> NoReturn:
 
 _to_json = json.JSONEncoder(separators=(",", ":")).encode
 _from_json = json.JSONDecoder(parse_constant=_refuse_constant).decode
-"""The encoder and decoder are reused: ``json.dumps`` and ``loads`` with options build one on each call."""
+"""Created once. When given options, ``json.dumps`` and ``json.loads`` create a new instance per call."""
 
 
 # -- encoding, on the student's side ----------------------------------------------------------
 
 
 def encodable(text: str) -> str:
-    """Return `text` with lone surrogates escaped, truncated to a length that the judge accepts."""
+    """Truncate `text` to ``TEXT_MAX + 1`` characters, and escape lone surrogates.
+
+    The extra character makes ``read_text`` append an ellipsis.
+    """
     return text[: TEXT_MAX + 1].encode(errors="backslashreplace").decode()
 
 

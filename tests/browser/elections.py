@@ -1,6 +1,7 @@
 """A small cluster for figure tests: leader election by majority, a log, and clients that append to it.
 
-It imitates Raft just enough to give figures roles, terms and a commit index. It is not meant to be correct.
+It imitates Raft just enough for figures to show roles, terms and a commit index.
+It is not meant to be correct.
 """
 
 from __future__ import annotations
