@@ -38,7 +38,11 @@ from labkit.nodes.telling import as_words, cut
 
 WIDTH, TOP = 760, 50
 LABELS_MAX, SIGNS_MAX = 44, 150
-"""Labels are omitted above LABELS_MAX messages, and routine markers (such as timers) above SIGNS_MAX."""
+"""Limits on a diagram's message count.
+
+Above LABELS_MAX messages, labels are omitted. Above SIGNS_MAX messages, routine markers such as timers are
+also omitted.
+"""
 STEPS_MAX = 16
 """A counterexample with more than STEPS_MAX steps is drawn without its state changes."""
 STUB = 22.0

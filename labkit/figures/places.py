@@ -71,7 +71,7 @@ class Places:
         return self._events[index][0] - 0.5 if index < len(times) else self.last
 
     def window(self, shown: Sequence[Operation], *, whole: bool) -> tuple[float, float]:
-        """Return the axis range that covers the operations `shown`, or the full range if `whole`."""
+        """Return the axis range that covers the `shown` operations, or the full range if `whole` is true."""
         if whole:
             return self.first, self.last
         ends = [self.start(op) for op in shown] + [self.end(op) or 0 for op in shown]

@@ -37,7 +37,7 @@ def questions(
     known = len(current.taken)
 
     def first_failure(actions: Story) -> int:
-        """Run `actions` on a new node. Return the number of actions up to the first failure, or 0."""
+        """Run `actions` on a new node. Return the failing action's 1-based position, or 0 if all pass."""
         del current.taken[known:]
         applied = 0
         try:

@@ -34,7 +34,7 @@ class Replayed(NamedTuple):
 
 
 def base_seed_of(example: Counterexample | None) -> str:
-    """Return the base seed of the check that found `example`, which determines its random inputs."""
+    """Return the base seed of the check that found `example`. The seed determines all random inputs."""
     if example is None:
         return "public"
     if example.setup.get("kind") == "by hand":

@@ -1,4 +1,4 @@
-"""Reproduce the complete run behind a saved counterexample on the current code, for the debugger."""
+"""Rerun a saved counterexample in full against the current code, for use in the debugger."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from labkit.runs.times import Pace
 
 
 class NotReproducible(ValueError):
-    """The counterexample has no run that could be repeated."""
+    """Raised when a counterexample's run cannot be reproduced."""
 
 
 @dataclass(frozen=True)
@@ -57,7 +57,7 @@ class FailingRun:
 def reproduce(check: Check | None, program: Program, example: Counterexample) -> FailingRun:
     """Repeat the run of `example` on `program`.
 
-    `check` is None if only the grader has it. The run then detects only exceptions and violations of the
+    `check` is None for a hidden check. The run then detects only exceptions and violations of the
     invariants in ``Node.facts``.
     """
     if check is None:
@@ -143,7 +143,7 @@ def _step_check(steps: Sequence[HandStep], verdict: Verdict) -> FailingRun:
 
 
 def _effect_row(kind: str, node: str, details: list[Any], number: int) -> tuple[Any, ...]:
-    """An effect as a row of a trace, without its time."""
+    """Convert an effect to a trace row without a timestamp."""
     if kind == "send":
         return kind, node, details[0], details[1], number
     if kind in ENDS:

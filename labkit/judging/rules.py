@@ -16,7 +16,7 @@ from labkit.nodes.history import History
 def linearizable(
     model: Model, rule: str, *, of: Callable[[Any], History] | None = None
 ) -> Callable[[Any], Violation | None]:
-    """A `judge` for ``walks`` and ``scenarios``: the history must be linearizable with respect to `model`.
+    """Return a `judge` for ``walks`` and ``scenarios`` that checks linearizability against `model`.
 
     `rule` names the invariant. If the checker cannot decide, the verdict is "unknown", not a pass.
     `of` extracts the history from a run, for checks that need to leave out some operations.
@@ -36,8 +36,8 @@ def linearizable(
 def subjects_of(judgement: Judgement) -> tuple[Any, ...]:
     """Choose the operations and the value that the report of a linearizability violation should focus on.
 
-    These are up to three operations, starting with the one that cannot be linearized, and at most one string
-    that they read or wrote.
+    The result contains up to three operations, starting with the operation that cannot be linearized, and at
+    most one string value that those operations read or wrote.
     """
     found = judgement.violation
     if found is None:

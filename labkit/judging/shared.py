@@ -23,7 +23,7 @@ _FULL_REPR_MODULES = ("builtins", "collections", "itertools")
 @contextmanager
 def nothing_shared(program: Any) -> Iterator[None]:
     """Fail the enclosed check with ProgramError if the program's nodes modified shared state."""
-    if not isinstance(program, LocalProgram):  # its nodes run in other processes, or it has none
+    if not isinstance(program, LocalProgram):  # the program has no nodes in this process
         yield
         return
     if program not in _known:

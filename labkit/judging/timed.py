@@ -48,7 +48,7 @@ WATCHED_MAX = 15_000
 This applies to in-process runs with the notebook's default budget. For other runs, the limit is STEPS_MAX.
 """
 CALLS_MAX = 5_000
-"""A scenario's calls to the simulator are saved as a replayable *script* if there are at most this many."""
+"""The maximum number of simulator calls in a replayable *script*. A longer script is not saved."""
 
 
 class Played(NamedTuple):
@@ -71,7 +71,10 @@ class _Scenario:
     """The state of the ``random`` module before the run, in case a handler uses it."""
 
     def attempt(self, omitted: Sequence[Omission], program: Program | None = None) -> Outcome:
-        """Repeat the run without the `omitted` faults and operations. If it raises, its cause is None."""
+        """Repeat the run without the `omitted` faults and operations.
+
+        If the scenario raises an unexpected exception, the outcome's ``cause`` is None.
+        """
         experiment = self.experiment
         random.setstate(self.random_state)
         run = ScriptedSimulation(
@@ -93,10 +96,10 @@ class _Scenario:
         return Outcome(run, violation, cause, tuple(omitted))
 
     def judge(self, run: Simulation) -> tuple[Violation | None, Any]:
-        """Run the scenario. Return its violation and cause, which identifies the invariant or assertion."""
+        """Run the scenario and return (violation, cause). Both values are None if the run passes."""
         try:
             self.play(run)
-        except GoalMissed:  # the run is unfinished, so only safety applies
+        except GoalMissed:  # the run is incomplete, so only safety violations count
             found = self.experiment.verdict(run)
             if not (found and (run.violation or found.safety)):
                 return None, None
@@ -120,7 +123,7 @@ def _is_simulator(frame: FrameType) -> bool:
 def play_one(
     current: Trial, experiment: Experiment, play: Play, link: Link | None, *, reducible: bool = False
 ) -> Played:
-    """Run a scenario and judge it. A violation fails the check."""
+    """Run one scenario, and fail the check if the run contains a violation."""
     scenario = _Scenario(current, experiment, play, link, reducible, random.getstate())
     program, system, seed = experiment.program, experiment.system, experiment.seed
     with closing(Simulation(program, system, seed=seed, link=link, derive=experiment.derive)) as run:
@@ -140,9 +143,9 @@ def play_one(
 def _replay_minimized(scenario: _Scenario, saved: Counterexample, cause: Any) -> None:
     """Replay the minimized run, and raise if it fails. `cause` identifies the full run's failure, if any.
 
-    If only the original run fails, the caller reports that. A correct program may fail an assertion because
-    of what was omitted. So apart from safety properties, an assertion counts only if the original run fails
-    it too, or if the check is reducible and only faults were omitted.
+    If only the original run fails, the caller reports the failure. Omissions can make even a correct program
+    fail an assertion. A failed assertion therefore counts only if it is a safety property, if the original
+    run also fails it, or if the check is reducible and only faults were omitted.
     """
     outcome = scenario.attempt([(kind, first, last) for kind, first, last in saved.setup["omitted"]])
     is_valid = scenario.reducible and all(group_of(kind) == FAULTS for kind, _, _ in outcome.omitted)
@@ -195,7 +198,7 @@ def _record_and_fail(scenario: _Scenario, found: Counterexample, outcome: Outcom
     watched = Watched(program, with_states=outcome.run.events <= limit)  # type: ignore[arg-type]
     again = scenario.attempt(outcome.omitted, watched)
     violation = again.violation
-    # the failure did not repeat, so the program is nondeterministic
+    # If the failure does not recur, the program is nondeterministic.
     if violation is None or again.cause != outcome.cause or not watched.calls:
         raise Broken(found.what, found)
     if current.replaying:
@@ -222,7 +225,7 @@ def _described(
     }
     if outcome.omitted:
         setup["omitted"] = [list(omission) for omission in outcome.omitted]
-    # a script cannot recreate a wrapper around the program, such as Byzantine
+    # A script cannot recreate a wrapper around the program, such as Byzantine.
     is_wrapped = scenario.experiment.program is not scenario.current.program
     if not is_wrapped and run.calls <= CALLS_MAX:
         with suppress(NotPlainData):

@@ -44,7 +44,7 @@ EVIDENCE_MAX = 6
 
 
 class Broken(AssertionError):
-    """A check has failed: `what` is the message, with a counterexample if there is one.
+    """Raised when a check fails, with the failure message `what` and an optional counterexample.
 
     `look_at` overrides the check's own advice on where to look for the bug.
     """
@@ -70,7 +70,7 @@ class NoLongerBroken(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """A test of one property of an exercise ("9.1") or a group of them ("9.E"). ``checks`` creates it.
+    """A test of one property of an exercise ("9.1") or exercise group ("9.E"), created by ``checks``.
 
     With ``runtime="cluster"``, the function gets the program's source code to run as real processes
     (``cluster.played``). The grader skips such checks, because its verdicts must not depend on timing.
@@ -88,7 +88,7 @@ class Check:
 
     @property
     def name(self) -> str:
-        """The function's name: stable, and unique in a lab."""
+        """The check function's name, which is stable and unique within a lab."""
         return self.function.__name__
 
 
@@ -96,7 +96,7 @@ class Check:
 class Verdict:
     """The result of a check. ``what`` says why it did not pass, and ``evidence`` lists the tests that ran.
 
-    ``drawn`` is whether a passing check used its seed. If it did not, every seed gives this verdict.
+    ``drawn`` is true if a passing check used its seed. A check that passes without it passes for every seed.
     """
 
     check: Check
@@ -106,9 +106,9 @@ class Verdict:
     counterexample: Counterexample | None = None
     drawn: bool = False
     printed: tuple[tuple[str, tuple[str, ...]], ...] = field(default=(), compare=False)
-    """The first steps at which a handler printed, each with its lines."""
+    """The first few steps in which a handler printed output, each paired with the printed lines."""
     awaits: str = field(default="", compare=False)
-    """With the status "waits", the unwritten exercise that the check needs."""
+    """The unwritten exercise that the check depends on, if the status is "waits"."""
 
     @property
     def passed(self) -> bool:
@@ -123,7 +123,7 @@ class Verdict:
 
 @dataclass
 class Trial:
-    """The state of one execution of a check: its seed, its budget and what it has run so far.
+    """The state of one execution of a check: its seed, its budget and the tests run so far.
 
     ``taken`` logs ``by_hand`` steps. ``replaying`` is a counterexample to replay; ``replayed`` is the result.
     """
@@ -134,7 +134,7 @@ class Trial:
     replaying: Counterexample | None = None
     taken: list[Taken] = field(default_factory=list)
     evidence: list[str] = field(default_factory=list)
-    goals: Counter[tuple[str, bool]] = field(default_factory=Counter)  # by goal, and whether it was reached
+    goals: Counter[tuple[str, bool]] = field(default_factory=Counter)  # keyed by (goal, was reached)
     experiments: int = 0
     drawn: bool = False
     minimizes: bool = True
@@ -187,7 +187,7 @@ def expect(
 
     `look_at` overrides the check's own advice on where to look for the bug. `about` lists the nodes,
     operations and values (a key, an ID) involved, so that the report of a long run shows their steps.
-    `safety` declares that the condition holds whichever faults and operations are omitted.
+    `safety` declares that the condition must hold regardless of which faults and operations are omitted.
     """
     if not condition:
         broken = Broken(what, look_at=look_at)
@@ -201,7 +201,7 @@ def trial() -> Trial:
 
 
 def dice(*names: object) -> random.Random:
-    """A random number generator for the running check: repeatable, but seeded differently in grading."""
+    """Return a reproducible random number generator for the running check. Grading uses a different seed."""
     current = trial()
     return random.Random("/".join([current.seed, current.check.name, *map(str, names)]))
 

@@ -1,9 +1,9 @@
 """A watchdog that interrupts handlers that never return.
 
-No message arrives while a handler runs, so one that waits in a loop waits forever. The limit is on the CPU
-time of a single call, so that a slow or suspended machine cannot fail a correct answer. The watchdog is off
-in a browser and in any thread but the main one. There, the notebook's stop button still shows where the
-program was.
+No message can arrive while a handler runs, so a handler that polls for a message never returns. The limit
+applies to the CPU time of a single call, so a slow or suspended machine cannot fail a correct answer. The
+watchdog is disabled in a browser and outside the main thread. In those cases, the notebook's stop button
+still shows which line the program was executing.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ CPU_S = 2.0
 LOOK_S, SOON_S = 0.5, 0.002
 """The sampling period, and the delay before retrying an interrupt that was postponed, in seconds."""
 SLEEPS = 4
-"""A blocked call uses no CPU time, so it is interrupted once this many samples have found it blocked."""
+"""A blocked call uses no CPU time, so it is interrupted after SLEEPS samples have found it blocked."""
 
 IDLE_S = 0.001
-"""A call that uses less CPU time than this between two samples is blocked."""
+"""A call is considered blocked if it uses less than IDLE_S seconds of CPU time between two samples."""
 
 WAITS = "no message arrives while a handler runs. Store what you are waiting for in self, and return"
 CALLS = (handle.LocalHandle._run.__code__, LocalProgram.call.__code__)
@@ -43,14 +43,14 @@ class NeverReturned(KeyboardInterrupt):
 
 
 class Stopped(KeyboardInterrupt):
-    """The user interrupted the kernel. A notebook shows the program's frames and hides the kit's."""
+    """Raised when the user interrupts the kernel. The notebook's traceback omits labkit's own frames."""
 
     def _render_traceback_(self) -> list[str]:  # IPython's hook for a custom traceback
         return [str(self)]
 
 
 class StillRunning(ProgramError):
-    """A call did not return. The message names the call, shows where it was, and explains the problem."""
+    """Raised when a call does not return. The message gives the call's name, its traceback and advice."""
 
     _render_traceback_ = Stopped._render_traceback_
 
@@ -111,7 +111,7 @@ def _call_of(frame: FrameType | None) -> FrameType | None:
 
 
 def _raise_on_next_line(frame: FrameType | None, call: FrameType) -> None:
-    """Raise NeverReturned on the next line executed, for when a bare ``except`` swallowed the first one."""
+    """Raise NeverReturned again on the next executed line, after a bare ``except`` has swallowed it."""
 
     def trace(_frame: FrameType, event: str, _: object) -> Any:
         if event == "line":
@@ -120,7 +120,7 @@ def _raise_on_next_line(frame: FrameType | None, call: FrameType) -> None:
 
     while frame is not None and frame is not call:
         frame.f_trace, frame = trace, frame.f_back
-    sys.settrace(lambda *_: None)  # enables the f_trace hooks; Python removes it when one of them raises
+    sys.settrace(lambda *_: None)  # enables the f_trace hooks; Python stops tracing when a hook raises
 
 
 def _is_library(frame: FrameType | None) -> bool:
@@ -131,7 +131,7 @@ def _is_library(frame: FrameType | None) -> bool:
 
 @contextmanager
 def watched() -> Iterator[None]:
-    """Raise StillRunning if a call of the program does not return, and Stopped for an interrupt."""
+    """Raise StillRunning if a call into the program hangs, or Stopped if the user interrupts the block."""
     alarm = _Watch().alarm
     is_started = alarm.start()
     try:

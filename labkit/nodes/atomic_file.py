@@ -16,8 +16,9 @@ TEMPORARY = ".labkit-tmp"
 def open_atomic(path: Path, mode: str = "wb", *, sync: bool = False, **options: Any) -> Iterator[IO[Any]]:
     """Open a temporary file that is renamed to `path` if the block succeeds, and deleted otherwise.
 
-    If `path` exists, or with `sync`, the content is flushed to disk first, so that a power failure cannot
-    destroy both versions. A symbolic link at `path` is replaced, not followed. `options` go to ``open``.
+    If `path` exists or `sync` is true, the content is flushed to disk before the rename, so that a power
+    failure cannot destroy both versions. A symbolic link at `path` is replaced, not followed. `options` are
+    passed to ``open``.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_name(f".{path.name}.{os.getpid()}{TEMPORARY}")

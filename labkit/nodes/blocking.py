@@ -1,7 +1,7 @@
 """Turn ``time.sleep`` and ``input`` in a learner's program into errors while it is being checked.
 
-A check calls a handler thousands of times, so even a short sleep would stall it. Real clusters
-are unaffected: there, a sleeping handler only makes its own node slow.
+A check calls a handler thousands of times, so even a short sleep would stall the check. These calls are still
+allowed in a real cluster, where a sleeping handler slows down only its own node.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ _is_forbidden: ContextVar[bool] = ContextVar("is_forbidden", default=False)
 
 
 class BlockingCall(RuntimeError):
-    """The program called a function that waits."""
+    """Raised when the program calls a blocking function."""
 
 
 _MESSAGE = "{call} blocks, but a handler must return at once. {advice}"
 BLOCKED_CALL = f"{BlockingCall.__name__}: " + pattern_of(_MESSAGE, call=r"(\w+\(\))", advice=".*")
-"""A regular expression that finds this error in a verdict from another process, and captures the call."""
+"""A regular expression that matches a BlockingCall in another process's verdict and captures the call."""
 
 
 @contextmanager

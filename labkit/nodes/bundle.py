@@ -65,7 +65,7 @@ class Loaded:
     left_out: dict[str, str] = field(default_factory=dict)
     """Maps the target of each skipped assignment to the undefined name that the assignment reads."""
     omissions: list[str] = field(default_factory=list)
-    """A message for each statement that an answer needs, but that was left out."""
+    """One message for each skipped statement that an answer depends on."""
 
     def add(self, sections: Iterable[Section | types.CodeType], of: str = "") -> None:
         """Run the sections, then copy in the given code's names. `of` is a suffix for section names."""
@@ -113,7 +113,8 @@ class Loaded:
     def missing_names(self) -> list[str]:
         """List the undefined global names that the answers use, each with the function or class using it.
 
-        This also searches all classes of the program, and the helper functions that they or the answers use.
+        The search also covers every class in the program, and the helper functions that those classes or the
+        answers use.
         """
         missing = undefined_names(self.namespace, " ".join(self.exercises.values()).split())
         return sorted(f"{name} (in {user}{self._origin_of(name)})" for name, user in missing)
@@ -126,7 +127,7 @@ class Loaded:
 class Bundle:
     """The source code of a program: the given code, then the learner's cells in order.
 
-    `bases` has (lab, bundle) pairs for the earlier labs that the given code builds on.
+    `bases` contains (lab, bundle) pairs for the earlier labs that the given code builds on.
     """
 
     given: str = ""
@@ -163,7 +164,7 @@ class Bundle:
 
     @classmethod
     def from_encoded(cls, raw: Any) -> Bundle:
-        """The inverse of ``encoded``."""
+        """Rebuild a bundle from the output of ``encoded``."""
         bases = tuple((id, cls.from_encoded(base)) for id, base in raw.get("bases", ()))
         return cls(raw["given"], tuple(Section(name, source) for name, source in raw["sections"]), bases)
 
@@ -174,7 +175,7 @@ class Bundle:
 
 
 def loading() -> Loaded | None:
-    """Return the program that is being loaded, or None, as when a learner runs a cell in the notebook."""
+    """Return the program being loaded, or None if no load is in progress (as when a notebook cell runs)."""
     return _loading.get()
 
 
@@ -184,7 +185,10 @@ def is_in_file(problem: str) -> bool:
 
 
 def base(lab: str) -> types.ModuleType | None:
-    """Return an earlier lab's module while given code that builds on it is being loaded, otherwise None."""
+    """Return the module of the earlier lab `lab`.
+
+    Return None unless given code that builds on that lab is currently being loaded.
+    """
     return (_bases.get() or {}).get(lab)
 
 
@@ -226,7 +230,7 @@ def precompiled(sections: Sequence[Section]) -> list[Section | types.CodeType]:
 
 
 def own_sources(sections: Iterable[Section | types.CodeType]) -> tuple[str, ...]:
-    """Return each section's source, or "" for a reference solution, which learner code must not find."""
+    """Return each section's source. Reference solutions are replaced with "" to hide them from learners."""
     return tuple(
         s.source if isinstance(s, Section) and not s.name.startswith(REFERENCE) else "" for s in sections
     )

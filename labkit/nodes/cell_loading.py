@@ -30,7 +30,7 @@ OMISSION = pattern_of(_OMISSION, quote=pattern_of(_QUOTE, cell=_SECTION, line=r"
 """A regular expression that finds a ``left_out`` message in a verdict from another process."""
 QUOTE_CHARS_MAX = 60
 CPU_S = 2.0
-"""The CPU time limit for one statement, in seconds. The grader applies it to loading the whole program."""
+"""The CPU time limit for one statement, in seconds. In the grader, it covers the entire program load."""
 
 _is_optional: ContextVar[bool] = ContextVar("is_optional", default=False)
 
@@ -40,7 +40,7 @@ class _Experiment(BaseException):
 
 
 class _TooLong(BaseException):
-    """A statement has used up its CPU time."""
+    """Raised when a statement exceeds its CPU time limit."""
 
 
 def refuse_while_loading() -> None:
@@ -59,7 +59,7 @@ def left_out(cell: str, source: str, line: int, reason: str) -> str:
 
 
 def quoted(cell: str, source: str, line: int) -> str:
-    """Quote a line of a cell, with its location, for a message."""
+    """Format a cell's source line and its location for use in an error message."""
     text = lines_of(source)[line - 1].strip()
     quote = text if len(text) <= QUOTE_CHARS_MAX else text[: QUOTE_CHARS_MAX - 3] + "..."
     return _QUOTE.format(cell=cell, line=line, code=quote)
@@ -116,7 +116,7 @@ def _failed_import(use: Uses, needed: Set[str], namespace: Mapping[str, Any]) ->
 
 
 def _attempt(code: types.CodeType, choice: Choice, namespace: dict[str, Any]) -> str:
-    """Run a statement. If it fails, undo it and return the reason."""
+    """Run a statement, and return "" if it succeeds. If it fails, undo its changes and return the reason."""
     undo, token = _snapshot(namespace, choice.changed), _is_optional.set(True)
     try:
         with _time_limit():

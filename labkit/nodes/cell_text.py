@@ -9,7 +9,7 @@ import textwrap
 RUNNING_MAGICS = ("%%time", "%%timeit", "%%capture", "%%prun")
 """Cell magics that run their body as Python."""
 MAGIC = re.compile(r"\s*([%!?]|[\w, ]+=\s*[%!]|[\w.*]+\?+\s*$)")
-"""A line of IPython syntax: ``!ls``, ``%time f()``, ``files = !ls`` or ``len?``."""
+"""Matches a line of IPython syntax, such as ``!ls``, ``%time f()``, ``files = !ls`` or ``len?``."""
 TIMED = re.compile(r"\s*([\w, ]+=\s*)?%time\s+(.+)")
 PROMPT = re.compile(r"^[ \t]*(>>>|In \[\d+\]:|\.\.\.:?)( |$)")
 MAGICS_MAX = 100
@@ -35,7 +35,7 @@ def as_python(source: str) -> tuple[str, ast.Module]:
     for _ in range(MAGICS_MAX):
         try:
             return "\n".join(lines), ast.parse("\n".join(lines))
-        # replace only lines that fail to parse: "% 2)" may be a continuation line, not a magic
+        # Replace only lines that fail to parse: "% 2)" may be a continuation line, not a magic.
         except SyntaxError as error:
             number = (error.lineno or 0) - 1
             if not (0 <= number < len(lines) and MAGIC.match(lines[number])):

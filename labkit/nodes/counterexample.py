@@ -33,7 +33,7 @@ LINE_MAX, DETAILS_MAX = 100, 3
 class Step:
     """One handler call at `node`.
 
-    If `cut` is set, the node crashes after that many of the handler's effects, such as sends and saves.
+    If `cut` is set, the node crashes after the handler's first `cut` effects, such as sends and saves.
     """
 
     kind: str
@@ -130,7 +130,7 @@ class Counterexample:
 
     @property
     def name(self) -> str:
-        """The first 8 hex digits of the counterexample's hash, which is the argument to ``replay``."""
+        """The first 8 hex digits of the counterexample's hash. Pass this name to ``replay``."""
         return hashlib.sha256(canonical(self.encoded()).encode()).hexdigest()[:8]
 
     def encoded(self) -> dict[str, Any]:
@@ -148,7 +148,7 @@ class Counterexample:
 
     @classmethod
     def from_encoded(cls, raw: Any, classes: Mapping[str, type]) -> Counterexample:
-        """The inverse of ``encoded``. Raise ValueError if `raw` is malformed."""
+        """Rebuild a counterexample from the output of ``encoded``. Raise ValueError if `raw` is malformed."""
         try:
             steps = tuple(
                 Told(Step(kind, node, source, decode(data, classes), effects),
@@ -169,12 +169,18 @@ class Counterexample:
         return path
 
     def text(self, last: int | None = None) -> str:
-        """The numbered steps, or the `last` ones, followed by the summary of a timed run."""
+        """Format the numbered steps, followed by the summary if the run is timed.
+
+        If `last` is given, only the final `last` steps are included.
+        """
         rows = (f"  {label:<16}" + text.replace("\n", "\n" + " " * 18) for label, text in self.summary)
         return "\n".join([self.steps_text(last), *rows])
 
     def steps_text(self, last: int | None = None, details: int = DETAILS_MAX) -> str:
-        """Format all steps, or the `last` ones. Each step's results take at most `details` extra lines."""
+        """Format all steps, or only the final `last` steps.
+
+        Each step's results take up at most `details` extra lines.
+        """
         heads = self.heads(last)
         width = min(40, max(map(len, heads), default=0))
         lines = [f"  {self.heading(last)}"]
@@ -216,11 +222,11 @@ class Counterexample:
         return [(label, str(text)) for label, text in rows if text]
 
     def numbered(self, last: int | None = None) -> list[tuple[int, Told]]:
-        """The `last` steps, or all, each with its number."""
+        """Return (number, step) pairs for all steps, or for only the final `last` steps."""
         return list(enumerate(self.steps, 1))[-(last or 0) :]
 
     def heading(self, last: int | None = None) -> str:
-        """The line above the steps: how many there are, and how many the original run had."""
+        """Return the heading, which gives the step counts of the counterexample and the original run."""
         heading = f"counterexample: {counted(len(self.steps), 'step')}"
         if len(self.steps) < self.events:
             how = "shrunk from" if self.setup.get("kind", "schedule") == "schedule" else "an excerpt of"

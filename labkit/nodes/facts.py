@@ -18,7 +18,7 @@ from labkit.nodes.stops import exercise_in
 class Violation:
     """An invariant violation: ``rule`` names the invariant, and ``what`` describes how it was violated.
 
-    ``at`` is the trace index of the violation, and ``earlier`` is that of the fact it contradicts. ``about``
+    ``at`` and ``earlier`` are the trace indexes of the violation and of the contradicted fact. ``about``
     lists the nodes, operations and values involved. ``safety`` marks a safety property, which must hold
     even if faults and operations are omitted from the run.
     """
@@ -32,7 +32,7 @@ class Violation:
 
     @property
     def is_unwritten(self) -> bool:
-        """Did the run end because an exercise is not written yet?"""
+        """Whether the run ended because an exercise is not written yet."""
         return self.rule == UNWRITTEN
 
     @property
@@ -47,7 +47,7 @@ STORM = "no message storm"
 
 
 class FactBook:
-    """All facts asserted so far, each with the node that first asserted it and the trace index."""
+    """All facts asserted so far, each with the node and trace index of its first assertion."""
 
     __slots__ = ("_known",)
 
@@ -71,7 +71,7 @@ class FactBook:
         return self._known.get(key, (None,))[0]
 
     def items(self) -> list[tuple[Any, Any]]:
-        """All facts, in the order in which they were first asserted."""
+        """Return all facts as (key, value) pairs, in the order in which they were first asserted."""
         return [(key, known[0]) for key, known in self._known.items()]
 
     def __len__(self) -> int:

@@ -43,7 +43,7 @@ def _is_simple(cls: type) -> bool:
 
 @lru_cache(maxsize=1024)
 def _template(shape: tuple[tuple[str, bool], ...]) -> Any:
-    """Return a frozen dataclass with these fields, each given as (name, whether it has a default)."""
+    """Return a frozen dataclass with the fields in `shape`, which contains (name, has default) pairs."""
     declared: list[Any] = [(name, object, None) if default else (name, object) for name, default in shape]
     namespace = {"__doc__": "A template."}
     return make_dataclass("Template", declared, namespace=namespace, frozen=True, slots=True, repr=False)

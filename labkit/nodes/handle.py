@@ -50,7 +50,7 @@ class Handle(Protocol):
     """One node of a running system. Times are microseconds on its local clock, or None in an untimed run."""
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
-        """Create a node from `storage` and run ``on_start``. `life` is the incarnation number, from 1."""
+        """Create a node from `storage` and run ``on_start``. `life` is the 1-based incarnation number."""
 
     def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:
         """Run ``on_message``."""
@@ -72,7 +72,7 @@ class Handle(Protocol):
 
 
 class LocalHandle:
-    """A node in this process."""
+    """A handle for a node that runs in the current process."""
 
     __slots__ = ("_id", "_peers", "_seed", "_stated", "_system", "node", "role")
 
@@ -151,7 +151,7 @@ running: Node | None = None
 
 
 def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", **stream: Any) -> None:
-    """Replace ``print`` in learners' programs. In a handler, record the text as an effect instead."""
+    """The replacement for ``print`` in learners' programs. In a handler, it records the text as an effect."""
     if running is None or stream.get("file") is not None:
         print(*values, sep=sep, end=end, **stream)
         return
@@ -175,7 +175,7 @@ def explain(error: BaseException) -> str:
     """Format an exception in a learner's code, with a short traceback.
 
     Frames in Python, libraries and labkit are omitted. Frames in the code that the lab provides are shown
-    only if there are none in the learner's code.
+    only if the traceback contains no frames from the learner's code.
     """
     frames = [f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(NOT_THEIRS)]
     own = [f for f in frames if not is_given(f.filename.partition(".py")[0])] or frames
@@ -197,7 +197,7 @@ def origin(text: str) -> str:
     frames = list(re.finditer(_FRAME, text))
     if not frames:
         return ""
-    # Match Python's "Type: message". A type has a capital letter, unlike a prefix such as "cell 3:".
+    # Match "Type: message". A type name contains a capital letter, unlike a prefix such as "cell 3:".
     raised = re.search(r"\b(?=\w*[A-Z])\w+(?=: )", text[: frames[0].start()])
     return f"{raised[0] if raised else 'error'} in {frames[-1]['file']}, line {frames[-1]['line']}"
 
@@ -208,7 +208,9 @@ def traceback_files(text: str) -> list[str]:
 
 
 def view(value: Any, opened: set[int] | None = None) -> Any:
-    """Return an immutable snapshot: lists become tuples, dicts sorted pairs, and unknown objects strings.
+    """Return an immutable snapshot of `value`.
+
+    Lists become tuples, dicts become sorted (key, value) pairs, and unknown objects become strings.
 
     If `opened` is given, an object without its own ``__repr__`` is shown with its attributes. The set
     collects the ids of these objects, so that each is expanded only once.
@@ -245,7 +247,7 @@ def _field_text(item: Any, opened: set[int]) -> str:
 
 
 def _fields_of(value: Any) -> list[tuple[str, Any]]:
-    """An object's attributes, whether they are in its ``__dict__`` or in slots."""
+    """Return an object's attributes as (name, value) pairs, from both its ``__dict__`` and its slots."""
     members = (item for kind in type(value).__mro__ for item in vars(kind).items())
     slots = [name for name, member in members if isinstance(member, MemberDescriptorType)]
     names = [*getattr(value, "__dict__", ()), *slots]
@@ -275,7 +277,7 @@ def _are_views(values: Iterable[Any]) -> bool:
 
 
 def _sorted_pairs(items: dict[Any, Any], opened: set[int] | None) -> tuple[tuple[Any, Any], ...]:
-    """The view of a dict: its items, sorted by the canonical JSON of their keys."""
+    """Return a snapshot of a dict as (key, value) pairs, sorted by each key's canonical JSON."""
     if _are_views(items.values()) and _are_views(items):
         pairs = list(items.items())
     else:
@@ -285,7 +287,7 @@ def _sorted_pairs(items: dict[Any, Any], opened: set[int] | None) -> tuple[tuple
 
 
 def _json_of(key: Any) -> str:
-    """Return ``canonical(encode(key))``, with shortcuts for the usual keys."""
+    """Return ``canonical(encode(key))``, with fast paths for common key types."""
     kind = type(key)
     if kind is str:
         return encode_basestring_ascii(key)

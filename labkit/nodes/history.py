@@ -7,7 +7,7 @@ An operation has one of three outcomes, named as in Jepsen:
 
 - ``ok``: it took effect, and the client received ``result``.
 - ``fail``: it did not take effect, and never will.
-- ``info``: unknown. It may have taken effect, may do so later, or may never.
+- ``info``: the outcome is unknown. The operation may have taken effect, or may take effect later or never.
 """
 
 from __future__ import annotations
@@ -123,11 +123,11 @@ class History:
         self.annotations.append(Annotation(start_us, end_us, text, tuple(nodes)))
 
     def by_key(self) -> dict[Any, list[Operation]]:
-        """The operations grouped by key, in order of first use."""
+        """Return the operations grouped by key. Keys appear in order of first use."""
         return _grouped(self.operations, lambda operation: operation.key)
 
     def by_process(self) -> dict[Any, list[Operation]]:
-        """The operations grouped by process, in order of first use."""
+        """Return the operations grouped by process. Processes appear in order of first invocation."""
         return _grouped(self.operations, lambda operation: operation.process)
 
     def __iter__(self) -> Iterator[Operation]:
@@ -137,7 +137,7 @@ class History:
         return len(self.operations)
 
     def to_frame(self) -> Any:
-        """A pandas DataFrame with one row per operation. Times are in milliseconds."""
+        """Return a pandas DataFrame with one row per operation. Times are in milliseconds."""
         import pandas
 
         rows = [
@@ -157,7 +157,7 @@ class History:
         return pandas.DataFrame(rows)
 
     def to_lines(self) -> str:
-        """The history as JSON lines, one per event: the input format of ``labkit check-history``."""
+        """Return the history as JSON Lines, with one event per line, for ``labkit check-history``."""
         events = sorted(self._events(), key=lambda numbered: numbered[0])
         return "".join(json.dumps(event, default=sorted) + "\n" for _, event in events)
 
@@ -192,7 +192,7 @@ class History:
 
 
 def _response_value(operation: Operation) -> Any:
-    """The ``value`` of an exported response: the result if it is ok, otherwise the argument.
+    """Return an exported response's ``value``: the result on success, otherwise the operation's argument.
 
     A compare-and-set always exports its arguments, followed by False if the comparison failed.
     """

@@ -21,7 +21,8 @@ def trace_report(node: Any, kind: str, index: int, report: object, *, position: 
     """Add a report about log index `index` to the trace, as an event of kind "fact".
 
     The fact's key includes the node's incarnation, because a restarted node reports the same indexes again.
-    `position`, an earlier result of `effect_count`, puts the report before the effects produced since then.
+    If `position` is given, it must be an earlier result of `effect_count`. The report is then inserted before
+    all effects produced since that call.
     """
     incarnation = int(node.random.seed_text.rpartition("/")[2])  # the seed is "RUN/NODE/INCARNATION"
     fact = ("fact", (kind, node.id, incarnation, index), report)
@@ -29,17 +30,20 @@ def trace_report(node: Any, kind: str, index: int, report: object, *, position: 
 
 
 def time_ms(event: Event) -> float:
-    """Return the time of an event, or 0 if its run has no clock."""
+    """Return an event's time in milliseconds, or 0 if the run has no clock."""
     return (event.time_us or 0) / 1000
 
 
 def elapsed_ms(operation: Operation) -> float:
-    """Return the latency of a completed operation."""
+    """Return the latency of a completed operation, in milliseconds."""
     return ((operation.returned_us or 0) - (operation.invoked_us or 0)) / 1000
 
 
 def reference_figures(path: Path, measured: Mapping[str, float]) -> dict[str, float]:
-    """Read the reference solution's measurements. With LABKIT_RECORD=1, first replace them by `measured`."""
+    """Read the reference solution's measurements from `path`.
+
+    If the environment variable LABKIT_RECORD is 1, first overwrite the file with `measured`.
+    """
     if os.environ.get("LABKIT_RECORD") == "1":
         path.write_text(json.dumps(measured, indent=1) + "\n", encoding="utf-8")
     return dict(json.loads(path.read_text(encoding="utf-8")))

@@ -39,7 +39,7 @@ CHANGING = {"append", "extend", "insert", "add", "update", "setdefault", "pop", 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """A lint finding: its location, the problem, and what to use instead."""
+    """A lint finding: its location, the problem, and a suggested alternative."""
 
     where: str
     line: int
@@ -97,7 +97,7 @@ def _changes(cls: type) -> Iterator[tuple[str, int]]:
 def advice_on(function: types.FunctionType) -> list[Finding]:
     """Lint a single method before it is added to a class, and also report its loops over sets.
 
-    Such a loop is harmless if the order does not matter, so it is only advice and never fails a check.
+    Such a loop is harmless if the order does not matter, so the finding is advisory and never fails a check.
     """
     name = function.__name__
     return [*_in_code(name, function.__code__, function.__globals__, set()), *_set_loops(name, function)]
@@ -140,7 +140,10 @@ def _in_global(
 
 
 def _origin(value: Any) -> str:
-    """The module that a function, method or class came from; a method of a random.Random counts as random."""
+    """Return the name of the module that defines a function, method or class.
+
+    A bound method is attributed to the module of its instance's class, such as "random" for a random.Random.
+    """
     bound = getattr(value, "__self__", None)
     if bound is not None and not isinstance(bound, types.ModuleType):
         return type(bound).__module__
@@ -150,7 +153,7 @@ def _origin(value: Any) -> str:
 def _parsed(function: types.FunctionType) -> tuple[ast.Module, int]:
     """Return the function's syntax tree and first line number, or an empty tree if it cannot be parsed.
 
-    That happens if there is no source, or for a lambda in the middle of a larger expression.
+    Parsing fails if the source is unavailable, or if the function is a lambda inside a larger expression.
     """
     try:
         lines, first = inspect.getsourcelines(function)

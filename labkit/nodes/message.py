@@ -59,7 +59,7 @@ def message(cls: type) -> type:
     messages) and match their annotations. Both are checked when a message is created, so a type error
     shows up at the sender: NotPlainData names the field and suggests a replacement.
 
-    Reports abbreviate large messages. To choose how, define a method ``short_form()`` that returns a string.
+    Reports abbreviate large messages. To customize the text, define ``short_form()`` to return a string.
     """
     if "__post_init__" in cls.__dict__:
         raise TypeError(f"message {cls.__name__} defines __post_init__; compute its fields beforehand")
@@ -79,7 +79,7 @@ def message(cls: type) -> type:
 
 
 def encode(value: Any) -> Any:
-    """The canonical JSON form of plain data: equal values give equal JSON, in any process."""
+    """Return the canonical JSON form of plain data. Equal values produce equal JSON in every process."""
     kind = type(value)
     if kind is str or kind is bool or value is None:
         return value
@@ -106,7 +106,7 @@ canonical = json.JSONEncoder(sort_keys=True, separators=(",", ":"), allow_nan=Fa
 
 
 def decode(encoded: Any, classes: Mapping[str, type]) -> Any:
-    """The inverse of ``encode``. Messages and enums are looked up in `classes`.
+    """Rebuild a value from the output of ``encode``. Message and enum classes are looked up in `classes`.
 
     Raises ValueError for anything that ``encode`` cannot have produced.
     """
