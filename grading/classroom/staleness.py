@@ -47,8 +47,9 @@ class Staleness:
     def mark(self, record: Record, previous: Record, *, is_present: bool) -> None:
         """If the record is stale, add a warning and set its "outdated" field, which blocks its export.
 
-        A record from an earlier release, or one whose submission is gone (`is_present` is False), gets only
-        the warning, unless its scale has changed. `previous` is the last stored version of the record.
+        Unless its scale has changed, a record gets only the warning if it predates the "settings_digest"
+        field, or if its lab is being graded and its submission is missing (`is_present` is False).
+        `previous` is the last stored version of the record.
         """
         lab = lab_of(record)
         causes = [SCALE] if self._has_other_scale(record) else []

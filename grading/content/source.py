@@ -51,7 +51,7 @@ class SourceCell:
     editable: bool = False
     """Whether this is a Markdown cell that the student can edit."""
     caption: str = ""
-    """If set, the cell's source is collapsed in JupyterLab, and this comment is its visible first line."""
+    """An optional comment to prepend to the cell. JupyterLab then collapses the source to that line."""
     is_outcome: bool = False
     """Whether the build split this cell from the preceding cell to hide a prediction's answer."""
 

@@ -72,7 +72,7 @@ class Delivery:
         return outcome
 
     def note_unreadable(self) -> None:
-        """Add a warning to the existing submission that a newer upload had no usable notebook."""
+        """Warn in the existing submission's metadata that a newer upload had no usable notebook."""
         old, new = self._read(self.folder), self._read(self.staged)
         backups = (self.folder.parent / PREVIOUS).glob(f"{self.lab.name}-*")
         was_replaced = not new.origin.upload_number and not all(map(notebook_files, backups))

@@ -60,7 +60,7 @@ def launch(
 ) -> Launched:
     """Start `argv` as a submission's process. It inherits no file descriptors except `sockets`.
 
-    Its output goes to a file in its scratch folder, whose size the process limits with RLIMIT_FSIZE.
+    Its output goes to a file in its scratch folder. The process limits the file's size with RLIMIT_FSIZE.
     """
     scratch = Path(tempfile.mkdtemp(prefix="labkit-"))
     mark = secrets.token_hex(8)

@@ -28,7 +28,7 @@ class IdleTimer:
         self._deadline = math.inf
 
     def hold(self, timeout_s: float) -> Callable[[], None]:
-        """Register a user.  The returned function unregisters it and starts a countdown of `timeout_s`."""
+        """Mark the resource as in use. Return a function that releases this hold and restarts the timer."""
         user = object()
         with self.lock:
             self._users.add(user)

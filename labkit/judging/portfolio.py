@@ -289,8 +289,8 @@ def _skips(current: Trial, experiment: Experiment, *, is_timed: bool = False) ->
 def _holds_with_time(violation: Violation, saved: Counterexample, world: World, pace: Pace | None) -> bool:
     """Whether a violation from the untimed replay of a timed run shows that the check fails.
 
-    A violation that differs from the saved one may be the same bug, reworded. It may also be a false
-    positive, because the replay has no clock and ends early, while `judge` expects a complete run.
+    A violation that differs from the saved one may be the same bug with a different error message. It may
+    also be a false positive: the replay has no clock and ends early, but `judge` expects a complete run.
     """
     if NO_TIME in violation.what:
         return False

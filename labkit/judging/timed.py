@@ -48,7 +48,7 @@ WATCHED_MAX = 15_000
 This applies to in-process runs with the notebook's default budget. For other runs, the limit is STEPS_MAX.
 """
 CALLS_MAX = 5_000
-"""The maximum number of simulator calls in a replayable *script*. A longer script is not saved."""
+"""A scenario's calls to the simulator are saved for replay only if there are at most this many."""
 
 
 class Played(NamedTuple):
@@ -141,11 +141,14 @@ def play_one(
 
 
 def _replay_minimized(scenario: _Scenario, saved: Counterexample, cause: Any) -> None:
-    """Replay the minimized run, and raise if it fails. `cause` identifies the full run's failure, if any.
+    """Replay the minimized run, and raise if it fails. `cause` is None if the original run passed.
 
-    If only the original run fails, the caller reports the failure. Omissions can make even a correct program
-    fail an assertion. A failed assertion therefore counts only if it is a safety property, if the original
-    run also fails it, or if the check is reducible and only faults were omitted.
+    If only the original run fails, the caller reports the failure. Omitting faults or operations can make
+    even a correct program fail, so a failure of the minimized run counts only in these cases:
+
+    - It violates a safety property.
+    - It has the same `cause` as the original run's failure.
+    - The check is reducible, and only faults were omitted.
     """
     outcome = scenario.attempt([(kind, first, last) for kind, first, last in saved.setup["omitted"]])
     is_valid = scenario.reducible and all(group_of(kind) == FAULTS for kind, _, _ in outcome.omitted)

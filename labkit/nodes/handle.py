@@ -96,7 +96,7 @@ class LocalHandle:
         return self.node
 
     def forget(self) -> None:
-        """Clear the cache of asserted facts, so that the next handler call reports all facts again."""
+        """Clear the cache of facts reported for invariant checking, so the next handler reports them all."""
         self._stated = {}
 
     def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:

@@ -58,7 +58,7 @@ def changes_text(
         if kind_of(id) == "ex":
             kind, notes = (changes or {}).get(id, Change(CHANGED))
             sections.append(_heading(exercise_of(id) or "") + ("" if kind == CHANGED else f" ({kind})"))
-            if notes or kind != CHANGED:  # an unclassified revision gets no explanation
+            if notes or kind != CHANGED:  # CHANGED without notes is the default, so omit its explanation
                 sections.append(" ".join([EXPLANATIONS[kind], *notes]))
         else:
             sections.append(f"## Edited {kind_of(id)} cell")

@@ -28,7 +28,7 @@ from labkit.notebook.course_folder import copies_in, is_course, lab_folders
 COURSE = "distributed-systems"
 """The default name of the folder that ``labkit lab`` creates."""
 PACKED = Path(__file__).resolve().parents[1] / "course"
-"""The labs and data sets inside an installed kit. In a clone, they are next to the package instead."""
+"""The labs and data sets bundled with the installed package. A Git checkout has them at its root instead."""
 SOLUTIONS = PACKED.parents[1] / "labkit_solutions"
 """The reference solutions, if a self-study learner has installed them (grading/pyproject.toml)."""
 HINTS_FILE = "hints.json"
@@ -65,9 +65,9 @@ class Lab:
     def own_folder(self) -> Path:
         """The folder for the learner's saved answers and counterexamples: normally the course's ``.labkit``.
 
-        If the course is read-only, as a shared copy is, this is a folder in ``~/.labkit`` named after the
-        course's path. The copy inside the installed kit also uses ``~/.labkit``, because an upgrade replaces
-        that copy.
+        A read-only course, such as a shared copy, uses a folder in ``~/.labkit`` named after the course's
+        path. The course bundled with labkit also uses ``~/.labkit``, because upgrading labkit replaces the
+        bundled files.
         """
         here, home = self.root / ".labkit", Path(os.path.expanduser("~"), ".labkit")
         if self.root == PACKED:

@@ -42,8 +42,8 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
     shown = sorted(ranked[:count], key=lambda group: group[0].row)
     lines = [f"{milliseconds(group[0].time_us)}: {cut(_described(run, group), 140)}" for group in shown]
     if others := Counter(one.kind for group in ranked[count:] for one in group):
-        # Each of these faults is a rule that may affect many messages. Under the key INTERCEPTION, the count
-        # would be mislabelled as "intercepted messages".
+        # An INTERCEPTION fault is a rule that may affect many messages. Rename the key, so that the number
+        # of rules is not reported as "intercepted messages".
         others["message rule"] = others.pop(INTERCEPTION, 0)
         lines.append(f"not listed: {fault_counts(+others)}")
     return lines

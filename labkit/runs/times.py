@@ -117,7 +117,7 @@ def _gaps(trace: Trace, pace: Pace) -> Iterator[Constraint]:
 
 
 def _in_flight(trace: Trace, pace: Pace) -> Iterator[Constraint]:
-    """For a lossless run, yield constraints that no undelivered message is overdue at the last step."""
+    """For a lossless run, yield constraints ensuring that no in-flight message is overdue at the end."""
     if not pace.lossless:
         return
     slowest = {(source, to): most for source, to, _, most in pace.links}

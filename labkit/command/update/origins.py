@@ -1,7 +1,7 @@
 """Work out which released cell each cell of a learner's notebook came from.
 
-A cell is identified by its id, or else by the copy of that id in its metadata, its text, or its
-``@exercise`` decorator, in that order. Its position in the notebook is never used.
+A cell is identified by the first of these that matches: (1) its id, (2) the copy of that id in its metadata,
+(3) its text, (4) its ``@exercise`` decorator. Its position in the notebook is never used.
 """
 
 from __future__ import annotations
@@ -73,7 +73,8 @@ def match(origins: Sequence[Origin], new: Sequence[Known]) -> dict[int, Origin]:
     """Map each cell index in the new release to the earlier version of that cell, if there is one.
 
     A match by text takes priority over a match by id, because notebooks built with commit 622ba01 or earlier
-    numbered their text and run cells by position. Exercises, checks and hints have always had stable ids.
+    used position-based ids for cells of kind "text" or "run". Exercises, checks and hints have always had
+    stable ids.
     """
     keys: list[Callable[[str, str], Hashable]] = [
         lambda id, digest: id if exercise_of(id) else (id, digest),

@@ -6,8 +6,8 @@ which every operation has a response is linearizable unless it contains one of t
 - A value is dequeued twice, before its enqueue was invoked, or without being enqueued.
 - x is enqueued strictly before y, but y is dequeued strictly before x, or y is dequeued and x never is.
   ("Strictly before" means that one operation returns before the other is invoked.)
-- A dequeue returns empty, although at every instant of it some value is certainly in the queue: that value's
-  enqueue has returned, and its dequeue has not been invoked.
+- A dequeue returns empty, although the queue must be non-empty throughout the operation: at every instant,
+  there is a value whose enqueue has returned and whose dequeue has not been invoked.
 
 To use this result, each operation without a response is first given the outcome that is most favorable to the
 history. An enqueue without a response is dropped unless its value was dequeued. A dequeue without a response
@@ -128,7 +128,7 @@ def _slower(one: Item, other: Item) -> Item:
 
 
 def _check_empty(present: list[Item], empties: list[Operation]) -> None:
-    """Check that no dequeue returned empty while the queue was certainly non-empty for its whole duration."""
+    """Check that the queue could have been empty at some point during each dequeue that returned empty."""
     inside = sorted((item for item in present if item.entered < item.out), key=lambda i: i.entered)
     covers: list[tuple[float, float]] = []
     for item in inside:
