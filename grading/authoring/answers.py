@@ -4,10 +4,9 @@
     def grants_vote(self, request):
         return self.up_to_date(request)
 
-An answers file is parsed, never imported. Each answer becomes an exercise cell, with the ``@exercise`` line
-from the lab's source. Reference solutions fill in all other exercises, and any functions of this exercise
-that the answer omits. The rest of the file (imports, functions without ``@answer``) runs before the answer,
-like a cell that the learner added. Answers with the same ``variant`` form one program.
+An answers file is parsed, never imported. The parser turns each answer into an exercise cell by adding the
+lab's ``@exercise`` line. The rest of the file (imports, functions without ``@answer``) runs before the
+answer, like a cell that the learner added. Answers with the same ``variant`` form one program.
 
 A long wrong answer is an ``edit(...)`` call, which lists its differences from the reference solution.
 
@@ -56,8 +55,8 @@ def edit(
 ) -> None:
     """Declare a wrong answer as an edit of the reference solution. The call has no effect at run time.
 
-    `replace` contains (old text, new text) pairs. Each old text must occur exactly once in the solution, not
-    counting its docstrings.
+    `replace` contains (old text, new text) pairs. The solution's docstrings are removed first. Each old text
+    must then occur exactly once.
     """
     del exercise, misconception, replace, rejected_by
 
@@ -101,7 +100,7 @@ class Answer:
 
 
 def read_answers(lab: CourseLab, path: Path) -> list[Answer]:
-    """Return the answers in a file, with those declared by ``edit`` calls last.
+    """Return the answers in a file. Answers that are declared by ``edit`` calls come last.
 
     Raises AnswersError if an answer is invalid.
     """

@@ -1,7 +1,7 @@
 """``python -m grading try``: check the answers in a file, and compare actual and expected verdicts.
 
 A wrong answer must fail the check named in its ``rejected_by``. A right answer must pass every check of its
-exercises, and the integration checks (with ids such as 9.E), which test a notebook's exercises together.
+exercises. It must also pass the integration checks (such as 9.E), which test a notebook's exercises together.
 """
 
 from __future__ import annotations
@@ -72,8 +72,8 @@ def as_line(one: Tried) -> str:
 def _is_relevant(lab: CourseLab, answer: Answer, check: Check) -> bool:
     """Whether to run `check` on `answer`.
 
-    The checks of the answer's own exercises always run. A wrong answer also runs against its ``rejected_by``
-    check, and a right answer against the integration checks of its notebook.
+    The checks of the answer's own exercises always run. For a wrong answer, its ``rejected_by`` check also
+    runs. For a right answer, the notebook's integration checks also run.
     """
     if answer.rejected_by:
         return check.exercise in answer.exercises or check.name in answer.rejecting

@@ -1,7 +1,7 @@
 """Start an ipykernel that is tuned for one unattended run. This file is also the kernel's launch script.
 
 vl-convert needs about two seconds to start its JavaScript engine. Kernels therefore send their charts to
-the process that executes the notebooks, which starts the engine once for all of them.
+the process that executes the notebooks. That process starts the engine only once.
 """
 
 from __future__ import annotations

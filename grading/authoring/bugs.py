@@ -39,7 +39,7 @@ OUTCOMES = ("MISSED", "BROKEN", "OTHER", "rejected")
 
 - MISSED: no check rejects the bug.
 - BROKEN: the edited program raises one of ``MISTAKES``.
-- OTHER: a check rejects the bug, but not the ``rejected_by`` check.
+- OTHER: the bug is rejected only by a check other than ``rejected_by``.
 - rejected: the ``rejected_by`` check rejects the bug.
 """
 
@@ -179,7 +179,8 @@ def raised(result: Result) -> str:
     """Return the name of the exception that made the check fail, or "" if the program raised none.
 
     A verdict stores the exception only as text, in Python's "TypeError: ..." format. The first line of that
-    text is searched first, because the fallback, ``origin``, needs a traceback, which may be missing.
+    text is searched for the name. ``origin`` is only a fallback, because it needs a traceback and some
+    verdicts have none.
     """
     found = re.search(r"\b[A-Z]\w*(Error|Exception)(?=: )", result.summary)
     return found[0] if found else origin(result.verdict.what).partition(" ")[0]

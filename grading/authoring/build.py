@@ -80,7 +80,7 @@ def stale(lab: CourseLab) -> list[str]:
 
 
 def recordings(lab: CourseLab) -> list[Path]:
-    """Return the paths of the recorded runs that cluster cells show when a cluster cannot be started."""
+    """Return the paths of the recorded runs. A cell shows its recording if it cannot start a cluster."""
     cells = [cell for part in lab.parts for cell in part.cells if cell.kind == "cluster"]
     return [lab.lab.folder / "recorded" / f"{cell.name}.json" for cell in cells]
 

@@ -109,7 +109,10 @@ def hours(folder: Path) -> float:
 
 
 def _minutes(notebook: Path) -> float:
-    """Parse the notebook's "Time" row into minutes: the total marked "in all", or else the first value."""
+    """Return the minutes in the notebook's "Time" row.
+
+    Use the duration that is followed by "in all". If there is none, use the first duration.
+    """
     row = "".join(re.findall(r"(?m)^\| Time \|.*", read_notebook(notebook)[0].source)).replace("½", ".5")
     found = re.search(f"(?:{DURATION.pattern}) in all", row) or DURATION.search(row)
     return 60 * float(found[1] or 0) + int(found[2] or found[3] or 0) if found else 0

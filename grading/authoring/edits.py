@@ -28,7 +28,8 @@ def apply_edits(source: str, edits: Iterable[tuple[str, str]]) -> str:
     """Apply the replacements in order, and return the new source.
 
     Each old text must occur exactly once, so that a bug cannot silently disappear when the right answer
-    changes. Raises EditError otherwise, or if the result is the same program or does not compile.
+    changes. Raises EditError if an old text is missing or repeated, or if the result is unchanged or does not
+    compile.
     """
     text = source
     for old, new in edits:
@@ -57,7 +58,7 @@ def _tree(source: str) -> str:
 
 
 def without_docstrings(source: str) -> str:
-    """Remove the docstrings of top-level definitions, which often quote the code that an edit replaces."""
+    """Remove the docstrings of top-level definitions. A docstring often quotes the code to be replaced."""
     lines = source.splitlines()
     for node in reversed(ast.parse(source).body):
         if isinstance(node, Definition) and ast.get_docstring(node) and len(node.body) > 1:

@@ -60,9 +60,9 @@ def execute(
 
     With `strict`, a check that does not pass raises an exception. Exceptions do not stop the run. `cluster`
     is the launcher: "ray", "subprocess", or "recorded" to show only recordings. The executed notebook is
-    saved as ``build/executed/<keep>/<name>``. If the run creates the folder `bring_back`, it is copied into
-    the real lab. `claims` maps a cell id to the assertions to evaluate after that cell. With `new_learner`,
-    no solutions are available.
+    saved as ``build/executed/<keep>/<name>``. If the run creates the folder `bring_back`, that folder is
+    copied into the real lab. `claims` maps a cell id to the assertions to evaluate after that cell. With
+    `new_learner`, no solutions are available.
     """
     import nbformat
     from nbclient import NotebookClient
@@ -107,7 +107,7 @@ async def _evaluate(kernel: Any, lab: CourseLab, claim: Claim, output: str) -> s
     code = kernel_code(claim.cell.text, file, line + 1, output)
     options = {"silent": True, "store_history": False, "stop_on_error": False, "allow_stdin": False}
     # Wait until the kernel is idle, not just for its reply. Otherwise, the interrupt signal that starts the
-    # kernel's shutdown could arrive while it is still busy with the last claim.
+    # kernel's shutdown could arrive while the kernel is still busy with the last claim.
     response = await kernel.execute_interactive(
         code, timeout=CELL_TIMEOUT_S, output_hook=lambda _: None, **options
     )
@@ -168,7 +168,7 @@ def hide_installed_solutions(folder: Path) -> None:
 
 @contextmanager
 def environment(*, strict: bool, cluster: str, record: bool = False, budget: str = "small") -> Iterator[None]:
-    """Temporarily set the LABKIT_* environment variables and add labkit to PYTHONPATH, for new kernels.
+    """Temporarily configure new kernels: set the LABKIT_* variables and add labkit to PYTHONPATH.
 
     LABKIT_ROOT is unset, so that a kernel uses the course in its working directory.
     """

@@ -1,7 +1,7 @@
 """Find outputs that would mislead a new learner, by comparing a notebook's solved and unsolved runs.
 
-Simulations are deterministic. So if a cell's output without any answers differs from its solved output, the
-cell depends on an exercise, and its output must name that exercise. Real processes never give the same output
+Simulations are deterministic. If a cell's output differs between the two runs, the cell must therefore depend
+on an exercise. The unsolved run's output must name that exercise. Real processes never give the same output
 twice, so cells that start a cluster are only searched for signs of an empty result, such as "None" or "0
 operations".
 """

@@ -1,8 +1,8 @@
 """Mutation testing of a lab's checks: make small changes to the reference solutions, and list survivors.
 
-A surviving mutant either reveals a requirement that no check tests, or is equivalent, such as a different
-initial value for a counter that only has to increase. The author must decide which. See DeMillo, Lipton and
-Sayward, "Hints on Test Data Selection" (1978).
+A mutant survives if no check rejects it. A survivor either reveals an untested requirement or is equivalent
+to the solution. For example, a counter's initial value is irrelevant if the counter only has to increase. The
+author must decide which case applies. See DeMillo, Lipton and Sayward, "Hints on Test Data Selection" (1978).
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 
 A project is a lab in which the student writes one whole program, graded in milestones.
 A program is one Python file, as a student would write it. Every file in ``grading/<lab>/programs/`` is a
-right answer, and its name without ".py" is its *design*. Nothing here needs the lab's ``source.py``, so an
-author can develop the checks before the notebook.
+correct program, called a *design*. A design's name is its file name without ".py". Nothing here needs the
+lab's ``source.py``, so an author can develop the checks before the notebook.
 """
 
 from __future__ import annotations
@@ -90,7 +90,7 @@ def bundle_of(lab: CourseLab, program: Section) -> Bundle:
 
 
 def base_seeds(count: int) -> list[str]:
-    """Return `count` base seeds: "public", which notebooks use, then "soak 1", "soak 2" and so on.
+    """Return `count` base seeds: "public" (the seed used in notebooks), "soak 1", "soak 2" and so on.
 
     A check derives the seeds of its individual runs from the base seed.
     """

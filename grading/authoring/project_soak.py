@@ -1,8 +1,8 @@
 """The soak test of a project: every right program must pass every check, hidden ones too, under many seeds.
 
-The unit of work is one program under one base seed. A unit that passes is recorded in ``build/soak/`` by a
-digest of its inputs. An interrupted soak test can therefore resume, and after a program is edited, only that
-program's units run again.
+The unit of work is one program under one base seed. When a unit passes, a digest of its inputs is saved in
+``build/soak/``, so an interrupted soak test can resume. After a program is edited, only that program's units
+run again.
 """
 
 from __future__ import annotations

@@ -175,7 +175,7 @@ def _group(title: str, names: tuple[str, ...]) -> Iterator[str]:
 def _method_rows(cls: type) -> Iterator[str]:
     """Yield a table row for each public, documented method and property that the class itself defines.
 
-    ``Simulation`` also lists the methods that it inherits, since its base classes have no section.
+    For ``Simulation``, inherited methods are included, because the page does not document its base classes.
     """
     owners = inspect.getmro(cls) if cls is labkit.Simulation else (cls,)
     for name in dict.fromkeys(name for owner in owners for name in vars(owner) if not name.startswith("_")):

@@ -1,4 +1,4 @@
-"""Record each edit of an exercise's stub, which its author classifies as reworded, relaxed or changed.
+"""Record each edit of an exercise's stub. The author classifies the edit as reworded, relaxed or changed.
 
 A stub is the exercise's cell as students get it: the signature and docstring, without the solution.
 """

@@ -53,7 +53,7 @@ def witnesses(
 ) -> dict[str, list[str]]:
     """For each check, find a wrong answer that it rejects. Return {wrong answer: names of those checks}.
 
-    The check that an answer names in ``rejected_by`` is assumed to reject it; ``grading try`` verifies that.
+    Each answer is assumed to fail its ``rejected_by`` check; ``grading try`` verifies this assumption.
     For any other check, the relevant wrong answers are run until one is rejected. `try_first` maps a check's
     name to the wrong answer to start with, which shortens the search.
     """
@@ -117,9 +117,10 @@ def matrix(lab: CourseLab, rejected: Mapping[str, Collection[str]]) -> str:
 def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:
     """Run the right answers under base seeds 1 to `seeds`, and yield a message for each failure.
 
-    Each seed runs one answer, in rotation. This covers more seeds in a given time than running every answer
-    under every seed. A check that passes without drawing random numbers runs only once per answer. The "soak"
-    budget may be too small to trigger every fault, so "not exercised" verdicts are ignored under that budget.
+    The answers take turns, one answer per seed. This covers more seeds in a given time than running every
+    answer under every seed. A check that passes without drawing random numbers runs only once per answer. The
+    "soak" budget may be too small to trigger every fault, so "not exercised" verdicts are ignored under that
+    budget.
 
     Progress up to the first failure is saved in ``build/soak/``. An interrupted test resumes unless the
     answers, budget, lab, data or kit have changed.

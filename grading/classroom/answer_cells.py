@@ -53,7 +53,7 @@ class Repaired:
     cells: tuple[Cell, ...]
     flags: tuple[str, ...]
     program: tuple[tuple[str, str], ...] = ()
-    """A (milestone id, program source) pair per milestone. Empty unless this is a project with a program."""
+    """A (milestone id, program source) pair per project milestone. Empty if there is no project program."""
 
     @property
     def written(self) -> dict[tuple[str, str], str]:

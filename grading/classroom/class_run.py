@@ -35,7 +35,7 @@ PERSONAL = ("name", "email", "id", "service", "known_as")
 
 @dataclass
 class Outcome:
-    """The counts that the command reports, and from which it derives its exit status."""
+    """The counts that ``grade`` reports. They also determine its exit status."""
 
     graded: int = 0
     unchanged: int = 0
@@ -129,7 +129,7 @@ class ClassRun:
         details.write(grading.out)
 
     def _locate_adjusted(self, locations: Sequence[Location]) -> None:
-        """Add a placeholder submission for each student with manual points for a lab they did not submit."""
+        """Add a placeholder submission wherever a student has manual points but did not submit the lab."""
         labs = {one.assignment: one.lab for one in locations if one.lab}
         for student, folder in {one.student: one.folder.parent for one in locations if one.lab}.items():
             for name, lab in labs.items():
@@ -178,8 +178,8 @@ class ClassRun:
     def _has_row(self, record: Record) -> bool:
         """Return True if the record belongs in the tables.
 
-        A record with no maximum score, such as that of a stray file, is listed only if this run found its
-        file or folder.
+        Some records, such as those for stray files, have no maximum score. Such a record is listed only if
+        this run found the corresponding file or folder.
         """
         return bool(record["max_score"]) or (record["student"], record["assignment"]) in self._locations
 

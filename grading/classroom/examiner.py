@@ -95,7 +95,7 @@ class Examiner:
         return True
 
     def _later_solutions(self, lab: CourseLab, check: Check) -> frozenset[str]:
-        """Return the later exercises that this check needs, even when run on the reference solution."""
+        """Return the later exercises that this check needs, found by running it on the reference solution."""
         if check not in self._needs:
             needed, work = frozenset[str](), reference_work(lab)
             while True:

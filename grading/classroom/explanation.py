@@ -31,7 +31,8 @@ def for_student(record: Record) -> Record:
 def counterexample_of(check: CheckResult) -> Counterexample | None:
     """Decode a check's counterexample. Return None if it is missing or invalid.
 
-    Its messages and enums are decoded into placeholder classes, so that no student code has to run.
+    The counterexample's messages and enums are decoded into placeholder classes, so that no student code has
+    to run.
     """
     if "counterexample" not in check:
         return None

@@ -151,9 +151,8 @@ class Grading:
     ) -> bool:
         """Return True if the question's passed checks should earn their points.
 
-        No points are awarded if some checks failed and an empty answer would pass all the remaining checks. A
-        part also earns nothing unless one of its exercises is in `credited`, the set of questions that have
-        earned points.
+        A partly correct answer earns nothing if an empty answer would pass the same checks. A part earns
+        points only if one of its exercises is in `credited`, the set of questions that have earned points.
         """
         if question not in lab.exercises and credited.isdisjoint(lab.exercises_of(question)):
             return False

@@ -20,7 +20,7 @@ class Origin:
     name: str = ""
     email: str = ""
     id: str = ""
-    """The student's ID in `service`, the LMS or other system that the download came from."""
+    """The student's ID in `service`. That field names the system that the download came from."""
     service: str = ""
     return_as: str = ""
     """The file name under which the service accepts feedback."""
@@ -42,7 +42,7 @@ class Origin:
 
     @property
     def doubts(self) -> list[str]:
-        """The warnings from ``collect``, such as guesses that it made. They become flags on the record."""
+        """The warnings from ``collect``, such as guesses that it made. The instructor reviews them."""
         return [text for text in (self.notes, self.time_notes, self.history_notes) if text]
 
     def encoded(self) -> dict[str, Any]:

@@ -41,7 +41,7 @@ class LatePolicy:
         return Lateness(days, used, self.penalty(days - used, score))
 
     def days(self, due: datetime, submitted: datetime) -> int:
-        """Return the number of days late, rounded up to whole 24-hour periods, or 0 in the grace period."""
+        """Return the delay in 24-hour days, rounded up. Return 0 if the delay is within the grace period."""
         delay = submitted.astimezone(UTC) - due.astimezone(UTC)
         return math.ceil(delay / timedelta(days=1)) if delay.total_seconds() > 60 * self.grace_minutes else 0
 

@@ -60,7 +60,7 @@ class LeakFilter:
 
     @cached_property
     def _secret_lines(self) -> list[str]:
-        """The reference solution lines that appear in neither the handout, the checks nor the submission."""
+        """The reference solution lines that are absent from the handout, the checks and the submission."""
         lab = self._lab
         solutions = [*map(lab.solution, lab.exercises), *(s for _, base in lab.bases for s in base.sections)]
         shown = [*lab.released.values(), lab.lab.given_source, *(base.given for _, base in lab.bases)]

@@ -21,8 +21,8 @@ KINDS = {
 }
 """The kinds of identifier that are unique to one person, each with its label for messages.
 
-"id" is a value from a column that is just called ID, so the system that issued it is unknown. A Person can
-also have identifiers of the kinds "name" and "alias", which need not be unique.
+The kind "id" is for a column whose heading is just "ID", so the issuing system is unknown. A Person can also
+have identifiers of the kinds "name" and "alias", which need not be unique.
 """
 SERVICE_KINDS = ("canvas", "moodle", "brightspace")
 KIND_OF_SERVICE = {"gradescope": "student", "blackboard": "login"}

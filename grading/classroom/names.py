@@ -15,7 +15,7 @@ class Strength(IntEnum):
     GUESS = 1
     """The same words in another order, as in Li Wei and Wei Li."""
     UNORDERED = 2
-    """The words match, but one name does not mark the family name, as in ``okaforada`` and Ada Okafor."""
+    """The words match, but it is unclear which is the family name, as in ``okaforada`` and Ada Okafor."""
     SPELLING = 3
     """Only accents, punctuation or the form "Family, Given" differ."""
     NAME = 4

@@ -175,7 +175,7 @@ def _changed_checks(lab: CourseLab, path: Path, number: int, cells: Sequence[Cel
 
 
 def _with_changed_metadata(path: Path) -> Iterator[str]:
-    """Yield the ids of check cells whose nbgrader checksum, which covers their points, no longer matches."""
+    """Yield the ids of check cells with an invalid nbgrader checksum. The checksum also covers the points."""
     for cell in cells_of(path):
         if (
             kind_of(cell.id) == "check"

@@ -75,13 +75,13 @@ class Entries:
                 yield student, entry.value
 
     def unused(self, lab: str, graded: Collection[str]) -> Iterator[str]:
-        """Yield a warning for each adjustment whose student is known, but is not in `graded` for this lab."""
+        """Yield a warning for each of the lab's adjustments that matches a student who is not in `graded`."""
         for (id, kind, student), entry in self._resolved.items():
             if (id, kind) == (lab, ADJUSTMENTS) and student not in graded:
                 yield f"Warning: {entry} is for {student}, who has no record of this lab.{ROSTER_ONLY}"
 
     def flags(self, record: Record) -> Iterator[str]:
-        """Yield warnings about entries that may or may not refer to this record's student.
+        """Yield warnings about entries that are uncertain matches for this record's student.
 
         This covers entries that were applied after an uncertain name match, and unmatched entries that
         resemble the student's name.

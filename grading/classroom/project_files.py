@@ -30,8 +30,8 @@ from labkit.notebook.project_file import (
 def with_project_file(project: Project, content: Repaired, folder: Path) -> Repaired:
     """Select the program to grade, and return `content` updated with that program and any new flags.
 
-    A program in the cells takes precedence, then the copy that ``hand_in()`` embedded in the notebook, then a
-    file in `folder`. A selected file replaces any embedded copies.
+    The order of precedence is: the notebook's cells, the copy that ``hand_in()`` embedded, a file in
+    `folder`. A selected file replaces any embedded copies.
     """
     flags, text = list(content.flags), embedded_in(content.cells)
     if len(text) > FILE_BYTES_MAX:
@@ -74,7 +74,7 @@ def copy_python_files(folder: Path, target: Path) -> None:
     """Copy the Python files in `folder` to `target`, where a hand-in archive's notebook was unpacked."""
     for path in python_files(folder):
         if path.is_symlink() or not path.is_file() or not os.access(path, os.R_OK):
-            # Create a folder in place of an unusable file, so that grading reports it as not a regular file.
+            # Substitute a folder for the unusable file, so that grading reports "not a regular file".
             (target / path.name).mkdir()
         else:
             with path.open("rb") as file:

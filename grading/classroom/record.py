@@ -2,10 +2,10 @@
 
 A key is optional if it does not apply to every record, or if an earlier release did not write it.
 
-A question is an exercise, or a part, which tests all the answers of a notebook together. A flag is a message
-that asks the instructor to review the record. The policy is the set of due dates, extensions and manual
-points in ``course.toml``. Manual points either replace a question's points (an override) or are added to the
-total (an adjustment).
+A question is either an exercise or a part. A part tests all the answers of a notebook together. A flag is a
+message that asks the instructor to review the record. The policy is the set of due dates, extensions and
+manual points in ``course.toml``. Manual points either replace a question's points (an override) or are added
+to the total (an adjustment).
 """
 
 from typing import Any, NotRequired, TypedDict

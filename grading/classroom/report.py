@@ -1,8 +1,8 @@
 """Write the grading output: an append-only log of records, and the CSV and JSON files derived from it.
 
 ``grades.jsonl`` is the log. ``summary.csv`` has one column per question, and ``checks.csv`` has one row per
-check. ``grades.csv`` has nbgrader's columns followed by one column per check, with headings that never
-change. ``grades.json`` contains the full results, including failure messages and counterexamples.
+check. ``grades.csv`` has nbgrader's columns followed by one column per check. Its headings never change.
+``grades.json`` contains the full results, including failure messages and counterexamples.
 """
 
 from __future__ import annotations

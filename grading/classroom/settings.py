@@ -32,7 +32,7 @@ NO_SECRET = b"this course has no secret"
 LATE = ("none", "zero")
 TOML_ADVICE = "Each [table] and each key may appear only once, and strings need quotes."
 ASSUMED_UTC = timezone(timedelta(0), "UTC")
-"""The time zone of due dates if none is set. ``zone is ASSUMED_UTC`` is False for an explicit UTC."""
+"""The default time zone of due dates. Compare with ``is`` to distinguish it from a configured UTC."""
 
 
 class Adjustment(TypedDict, total=False):
@@ -125,7 +125,7 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
 def read_hint_policy(root: Path, file: Path | None = None) -> HintPolicy:
     """Read the hint policy for a handout, which needs neither the secret nor the grading settings.
 
-    An invalid file raises CourseError if it appears to configure hints, and only prints a warning otherwise.
+    Raises CourseError if an invalid file appears to configure hints. Other invalid files cause a warning.
     """
     try:
         return read_settings(root, Path(os.devnull), file).hints

@@ -47,9 +47,9 @@ class Staleness:
     def mark(self, record: Record, previous: Record, *, is_present: bool) -> None:
         """If the record is stale, add a warning and set its "outdated" field, which blocks its export.
 
-        Unless its scale has changed, a record gets only the warning if it predates the "settings_digest"
-        field, or if its lab is being graded and its submission is missing (`is_present` is False).
-        `previous` is the last stored version of the record.
+        A changed scale always blocks the export. Other changes also block it, with two exceptions. The first
+        is a record that predates the "settings_digest" field. The second is a missing submission
+        (`is_present` is False) for a lab in this run. `previous` is the last stored version of the record.
         """
         lab = lab_of(record)
         causes = [SCALE] if self._has_other_scale(record) else []

@@ -1,4 +1,4 @@
-"""The grade store: ``grades.jsonl``, an append-only log in which a submission's last record is its grade."""
+"""The grade store: ``grades.jsonl``, an append-only log. A submission's last record holds its grade."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Find submitted files that ``grade`` skips unless ``collect`` unpacks them first, such as tar archives."""
+"""Find submitted files, such as tar archives, that ``grade`` can read only after ``collect`` unpacks them."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 SUSPECT = re.compile(r"(?i).*\.(?:ipynb\.\w+|tar|tgz|gz|bz2|xz|rar|7z)")
 ENTRIES_MAX = 1000
 PLACEHOLDER = b'{"cells": []}'
-"""A minimal notebook, sent to Ray workers in place of a skipped file so that they still report its name."""
+"""A minimal notebook. Ray workers get it in place of a skipped file, so they still report the file's name."""
 
 
 def unread_files(folder: Path) -> list[Path]:

@@ -6,8 +6,8 @@ is a sequence of sections, each holding the source of one cell.
 An exercise runs with the reference solutions of earlier exercises, so one mistake costs points only once. A
 part runs with the student's own answers to its whole notebook.
 
-Reference solutions of later exercises are left out, because an answer could simply call them. However, if
-later exercises define other methods of a node class that the checks run, their solutions are included.
+Reference solutions of later exercises are left out, because an answer could simply call them. The exception
+is a later exercise that defines other methods of a node class under test.
 
 Reference solutions load after the student's code, so that the student cannot override them. If the student's
 top-level code calls a reference solution, the solutions are also loaded before the student's code.
@@ -50,7 +50,7 @@ class Work:
         milestones = lab.project.milestones if lab.project else ()
         self._orders = {n: RunOrder(cells, vars(lab.given), milestones) for n, cells in notebooks.items()}
         self.flags: list[str] = []
-        """Warnings from the ``Examiner``, such as that an answer depends on the order in which cells ran."""
+        """Warnings from the ``Examiner``. For example, an answer may depend on the cell execution order."""
         self.sections = [section for sections in self._own.values() for section in sections]
         self._written = {
             (one.exercise, one.function.name)
@@ -93,7 +93,7 @@ class Work:
         return Bundle(lab.lab.given_source, tuple(one for one in sections if one.source), lab.bases)
 
     def relies_on_later_change(self, question: str) -> str:
-        """Return a warning if a later cell changes a definition that the question's check uses, or "".
+        """Return a warning if a later cell changes a definition that the check uses. Otherwise, return "".
 
         The caller reports the warning only if the program built with ``whole=True`` scores higher.
         """
@@ -123,8 +123,9 @@ class Work:
     def _visible(self, notebooks: Mapping[int, list[Section]], number: int, mine: set[str]) -> list[Section]:
         """Return the student's sections to load when grading the exercises `mine` of notebook `number`.
 
-        The sections come from that notebook and, unless the answers are whole node classes, from earlier
-        ones. If the student moved an answer to some other notebook, all sections are returned.
+        The sections come from that notebook and earlier ones. Earlier notebooks are skipped if the answers
+        are whole node classes. If the student moved an answer to some other notebook, all sections are
+        returned.
         """
         first = number if self.lab.are_classes(mine) else 0
         sections = [section for n in sorted(notebooks) if first <= n <= number for section in notebooks[n]]
@@ -150,8 +151,8 @@ class Work:
 
         A stub is also removed if the student wrote that answer elsewhere.
         """
-        # Keep a cell that does not parse, so that its syntax error is reported, unless it belongs only to
-        # other exercises.
+        # Keep a cell that does not parse, so that its syntax error is reported. Drop the cell only if it
+        # belongs entirely to other exercises.
         if not parsed(section.source).every:
             named = _named(section)
             return section if named & exercises or not named else Section(section.name, "")

@@ -133,8 +133,8 @@ def _match_similar(cells: Sequence[SourceCell], previous: Sequence[Cell], ids: I
 def _match_rewritten(cells: Sequence[SourceCell], previous: Sequence[Cell], ids: Ids) -> None:
     """Match completely rewritten cells by their position.
 
-    A gap is a run of unmatched cells below a matched one. If a gap has as many cells of a kind as in the
-    previous build, those cells inherit the old ids in order.
+    A gap is a run of unmatched cells below a matched one. Within a gap, each kind of cell is counted
+    separately. If the count is the same as in the previous build, those cells inherit the old ids in order.
     """
     taken = set(ids.values())
     old_gaps = _gaps([(old.id, kind_of(old.id)) for old in previous], taken.__contains__)

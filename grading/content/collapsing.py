@@ -23,7 +23,7 @@ OUTCOME = "# Run this cell to compare your prediction with the outcome."
 CHART = "# Run this cell to show the results."
 REVEALS = ("reveal", "reveal_from")
 SHORT_CHART_LINES = 3
-"""The maximum number of lines in a chart cell that stays expanded as an example of how to call the kit."""
+"""A chart cell with at most this many lines stays expanded, as an example of how to call labkit."""
 
 
 @lru_cache(maxsize=128)

@@ -206,7 +206,7 @@ class CourseLab:
     # -- programs -----------------------------------------------------------------------------
 
     def program(self, own: Iterable[Section], exercises: Iterable[str]) -> Bundle:
-        """Build a program from the answers to `exercises` in `own` and all other reference solutions.
+        """Build a program. Take the answers to `exercises` from `own`; use reference solutions for the rest.
 
         The reference solutions come last, so that the student's cells cannot override them. The solutions are
         left out if the answers are whole node classes. Such answers are self-contained, and the solutions'
@@ -245,7 +245,7 @@ class CourseLab:
         return names.index(notebook) if notebook in names else 0
 
     def release_answers(self, course: Path, *, before: str = "") -> Path:
-        """Write the reference solutions to the lab's ``answers.json`` in `course`, for later notebooks.
+        """Write the reference solutions to the lab's ``answers.json`` in `course`. Later notebooks read it.
 
         If `before` is a notebook's file name, write only the solutions of the notebooks before it.
         """

@@ -100,7 +100,9 @@ class SourceCell:
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """An author's assertions (`cell`) about the output of the nearest code cell above them (`about`).
+    """An author's assertions about a cell's output.
+
+    `cell` contains the assertions. `about` is the cell that they test: the nearest code cell above `cell`.
 
     Claims exist only in the source; they are left out of the notebook.
     """
