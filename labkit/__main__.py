@@ -12,7 +12,7 @@ from labkit.notebook.console import print_anything
 from labkit.notebook.lab import CourseError, course_around, renamed_course
 
 OF_THEIR_OWN = {"lab": "labkit.command.open", "check-history": "labkit.command.history"}
-"""Maps each subcommand that has its own argument parser to the module that implements it."""
+"""The subcommands that have their own argument parsers, as a map from command name to module."""
 
 
 def main(argv: Sequence[str] | None = None) -> int:

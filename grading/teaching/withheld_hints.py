@@ -95,7 +95,7 @@ def report(folder: Path, labs: Mapping[str, CourseLab], policy: HintPolicy) -> I
 
 
 def _level_in(lab_folder: Path) -> str | None:
-    """Return the hints a lab withholds ("none", "last" or "all"), or None for an unreadable hint file."""
+    """Return which hints are withheld: "none", "last" or "all". Return None if the file is unreadable."""
     try:
         numbers = json.loads((lab_folder / HINTS_FILE).read_bytes()).get(WITHHELD_KEY)
         return "none" if not numbers else "all" if 1 in numbers else "last"

@@ -28,7 +28,7 @@ from labkit.nodes.bundle import Bundle
 from labkit.nodes.program import ProgramError
 
 CALL_S = 10.0
-"""The wall-clock limit for one reply, used where a process's state cannot be read (no ``/proc``)."""
+"""The wall-clock limit for one reply. It applies if a process's state cannot be read from ``/proc``."""
 
 COMPUTED_S = 3.0
 """The CPU time after which the judge kills a node that has not replied.
@@ -156,10 +156,10 @@ class Pipe:
         return Pipe(own)
 
     def fork(self) -> Pipe:
-        """Fork the other process, and return a pipe to the child. Raises ProcessGone if it is dead.
+        """Fork the other process, and return a pipe to its child. Raises ProcessGone if the fork fails.
 
-        The child reports its pid. On Linux we use the kernel's SCM_CREDENTIALS instead, which is correct
-        across the sandbox's pid namespace.
+        The child reports its pid. On Linux, the pid comes from the kernel (SCM_CREDENTIALS) instead, because
+        the child knows only its pid inside the sandbox's namespace.
         """
         if hasattr(socket, "SO_PASSCRED"):
             self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
@@ -195,7 +195,7 @@ class Pipe:
 
 
 class Template:
-    """The template process of one submission, from which its other processes are forked."""
+    """A submission's template process. All other processes of the submission descend from it."""
 
     def __init__(self, *, hash_seed: int = 0, in_sandbox: bool = False) -> None:
         self._hash_seed, self._in_sandbox = hash_seed, in_sandbox

@@ -1,8 +1,8 @@
-"""The msgpack codec for plain data in the requests and replies between the judge and a node.
+"""The msgpack codec for plain data sent between a node and the judge, the process that runs the checks.
 
-A message becomes a msgpack extension value. Encoding and decoding are both cached, so a message that is
-broadcast, forwarded or saved again in a log is encoded and validated only once. ``unpack`` builds
-only the classes that it is given; it never imports or executes anything.
+A message becomes a msgpack extension value. Encoding and decoding are both cached, so a message is encoded
+and validated only once, even if it is broadcast, forwarded or saved repeatedly. ``unpack`` builds only the
+classes that it is given; it never imports or executes anything.
 """
 
 from __future__ import annotations

@@ -50,7 +50,7 @@ class Given:
         """Installs the seccomp filter in a node's process. It does nothing outside the sandbox."""
 
     def replace(self, channel: socket.socket) -> None:
-        """Receive the lab's code from the judge (the process that runs checks), load it and acknowledge."""
+        """Load the lab's code and acknowledge it. The sender is the judge, the process that runs checks."""
         self.loaded = Bundle.from_encoded(_request(channel)["bundle"]).load_given()
         precompiled([])
         for cls in classes_of(vars(self.loaded.given) if self.loaded.given else {}).values():
@@ -83,7 +83,7 @@ def _request(channel: socket.socket) -> dict[str, Any]:
 
 
 def _import_libraries(sections: Iterable[Section]) -> None:
-    """Preload the program's libraries for all nodes. Ignore errors, which each node reports when it loads."""
+    """Preload the program's libraries for all nodes. Ignore errors: each node reports them later."""
     for statement in (use.statement for section in sections for use in uses(section.source)):
         is_from = isinstance(statement, ast.ImportFrom) and not is_given(statement.module or "")
         if is_from or isinstance(statement, ast.Import):

@@ -67,8 +67,8 @@ class LabJudge:
     def _verdict(self, program: RemoteProgram, check: Check, seed: str, budget: str) -> Verdict:
         """Run one check within the time limits, and return its verdict.
 
-        If a check that drives a node step by step (``by_hand``) fails, it is run again to record the node's
-        state after each step for the counterexample.
+        Some checks drive a node step by step (``by_hand``). If such a check fails, it is run again, so that
+        the counterexample can show the node's state after each step.
         """
         if self._meter.is_exhausted:
             return self._not_graded(check)

@@ -25,7 +25,7 @@ MARK = "LABKIT_SUBMISSION"
 OUTPUT_BYTES_MAX = 64 << 10
 PROCESSES_MORE = 64
 THREADS_OF_OTHER_PROGRAMS = 2048
-"""Headroom in RLIMIT_NPROC, which also counts other programs that the user starts, such as a browser.
+"""Headroom in RLIMIT_NPROC. That limit also counts the user's other programs, such as a browser.
 
 In the sandbox, the learner's code cannot start processes or threads at all.
 """

@@ -37,7 +37,7 @@ class LimitExceeded(ProgramError):
 
 
 class Meter:
-    """Measures the time that one submission uses, by sampling the node that the judge waits for."""
+    """Measures the time that one submission uses. A node is sampled while the judge waits for its reply."""
 
     def __init__(self, limits: Limits | None = None) -> None:
         self.limits = limits or Limits()

@@ -1,8 +1,8 @@
 """Detect leftover state in a node's process, to decide whether the process can be reused.
 
 ``Remains`` takes a snapshot of a program's globals, class attributes and default arguments before the first
-node starts, and compares against it before each reuse. It is conservative: anything that it cannot compare
-counts as changed.
+node starts. Before each reuse, the current state is compared with the snapshot. To be safe, anything that
+cannot be compared counts as changed.
 """
 
 from __future__ import annotations
@@ -75,7 +75,7 @@ def _is_the_kits(value: Any) -> bool:
 
 
 def _plain_names(holder: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a namespace without dunder names, since a message class replaces ``__init__`` on first use."""
+    """Copy `holder` without its dunder names, because a message class replaces ``__init__`` on first use."""
     return {n: value for n, value in holder.items() if not (n.startswith("__") and n.endswith("__"))}
 
 

@@ -125,7 +125,7 @@ class RemoteProgram:
         self._open.pop(node, None)
 
     def replies(self, system: frozenset[str]) -> dict[bytes, Any]:
-        """Return the cache of validated effects, keyed by raw reply, for the cluster with these node ids."""
+        """Return the cache for the cluster with these node ids. It maps raw replies to validated effects."""
         return self._replies.setdefault(system, {})
 
     def count_cached(self, reply: bytes) -> None:
@@ -196,7 +196,7 @@ class RemoteNode:
             raise self._fail(f"sent an unreadable reply: {error}") from error
 
     def read(self, reply: bytes, wanted: str, caller: str) -> Any:
-        """Return the content of a reply of the `wanted` kind, or raise the failure that it reports."""
+        """Return the reply's content if its kind is `wanted`. Raise an exception for any other reply."""
         match self._program.codec.unpack(reply):
             case (kind, content) if kind == wanted:
                 return content
@@ -284,7 +284,7 @@ class RemoteHandle:
         return [effect for effect in effects if effect[0] != "fact" or self._is_new(*effect[1:])]
 
     def _is_new(self, key: Any, value: Any) -> bool:
-        """Record a key and value from the node. Return False for a duplicate, which a restart can cause."""
+        """Record a fact for invariant checking. Return False for a duplicate, which a restart can cause."""
         if key in self._stated and self._stated[key] == value:
             return False
         self._stated[key] = value

@@ -62,7 +62,7 @@ def filter_for(calls: Calls) -> bytes:
 
 
 def installer(calls: Calls) -> Callable[[], None]:
-    """Return a function that permanently blocks `calls` in the calling process, which must be sandboxed."""
+    """Return a function that permanently blocks `calls` in its own process. Use it only in the sandbox."""
     instructions = filter_for(calls)
     program = _Filter(len(instructions) // 8, instructions)
     prctl = ctypes.CDLL(None, use_errno=True).prctl

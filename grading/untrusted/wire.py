@@ -1,8 +1,9 @@
 """The wire format between the judge and a node, and the judge's validation of replies.
 
-The judge is the process that runs the checks. It requires every reply to have exact types and shapes, known
-nodes, known operations and plain data, all within limits. Anything else raises ValueError. An *effect* is an
-action of a node's handler, such as sending a message or setting a timer. See ``PROTOCOL.md``.
+The judge is the process that runs the checks. A reply must have exactly the expected types and structure, and
+stay within the size limits. It may contain only plain data, and refer only to known nodes and operations.
+Anything else raises ValueError. An *effect* is an action of a node's handler, such as sending a message or
+setting a timer. See ``PROTOCOL.md``.
 
 The ``read_`` functions also accept the JSON form of effects, which the ``write_`` functions produce.
 """
@@ -60,7 +61,7 @@ def _refuse_constant(name: str) -> NoReturn:
 
 _to_json = json.JSONEncoder(separators=(",", ":")).encode
 _from_json = json.JSONDecoder(parse_constant=_refuse_constant).decode
-"""Created once. When given options, ``json.dumps`` and ``json.loads`` create a new instance per call."""
+"""The encoder and decoder are reused. With options, ``json.dumps`` and ``json.loads`` build one per call."""
 
 
 # -- encoding, on the student's side ----------------------------------------------------------
@@ -108,7 +109,7 @@ def write_operation(operation: Operation) -> list[Any]:
 
 
 def write_classes(classes: Mapping[str, type]) -> dict[str, list[Any]]:
-    """Describe the fields and members of message and Enum classes for the judge, which must not load them."""
+    """Describe message fields and Enum members, because the judge must not load the classes themselves."""
     return {
         name: ["enum", [[m.name, _enum_value(m)] for m in cls]]
         if issubclass(cls, Enum)
@@ -128,7 +129,7 @@ class Expected:
     system: Collection[str]
     invoked: Collection[int]
     checked: Callable[[Any], Any] | None = None
-    """A function that validates an already decoded value. If it is None, values are decoded from JSON."""
+    """A function that validates an already decoded value, or None to decode values from JSON."""
 
     def value(self, raw: Any) -> Any:
         """Return the plain data in `raw`. Raises ValueError for anything else."""

@@ -235,7 +235,7 @@ def _end(
 
 
 def program_of(program: Bundle | type[Node], system: System) -> tuple[Bundle, Mapping[str, type]]:
-    """Return `program` as a bundle, and its message classes. Raises ProgramError if it lacks a role."""
+    """Return the program's bundle and message classes. Raises ProgramError if a node class is missing."""
     bundle = program if isinstance(program, Bundle) else _bundle_of(program)
     loaded = bundle.load()
     here = LocalProgram(loaded.namespace)

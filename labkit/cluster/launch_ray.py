@@ -1,7 +1,7 @@
 """The Ray launcher: runs nodes as Ray actors, on this machine or on the Ray cluster at `address`.
 
 Ray places, starts and kills processes, and carries commands from the ``Cluster`` object. Messages between
-nodes do not go through it. Each node or client is one actor in its own process. Ray's restarts and retries
+nodes do not go through Ray. Each node or client is one actor in its own process. Ray's restarts and retries
 are disabled, and nodes never see its failure detection.
 
 A local Ray starts with the first cluster and runs until it is idle (``launchers``). It listens only on the
@@ -179,7 +179,7 @@ def _started(session: Session) -> Any:
 
 
 def _shut_down(session: Session) -> None:
-    """Shut down Ray, and kill any processes left by a failed start, which Ray would keep until we exit."""
+    """Shut down Ray, and kill any processes left by a failed start. Ray would keep them until we exit."""
     stop()
     end([*users_of(session.folder / "r"), *users_of(session.folder / "s")])
 

@@ -22,9 +22,9 @@ _running: dict[tuple[str, str | None], Launcher] = {}
 def launcher_for(name: str, address: str | None) -> Launcher:
     """Return the launcher called `name`, starting it if necessary.
 
-    For Ray, an `address` of None means the cluster at LABKIT_RAY_ADDRESS if that is set, and "" always means
-    a local Ray. Ray then runs until this process exits, unless ``hold`` is used: releasing the last hold
-    starts the idle timeout.
+    For Ray, an `address` of None defaults to LABKIT_RAY_ADDRESS. A local Ray is used if there is no such
+    default, or if `address` is "". Ray normally runs until this process exits. If callers use ``hold``,
+    releasing the last hold starts the idle timeout.
     """
     if name == "either":
         name = "ray" if address else default_launcher()
@@ -53,8 +53,8 @@ def launcher_for(name: str, address: str | None) -> Launcher:
 def hold(launcher: Launcher) -> Callable[[], None]:
     """Keep `launcher` running until the returned function is called.
 
-    Releasing the last hold starts Ray's idle timeout. This has no effect on the subprocess launcher, or on a
-    Ray connection that other code opened.
+    Releasing the last hold starts Ray's idle timeout. Holds have no effect on the subprocess launcher, or on
+    a Ray connection that other code opened.
     """
     is_ours = isinstance(launcher, RayLauncher) and not launcher.is_borrowed
     return _idle.hold(idle_seconds()) if is_ours else lambda: None

@@ -14,9 +14,9 @@ from labkit.nodes.message import NodeId
 class LiveMember:
     """A node or client, with its current process and its log.
 
-    The log is parsed lazily. ``read`` keeps only the rows in the last ``latest`` bytes of each chunk and the
-    *urgent* rows, such as crashes and errors (``record.URGENT``). The remaining rows are parsed when ``rows``
-    is accessed.
+    The log is parsed lazily. ``read`` returns the rows in the last ``latest`` bytes of each chunk. It also
+    returns all *urgent* rows, such as crashes and errors (``record.URGENT``). The remaining rows are parsed
+    when ``rows`` is accessed.
     """
 
     latest = 8_000

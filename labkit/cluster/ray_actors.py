@@ -161,8 +161,9 @@ class RayProcess:
 def _settle(call: Callable[[], Any], future: Future[Any]) -> Future[Any]:
     """Complete `future` with the outcome of `call`, converting Ray's errors to HostError or ProcessDied.
 
-    Ray reports a process that has been paused for minutes as "unavailable". Retrying distinguishes it from a
-    dead one: Ray fails immediately for a dead process, and waits for a paused one.
+    Ray reports a process that has been paused for minutes as "unavailable". The call is then retried to find
+    out whether the process is alive. The retry fails immediately for a dead process, and waits for a paused
+    one.
     """
 
     def ended(theirs: Future[Any]) -> None:

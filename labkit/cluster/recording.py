@@ -93,7 +93,7 @@ def history_of(said: Iterable[Said], unwritten: str = "") -> History:
 
 
 def judged(trace: Iterable[Event], derive: Iterable[Derive] = ()) -> tuple[FactBook, Violation | None]:
-    """Check a trace's invariants. Return the facts it asserts (``nodes.facts``) and its first violation."""
+    """Check a trace's invariants. Return its facts (see ``nodes.facts``) and the first violation, if any."""
     book = FactBook()
     found = [v for at, event in enumerate(trace) for v in violations(book, event, at, derive)]
     return book, found[0] if found else None
@@ -151,8 +151,8 @@ def _is_client_event(row: Row) -> bool:
 class Recording:
     """The record of a run on real processes, which can be inspected, checked and replayed.
 
-    ``lag_ms`` is the longest scheduling delay of a node that was not paused. If a timeout shorter than this
-    delay fired, the cause may be machine load rather than the program.
+    ``lag_ms`` is the longest scheduling delay of a node that was not paused. A timeout that is shorter than
+    ``lag_ms`` may have expired because of machine load, rather than because of the program.
     """
 
     bundle: Bundle

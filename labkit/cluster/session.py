@@ -5,8 +5,9 @@ notebook kernel.
 
 All cluster files, including Ray's sockets, are under one folder with mode 0700, because Ray makes its own
 folders world-readable and world-writable. The path is short because socket paths have a length limit. The
-folder's name identifies its owner, and a file in it lists the session's processes by pid and start time. If
-the owner is killed, a watchdog process kills them; if the watchdog is killed too, a later session does.
+folder's name identifies its owner, and a file in the folder lists the session's processes by pid and start
+time. If the owner is killed, a watchdog kills those processes. If the watchdog is killed too, a later session
+cleans them up.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ KILL_ROUNDS = 20
 
 
 class Session:
-    """The owner's temporary folder and process list, which last from its first cluster until it exits."""
+    """The owner's temporary folder and process list. They last from the first cluster until exit."""
 
     def __init__(self) -> None:
         root = _root()
@@ -179,7 +180,8 @@ def _windows_root() -> Path:
 def _private(root: Path) -> bool:
     """Create `root` if necessary, and return whether it is safe to use.
 
-    It must be a writable folder, not a symlink, that the current user owns and no other user can access.
+    It must be a writable folder, not a symlink. The current user must own it, and be the only user with
+    access.
     """
     try:
         root.mkdir(mode=0o700, exist_ok=True)

@@ -1,4 +1,4 @@
-"""An awaitable for methods such as ``cluster.until(...)`` that warns if it is never awaited."""
+"""An awaitable that warns if it is never awaited. Methods such as ``cluster.until(...)`` return one."""
 
 from __future__ import annotations
 

@@ -19,14 +19,14 @@ CLEANER = "labkit.cluster.session"
 SCRIPT = """trap '' HUP INT TERM; exec 3<&0; (read -r goodbye <&3 || exec "$@") &"""
 """The watchdog's shell script.
 
-It forks and ignores signals in order to survive: Ray, Jupyter and systemd signal the children of a process
-that they stop.
+It forks and ignores signals in order to survive: when Ray, Jupyter or systemd stops a process, the children
+of that process are signalled too.
 """
 WINDOWS_SCRIPT = f"import runpy, sys; sys.stdin.read(1) or runpy.run_module({CLEANER!r}, run_name='__main__')"
 
 
 class Watchdog:
-    """Deletes `folder` and kills the processes that use it, if this process dies before ``dismiss``."""
+    """Cleans up `folder` and its processes if the current process dies before calling ``dismiss``."""
 
     def __init__(self, folder: Path) -> None:
         reader, writer = os.pipe()

@@ -203,12 +203,12 @@ def _failure(report: Report) -> str:
 
 
 def _with_earlier_answers(lab: Lab, earlier: Sequence[Cell], cells: Sequence[Cell]) -> list[Cell]:
-    """Return `cells` plus the answers from earlier notebooks that they load with ``use_answers``.
+    """Return `cells` plus the answers that their ``use_answers`` calls load from earlier notebooks.
 
     labkit stores each passing answer together with its helper functions. The grader sees only the submitted
-    notebooks, so two corrections are needed to match its result. First, a stored helper that `cells` need is
-    removed if no submitted notebook defines it. Second, if an answer was never stored but appears in
-    `earlier` (the cells of the preceding notebooks), those cells are prepended.
+    notebooks, so two corrections are needed to match its result. First, `cells` may need a stored helper that
+    no submitted notebook defines. That helper is removed. Second, an answer that was never stored may appear
+    in `earlier`, the cells of the preceding notebooks. In that case, `earlier` is prepended.
     """
     program = list(filter(is_in_program, cells))
     every = (use for cell in (*earlier, *program) for use in parsed(cell.source).every)

@@ -72,7 +72,7 @@ class LabNotebooks:
             ]
             for name, one in sorted(history.items())
         }
-        """Maps each notebook's original file name to the ids that it checks, such as "9.1" or "9.E"."""
+        """Maps each notebook's original file name to the ids of its checks, such as "9.1" or "9.E"."""
 
     def choose(self, named: Sequence[Path], current: Path | None) -> list[Copy]:
         """Choose one file for each of the lab's notebooks.

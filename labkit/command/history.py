@@ -1,7 +1,7 @@
 """``labkit check-history``: check a recorded history for consistency, and optionally draw it.
 
 ``labkit.consistency.formats`` implements the command. This module supplies the drawing function for
-``--picture``, because that package is not allowed to import ``labkit.figures``.
+``--picture``, because ``labkit.consistency`` is not allowed to import ``labkit.figures``.
 """
 
 from __future__ import annotations

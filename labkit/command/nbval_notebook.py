@@ -122,7 +122,7 @@ class CourseNotebook(IPyNbFile):
         )
 
     def _cell(self, name: str, number: int, cell: Cell, stored: Mapping[str, Any]) -> CourseCell:
-        """Build a cell's test item. nbval's tags and comments apply, but an answer is never skipped."""
+        """Build a cell's test item. nbval's tags and comment markers apply, except in exercise cells."""
         options = defaultdict(bool, check=self.compare_outputs)
         if kind_of(cell.id) != "ex" and isinstance(stored.get("metadata"), dict):
             options.update([*find_metadata_tags(stored["metadata"]), *find_comment_markers(cell.source)])

@@ -50,7 +50,7 @@ def _course_collector(path: Path, parent: pytest.Collector) -> CourseNotebook | 
 
 
 def _released_checks(cells: list[Cell]) -> dict[str, str]:
-    """Return a map from check cell id to source, from the installed notebook that best matches `cells`."""
+    """Find the installed notebook that best matches `cells`. Return its check cells' sources by cell id."""
     released = [read_notebook(path) for path in sorted(PACKED.glob(f"labs/{lab_in(cells)}_*/*.ipynb"))]
     best = max(released, key=lambda other: len(_features(other) & _features(cells)), default=[])
     if not _features(best) & _features(cells):

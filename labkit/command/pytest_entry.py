@@ -1,6 +1,7 @@
 """labkit's pytest entry point.
 
-If nbval is installed, it loads the grader's plugin, or labkit's own plugin if the grader is not installed.
+This module loads the grader's plugin if the grader is installed, and labkit's own plugin otherwise. Without
+nbval, it loads neither.
 """
 
 from importlib.util import find_spec

@@ -27,7 +27,7 @@ Completion = Callable[[Sequence[Cell]], Sequence[Cell]]
 
 
 class SavedNotebook:
-    """Runs checks on a saved notebook or a project's `code`, treating cell order as the grader does."""
+    """Runs checks on a saved notebook or a project's `code`. Cells run in the same order as in the grader."""
 
     def __init__(
         self, lab: Lab, cells: Sequence[Cell], complete: Completion | None = None, code: Code | None = None

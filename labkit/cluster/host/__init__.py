@@ -51,8 +51,8 @@ class Host:
     async def live(self) -> None:
         """Wait forever, so that the controller can detect a failure of this process.
 
-        The controller's pending call of this method fails when the process exits or an event loop callback
-        raises.
+        The controller keeps one call to this method pending. That call fails if the process exits, or if an
+        event loop callback raises an exception.
         """
         loop = asyncio.get_running_loop()
         broken: asyncio.Future[None] = loop.create_future()

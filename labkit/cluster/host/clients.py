@@ -1,9 +1,9 @@
 """A client's workload: invoke its operations one at a time, and timestamp them for the history.
 
-Timestamps come from the machine's monotonic clock. They are read before the handler that invokes an operation
-and after the one that completes it, so the recorded interval contains the real one. If the history says that
-one operation finished before another began, it really did. All clients of a cluster run on one machine, so
-they share this clock.
+Timestamps come from the machine's monotonic clock. An operation's start time is read before the invoking
+handler runs, and its end time after the completing handler returns. The recorded interval therefore contains
+the real interval. If the history says that one operation finished before another began, it really did. All
+clients of a cluster run on one machine, so they share this clock.
 """
 
 from __future__ import annotations

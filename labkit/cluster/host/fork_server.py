@@ -2,9 +2,9 @@
 
 The forked processes (*hosts*) inherit the server's imports, so they start quickly.
 
-Standard input is a Unix socket. A request is one byte with file descriptors: either a file that holds a
-program (an encoded ``Bundle``) to preload, or the three standard streams of a new host. The response is the
-new host's pid, or 0. The server exits when the socket closes.
+Standard input is a Unix socket. A request is one byte with file descriptors attached. ``PRELOAD`` passes a
+file that holds a program (an encoded ``Bundle``), and the response is 0. ``FORK`` passes the three standard
+streams of a new host, and the response is that host's pid. The server exits when the socket closes.
 """
 
 from __future__ import annotations

@@ -5,11 +5,12 @@ a save, a timer change, ...) is logged and then applied, in program order. A sen
 the message leaves, and messages leave before the next save is written. SIGKILL between any two effects
 therefore leaves the same state as a simulated crash at that point.
 
-The sender injects link faults, using the simulator's ``Network``. Cut links are checked again when a delayed
-message leaves, and by the receiver.
+The sender injects link faults, using the simulator's ``Network``. When a delayed message leaves, the sender
+checks again whether the link is cut. The receiver also checks when a message arrives.
 
 On FIFO links, delayed messages wait in a queue. Message numbers increase across connections and restarts, so
-the receiver can drop a message from a broken connection that a newer message has overtaken.
+the receiver can drop a message that arrives after a newer one. Such reordering can happen when a connection
+breaks.
 """
 
 from __future__ import annotations

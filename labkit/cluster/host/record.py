@@ -1,4 +1,4 @@
-"""A node's write-ahead log: an append-only file of its events that survives SIGKILL.
+"""A node's write-ahead log: an append-only file of the node's events. The log survives SIGKILL.
 
 The same file is both the trace and the stable storage, so the two cannot disagree. A row is written before
 its effect leaves the process, and a restart rebuilds the storage from the ``save`` rows, truncating any
@@ -8,8 +8,8 @@ dead.
 A row is ``[time_us, kind, node, peer, data, id, effects, machine_ns]`` in msgpack; see ``labkit.nodes.trace``
 for the first six fields. ``data`` is the output of ``pack``, because messages are already in that form.
 ``effects`` is the number of sends, saves and other effects that a handler returned; if fewer rows follow, the
-node was killed partway. ``machine_ns`` is the monotonic clock, for client events. Other rows omit the last
-two fields.
+node was killed partway. ``machine_ns`` is the monotonic clock, for client events. A row may omit the last two
+fields if they do not apply.
 
 There is no fsync: a machine failure can lose the tail of the log. Only the simulator models the loss of
 unsynced writes in a node crash.
@@ -75,7 +75,7 @@ class Clock:
 
 
 def log_name(id: str) -> str:
-    """Return a member's log file name. An id that is not a safe file name on every platform is hashed.
+    """Return the log file name for a node or client. Hash `id` if it is not a portable file name.
 
     Windows forbids ``a:1`` and ``aux``. Like macOS, it also treats ``A`` and ``a`` as the same file.
     """

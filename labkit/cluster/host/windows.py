@@ -1,7 +1,7 @@
 """Cluster support for native Windows, which has no signals, /proc or selectable pipes.
 
-psutil kills a process with TerminateProcess, and pauses it by suspending all of its threads. Like SIGKILL and
-SIGSTOP, neither can be caught.
+psutil kills a process with TerminateProcess, and pauses it by suspending all of its threads. As with SIGKILL
+and SIGSTOP, the process cannot intercept either action.
 """
 
 from __future__ import annotations
@@ -49,10 +49,10 @@ def strike(pid: int, signal_name: str) -> None:
 
 
 def start_python(arguments: Sequence[str], env: Mapping[str, str], **options: Any) -> subprocess.Popen[bytes]:
-    """Start Python with a pipe as its ``stdin``, and without a console, so that Ctrl-C does not reach it.
+    """Start Python with a pipe as its ``stdin``. The process has no console, so Ctrl-C does not reach it.
 
     A virtual environment's python.exe only starts the real interpreter as a child, with another pid. This
-    function bypasses it in the same way as ``multiprocessing``.
+    function starts the real interpreter directly, as ``multiprocessing`` does.
     """
     python = getattr(sys, "_base_executable", sys.executable)
     if python != sys.executable:

@@ -1,9 +1,10 @@
 """The transport between nodes: TCP with a challenge-response handshake, then msgpack frames.
 
-Each node opens one connection to each peer, and messages flow one way on it. Before any frame is read, both
-ends prove that they know the cluster's secret with an HMAC over both nonces. Each direction uses its own
-label, to prevent reflection attacks. A frame is ``[time_us, number, message]``. The message has a size limit,
-and decodes only to plain data and the program's own message classes.
+Each node opens one connection to each peer, and messages flow one way on it. Before any frame is read, the
+two ends exchange nonces. Each end then sends an HMAC of both nonces to prove that it knows the cluster's
+secret. Each direction uses its own label, to prevent reflection attacks. A frame is ``[time_us, number,
+message]``. The message has a size limit, and decodes only to plain data and the program's own message
+classes.
 
 There is no encryption, retransmission or acknowledgment: messages in flight are lost if a connection breaks.
 """
