@@ -49,7 +49,7 @@ class Step:
     event: Event
     effects: list[Event] = field(default_factory=list)
     detail: Any = None
-    """Data for replaying a fault: a crash's disk damage, or the cut links and the clock settings."""
+    """Data for replaying a fault: a crash's disk damage, or a network change's cuts and clock settings."""
     row: int = 0
     """The event's index in the original trace."""
     before: NodeState = NodeState()  # noqa: RUF009 - immutable

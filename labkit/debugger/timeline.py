@@ -80,16 +80,16 @@ class Timeline:
         return max(0, bisect_right(self.steps, row, key=lambda step: step.row) - 1)
 
     def cuts(self, index: int) -> frozenset[Ends]:
-        """Return the links cut after step `index`, or an empty set if the run did not record them."""
+        """Return the links that are down after step `index`. The set is empty if cuts were not recorded."""
         count = bisect_right(self._by_node[""], index)
         conditions = self.steps[self._by_node[""][count - 1]].detail if count else None
         return conditions[0] if conditions else frozenset()
 
     def nodes_near(self, steps: Iterable[Step], limit: int) -> list[NodeId]:
-        """Choose the nodes to display for `steps`: all of them, if there are at most `limit`.
+        """Choose the nodes to display for `steps`.
 
-        Otherwise, choose the nodes involved in `steps`. Also include every server, unless there are more than
-        `limit` servers.
+        If the run has at most `limit` nodes, choose them all. Otherwise, choose the nodes involved in
+        `steps`. If the run has at most `limit` servers, every server is included.
         """
         servers = self.setup.system.node_ids if self.setup else ()
         wanted = {id for step in steps for event in step.events for id in (event.node, event.peer)}

@@ -68,7 +68,7 @@ def snapshot(value: Any, previous: Any = MISSING, parents: tuple[int, ...] = ())
 def _equal(one: Any, other: Any) -> bool:
     try:
         return (one == other) is True
-    except Exception:  # == may raise for an array, or in a student's __eq__ that expects one class
+    except Exception:  # == may raise for an array, or if a student's __eq__ gets an unexpected type
         return False
 
 

@@ -13,7 +13,7 @@ _HERE = Path(__file__).parent
 
 @cache
 def module(scripts: tuple[str, ...]) -> str:
-    """Concatenate the named files from js/ into one JavaScript module. They share a single scope."""
+    """Concatenate the named files from js/ into one JavaScript module. The files share one scope."""
     return "\n".join((_HERE / "js" / f"{name}.js").read_text(encoding="utf-8") for name in scripts)
 
 

@@ -43,7 +43,10 @@ def availability(
 def latency(
     source: Any, *, bin_ms: float = 100, quantiles: Sequence[float] = (0.5, 0.99), sides: Sides = None
 ) -> Any:
-    """Plot latency quantiles of successful operations by invocation time and side. Faults are shaded."""
+    """Plot latency quantiles of successful operations by invocation time.
+
+    Faults are shaded. `sides` maps each client to its side of a partition, and each side gets its own lines.
+    """
     rows = [
         {"time_ms": start, "latency_ms": percentile(waits, 100 * q), "side": _named(side, f"p{q * 100:g}")}
         for (start, side), group in _binned(source, bin_ms, sides)
@@ -97,7 +100,8 @@ def _shades(source: Any, last_ms: float) -> tuple[list[Any], int]:
 def instead(title: str, said: str, rows: Iterable[Record] = ({},)) -> Any:
     """Return a placeholder chart that shows the message `said`.
 
-    If a filter will be applied to the chart, pass the data as `rows`, or the filter would hide the message.
+    If a filter will be applied to the chart, pass the data as `rows`. Otherwise, the filter hides the
+    message.
     """
     alt = enable()
     words = chart_of(rows).mark_text(align="left", fontSize=12, color=INK)

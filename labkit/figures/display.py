@@ -26,7 +26,7 @@ class Figure:
 
     scripts: ClassVar[tuple[str, ...]] = ()
     nothing = ""
-    """If not empty, a message that is shown instead of the figure and says why there is nothing to draw."""
+    """The reason why there is nothing to draw. If set, this message is shown instead of the figure."""
 
     def svg(self) -> str:
         """Return the static image as self-contained SVG."""
@@ -45,7 +45,7 @@ class Figure:
         raise NotImplementedError
 
     def html(self) -> str:
-        """Return HTML with the static image and the script that replaces it with the interactive view."""
+        """Return HTML with the static image and a script that replaces the image with an interactive view."""
         return embedded(self.scripts, self.data(), self.svg(), self.alt())
 
     def save(self, path: str | Path) -> Path:
@@ -99,6 +99,6 @@ def embedded(scripts: tuple[str, ...], data: Mapping[str, Any], svg: str, alt: s
 
 
 def script_text(value: Any) -> str:
-    """Serialize `value` as JSON that is safe inside a ``<script>`` element, even if it holds user text."""
+    """Serialize `value`, which may hold user text, as JSON that is safe inside a ``<script>`` element."""
     text = json.dumps(value, separators=(",", ":"), ensure_ascii=True, default=str)
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")

@@ -2,8 +2,8 @@
 
 The layout follows figure 1 of Herlihy and Wing, "Linearizability" (1990). An operation with an unknown
 outcome is open on the right, and faults are shaded. Given a checker's result, the figure outlines the
-operations of a violation in red, or marks a numbered linearization point in each bar if there is a valid
-order.
+operations of a violation in red. If the checker found a valid order, each bar shows a numbered linearization
+point instead.
 """
 
 from __future__ import annotations
@@ -134,8 +134,8 @@ class HistoryFigure(Figure):
     def _shown(self) -> list[Operation]:
         """Select up to BARS_MAX operations to display.
 
-        In a longer history, the selection starts just before the violation or the first highlighted
-        operation, if there is one.
+        In a longer history, the selection starts just before the violation. Without a violation, it starts
+        just before the first highlighted operation, or at the beginning if none is highlighted.
         """
         if len(self.operations) <= BARS_MAX:
             return self.operations

@@ -24,7 +24,7 @@ def as_text(scene: Scene) -> str:
 
 
 def _rows(scene: Scene, width: int) -> list[str]:
-    """Return, in time order, a row per message sent and per event that has marks or state changes."""
+    """Return, in time order, a row per message sent and per event that has markers or state changes."""
     timed = [(arrow.start, 1, _arrow_row(scene, arrow, width)) for arrow in scene.arrows]
     timed += [
         (index, 0, _moment_row(scene, moment, width))

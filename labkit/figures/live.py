@@ -1,8 +1,8 @@
 """Jupyter widgets (built on anywidget) that exchange state with the kernel. Imported on first use.
 
 JupyterLab shows an error for a saved widget whose kernel is gone, even if the output has a fallback image. In
-JupyterLab, an output therefore holds an HTML placeholder with a static image instead of the widget. While the
-widget is alive, it finds the placeholder and renders into it (see ``initialize`` in js/core.js).
+JupyterLab, the output therefore replaces the widget with an HTML placeholder that shows a static image. While
+the widget is alive, it finds the placeholder and renders into it (see ``initialize`` in js/core.js).
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ class View(Linked):
 
 
 def linked(figure: Drawable) -> View:
-    """Return a widget for `figure`, which falls back to the image and text if widgets are unavailable."""
+    """Return a widget for `figure`. Frontends without widget support show a static image and text."""
     view = _view_of(figure.scripts)(data=figure.data())
     view.picture = figure
     return view

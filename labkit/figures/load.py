@@ -28,9 +28,9 @@ def load_chart(
     """Chart the servers' roles, and the throughput and latency of operations invoked from `start_ms` on.
 
     Each period has a "server", a "role", a "start_ms" and an "end_ms"; other keys appear in its tooltip.
-    `roles` lists the protocol's names for its leader, secondary, passive and crashed roles, in that order,
-    which determines their colours. Only successful operations count. The chart ends at `end_ms` or after the
-    last response, whichever is later.
+    `roles` lists the protocol's names for its leader, secondary, passive and crashed roles, in that order. A
+    role's position determines its colour. Only successful operations count. The chart ends at `end_ms` or
+    after the last response, whichever is later.
     """
     latencies = [
         {"time_ms": end / 1000 - start_ms, "latency_ms": max(end - start, 1) / 1000}

@@ -26,7 +26,7 @@ LEADERS = ("leader", "primary", "captain")
 VALUES_MAX, LINES_MAX, ANSWERS_MAX, FLIGHTS_MAX, NEWS_MAX = 8, 30, 6, 12, 100
 STATUS = {"start": "up", "crash": "down", "pause": "paused", "resume": "up"}
 SILENCE_MAX, BUSY_TICKS = 40, 5
-"""Refreshing stops after SILENCE_MAX ticks without a heartbeat from a visible view.
+"""Refreshing stops after SILENCE_MAX ticks without a heartbeat from a visible panel widget.
 
 A real cluster is *busy* if at least FLIGHTS_MAX messages arrived or were lost since the last refresh. It is
 then refreshed only once every BUSY_TICKS ticks, because polling slows its nodes down.
@@ -150,7 +150,7 @@ class Panel:
             act(*command.get("given", ()))
 
     def _do_alive(self) -> None:
-        """Handle a heartbeat from a visible view, and resume refreshing if it had stopped."""
+        """Handle a heartbeat from a visible panel widget. Restart the refresh loop if it has stopped."""
         was_resting, self._silence = self._silence >= SILENCE_MAX, 0
         if was_resting and self._task is not None:
             # Widget messages may be handled outside the event loop's thread.

@@ -127,7 +127,7 @@ class Picture:
         return shaft + tips.get(arrow.fate, path(arrow_head(*ends), 0, fill=colour))
 
     def _labels(self) -> list[Label]:
-        """Place state changes first, then messages. A label that would cover anything is left out."""
+        """Label state changes first, then messages. A label that would cover anything is left out."""
         arrows = self.scene.arrows
         if len(arrows) > LABELS_MAX:
             return []

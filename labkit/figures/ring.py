@@ -67,7 +67,7 @@ def as_table(state: dict[str, Any]) -> str:
 
 
 class Snapshot(Figure):
-    """A static figure of a cluster's state, as returned by ``Panel.look``."""
+    """A static figure of a cluster. `state` is a result of ``Panel.look``."""
 
     def __init__(self, state: dict[str, Any]) -> None:
         self.state = state

@@ -99,7 +99,7 @@ class Scene:
         return ", ".join([*parts, steps if self.unit == "step" else stretch])
 
     def between(self, first: int, last: int) -> Scene:
-        """Return a scene of ``moments[first:last]``, with their sent messages and overlapping spans."""
+        """Return a scene of ``moments[first:last]``, the messages they send and the spans they overlap."""
         part = Scene(self.title, self.unit, self.nodes, self.moments[first:last])
         if not part.moments:
             return part

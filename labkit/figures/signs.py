@@ -36,7 +36,7 @@ SIGNS: dict[str, Any] = {
     "f": _shape("m-3 5v-10l8 3l-8 3", 1.0),
 }
 ON_LANE, ROUTINE = "VCRd", "tios"
-"""ON_LANE marks are drawn on the node's line, not beside it. A dense diagram omits ROUTINE marks."""
+"""ON_LANE markers are drawn on the node's line, not beside it. A dense diagram omits ROUTINE markers."""
 NAMES = ("violation", "crash", "restart", "state change", "error", "operation invoked", "timer", "disk write")
 OUTCOMES = ("operation succeeded", "operation failed", "outcome unknown")
 SIGN_NAMES = dict(zip(SIGNS, (*NAMES, *OUTCOMES, "fact recorded"), strict=True))

@@ -1,9 +1,9 @@
 """The theme that all figures share: colours, dash patterns and text helpers.
 
-Colour identifies the node. The palette is Okabe-Ito without yellow (hard to see on white) and vermilion (too
-close to the red reserved for violations), plus three more colours that colour-blind readers can distinguish.
-Message types and commit status are shown by dashes, shapes and text, so they remain clear in greyscale and to
-colour-blind readers.
+Colour identifies the node. The palette is based on Okabe-Ito. It omits yellow (hard to see on white) and
+vermilion (too close to the red reserved for violations). It adds three colours that colour-blind readers can
+distinguish. Message types and commit status are shown by dashes, shapes and text, so readers can recognize
+them without colour.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ INK, FAINT, PAPER, BAND = "#222222", "#8A8A8A", "#FFFFFF", "#E4E4E4"
 DIM = 0.45
 """The opacity of de-emphasized elements."""
 DASHES = ("", "7 3", "2 3", "9 3 2 3", "12 4", "2 2 6 2", "4 4", "1 4")
-"""A dash pattern per message type, assigned in order of first use and reused if there are more types."""
+"""Dash patterns, assigned to message types in order of first use. Patterns repeat if they run out."""
 
 _UNPRINTABLE = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f\ud800-\udfff\ufffe\uffff]")
 

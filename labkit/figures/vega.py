@@ -78,7 +78,7 @@ def _theme() -> Any:
 
 
 def chart_of(rows: Iterable[Record]) -> Any:
-    """Return an Altair chart of `rows` that uses labkit's theme and has no marks yet."""
+    """Return an Altair chart of `rows`. The chart uses labkit's theme and has no marks yet."""
     alt = enable()
     return alt.Chart(alt.Data(values=list(rows)))
 

@@ -46,9 +46,9 @@ class SignalAlarm:
 class ThreadAlarm:
     """A periodic alarm for Windows, which has no SIGALRM. A thread simulates the otherwise unused SIGTERM.
 
-    A simulated signal does not interrupt a blocking call. If the main thread is waiting on a condition
-    variable (as queues, events and futures do), the alarm therefore wakes that thread explicitly, provided
-    that ``should_wake(frame)`` is true.
+    A simulated signal does not interrupt a blocking call. The alarm therefore wakes the main thread
+    explicitly if that thread is waiting on a condition variable and ``should_wake(frame)`` is true. Queues,
+    events and futures all wait on condition variables.
     """
 
     def __init__(self, handler: Handler, period_s: float, should_wake: Callable[[FrameType], bool]) -> None:

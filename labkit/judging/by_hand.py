@@ -123,7 +123,8 @@ class ByHand:
     def _is_restart(self) -> bool:
         """Return whether to report this node's first boot as a restart.
 
-        The boot counts as a restart if the previous node with the same id had the same nonempty storage.
+        The boot counts as a restart if the node starts with nonempty storage that equals its predecessor's.
+        The predecessor is the last node that ran with the same id.
         """
         same = (taken.node for taken in reversed(trial().taken) if taken.node.id == self.id)
         before = next(same, None)

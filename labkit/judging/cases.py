@@ -46,7 +46,7 @@ class Taken(NamedTuple):
 
 
 def last_case(taken: Sequence[Taken]) -> list[Told]:
-    """Describe the steps of the last case, except the first boot of nodes whose storage was empty."""
+    """Describe the steps of the last case. Omit a node's first boot if its storage was empty."""
     told = [step.tell() for step in taken[_case_start(taken) :][-STEPS_MAX:]]
     return [one for one in told if one.step.kind != "start" or one.step.data != ()]
 

@@ -1,6 +1,7 @@
 """Decide whether an unexpected exception in a check is caused by the check or by the learner's answer.
 
-A malformed result fails the answer, but a bug in the check must not.
+An answer that returns a malformed result fails the check. A bug in the check must not count against the
+answer.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ _CODE = (ModuleType, type, FunctionType, MethodType, BuiltinFunctionType)
 _BAD_ARGUMENTS = re.compile(
     r"\(\) (takes |missing \d|got an unexpected|got multiple|got some positional)|invalid keyword argument"
 )
-"""Matches Python's messages for a call with wrong arguments. TypeError has no field that identifies these."""
+"""Matches Python's messages for a call with wrong arguments. No field of TypeError identifies this case."""
 
 
 def own_fault(error: Exception) -> str:

@@ -1,13 +1,16 @@
 """Minimize a failing timed run by omitting faults, clients and operations that do not affect the failure.
 
 This is delta debugging (Zeller and Hildebrandt 2002) over time intervals. Each attempt runs the check's whole
-scenario again. The budget counts events, so the result does not depend on the machine, unless the handlers
-are so slow that ``CPU_S_MAX`` ends the search first.
+scenario again. The budget counts events, so the result does not depend on the machine. The exception is a
+program so slow that the search reaches ``CPU_S_MAX`` first.
 
 An omission can make even a correct program fail: the assertion "a new leader is elected" fails if the old
 leader's crash is omitted. So operations are omitted only if a safety property is violated. Faults are omitted
-in that case too, or if the run passes without any faults, or if the check declares itself *reducible*: a
-correct program passes it with any subset of the faults.
+in any of these cases:
+
+- A safety property is violated.
+- The run passes without any faults.
+- The check declares itself *reducible*: a correct program passes it with any subset of the faults.
 """
 
 from __future__ import annotations
@@ -23,7 +26,7 @@ from labkit.nodes.facts import Violation
 from labkit.runs.scripted import FAULTS, FOREVER, OPERATIONS, Injected, Omission, ScriptedSimulation
 
 EVENTS = {"public": 400_000, "small": 6_000, "hidden": 0, "soak": 0}
-"""For each check budget, the number of events (``ScriptedSimulation.cost``) to spend minimizing a failure."""
+"""The number of events (``ScriptedSimulation.cost``) to spend on minimizing a failure, by budget name."""
 
 CPU_S_MAX = 8.0
 """No attempt starts after CPU_S_MAX CPU seconds. The event budget normally lasts a third of that time."""
@@ -32,7 +35,7 @@ SETUP_EVENTS = 1_000
 """The fixed cost of starting an attempt, counted in events."""
 
 progress: ContextVar[Callable[[int], None] | None] = ContextVar("progress", default=None)
-"""A callback that is called before each attempt with the percentage of the budget used so far."""
+"""A callback that runs before each attempt. It receives the percentage of the budget used so far."""
 
 
 class Outcome(NamedTuple):

@@ -36,9 +36,11 @@ def all_orders(
     """Model-check `system`: fail if any order of events within `bounds` violates an invariant.
 
     The report lists the size of the search under the label `about`. With `stages`, the search proceeds
-    from one goal to the next. If a goal is unreachable, the report shows the text `unreached`, or the check
-    fails if `unreached` is None. The search is skipped if the nodes run in other processes, as in grading, or
-    if their states cannot be compared. Other checks must therefore cover the same property.
+    from one goal to the next. If a goal is unreachable, the report shows the text `unreached`. Pass
+    ``unreached=None`` to fail the check instead.
+
+    The search is skipped if the nodes' states cannot be compared, or if the nodes run in other processes (as
+    in grading). Other checks must therefore cover the same property.
     """
     if not isinstance(program, LocalProgram):
         return

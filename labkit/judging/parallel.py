@@ -36,8 +36,9 @@ def in_shares(
 ) -> list[Verdict]:
     """Run ``judge(*given)`` in `shares` tasks, on Ray or sequentially, and merge the verdicts on `checks`.
 
-    `classes` are the program's message classes, for decoding counterexamples. A failure stops the check in
-    its own share, and shares that start later skip the experiments after the failing one.
+    `classes` are the program's message classes, for decoding counterexamples. If a check fails in one share,
+    that share stops running the check. Shares that start later skip the check's experiments after the failing
+    one.
     """
     told: list[list[dict[str, Any]]] = [[]] * shares
     tasks = ((judge, given, (number, shares, _failing(told))) for number in range(shares))

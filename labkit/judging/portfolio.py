@@ -1,9 +1,9 @@
 """Randomized testing of whole systems: run many schedules, and shrink the first one that fails.
 
 ``scenarios`` runs one timed simulation per seed, ``walks`` runs untimed random schedules, and ``portfolio``
-combines both with model checking. All check invariants and exceptions after every event, and call `judge` at
-the end of a run. Budgets count runs and events, so verdicts never depend on the machine. A pass is evidence,
-not proof. An *experiment* is one batch of runs; a check numbers its experiments for replay.
+combines both with model checking. All three look for violations and exceptions after every event, and call
+`judge` when a run ends. Budgets count runs and events, so verdicts never depend on the machine. A pass is
+evidence, not proof. An *experiment* is one batch of runs; a check numbers its experiments for replay.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ from labkit.runs.world import World
 Share = tuple[int, int, Mapping[str, int]]
 """A partition of the seeds (see ``parallel``), as (its index, number of partitions, known failures).
 
-Known failures map a check's name to its failing experiment, so that later experiments can be skipped.
+The last item maps a check's name to its failing experiment, so that later experiments can be skipped.
 """
 
 share: ContextVar[Share] = ContextVar("share", default=(0, 1, {}))
@@ -53,7 +53,7 @@ ROUNDS = (0.025, 0.1, 0.875)
 """Each round's fraction of the budget. Short rounds come first, so that easy bugs are found quickly."""
 
 SEARCHED, WALKED, BY_PRIORITY, ON_LEADERS, SWARMED = 35, 10, 5, 20, 30
-"""Each test method's percentage of a round's events, or of the total budget for SEARCHED (model checking)."""
+"""Each test method's percentage of a round's events. SEARCHED (model checking) applies to the total."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -287,7 +287,7 @@ def _skips(current: Trial, experiment: Experiment, *, is_timed: bool = False) ->
 
 
 def _holds_with_time(violation: Violation, saved: Counterexample, world: World, pace: Pace | None) -> bool:
-    """Whether a violation from the untimed replay of a timed run shows that the check fails.
+    """Whether to fail the check on `violation`, which was found by replaying a timed run without a clock.
 
     A violation that differs from the saved one may be the same bug with a different error message. It may
     also be a false positive: the replay has no clock and ends early, but `judge` expects a complete run.

@@ -1,8 +1,8 @@
 """Model-based testing: apply random sequences of actions to one node, and compare it with a model.
 
-A unit test on a fresh node misses bugs in state that outlives a call, an operation or a term, such as a flag
-that is never cleared, a timer that is set only once, or a counter that is never reset. The approach follows
-QuickCheck (Claessen and Hughes 2000). In this module, a *question* is one action.
+A unit test on a fresh node misses bugs in state that outlives a call, an operation or a term. Examples are a
+flag that is never cleared, a timer that is set only once, and a counter that is never reset. The approach
+follows QuickCheck (Claessen and Hughes 2000). In this module, a *question* is one action.
 """
 
 from __future__ import annotations

@@ -32,8 +32,8 @@ class NotReproducible(ValueError):
 class FailingRun:
     """The run that a counterexample describes. If the code has been fixed, ``violation`` is None.
 
-    ``kind`` is "run" (timed), "schedule" (untimed) or "by hand" (a unit test). A unit test has
-    ``hand_steps``, one for each handler in the trace, in place of ``experiment``, ``run`` and ``rerun``.
+    ``kind`` is "run" (timed), "schedule" (untimed) or "by hand" (a unit test). For a unit test,
+    ``experiment``, ``run`` and ``rerun`` are None, and ``hand_steps`` records each handler call.
     ``rerun(program)`` repeats the run on another program. ``focus`` is the trace index to look at first.
     """
 
@@ -57,8 +57,8 @@ class FailingRun:
 def reproduce(check: Check | None, program: Program, example: Counterexample) -> FailingRun:
     """Repeat the run of `example` on `program`.
 
-    `check` is None for a hidden check. The run then detects only exceptions and violations of the
-    invariants in ``Node.facts``.
+    `check` is None for a hidden check. The run then detects only two kinds of failure: exceptions, and
+    violations of the invariants in ``Node.facts``.
     """
     if check is None:
         with watched():

@@ -36,8 +36,8 @@ def linearizable(
 def subjects_of(judgement: Judgement) -> tuple[Any, ...]:
     """Choose the operations and the value that the report of a linearizability violation should focus on.
 
-    The result contains up to three operations, starting with the operation that cannot be linearized, and at
-    most one string value that those operations read or wrote.
+    The result contains up to three operations, starting with the one that cannot be linearized. If those
+    operations read or wrote any nonempty strings, the result ends with one of the strings.
     """
     found = judgement.violation
     if found is None:

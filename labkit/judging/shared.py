@@ -81,7 +81,10 @@ _known: WeakKeyDictionary[LocalProgram, _Shareable] = WeakKeyDictionary()
 
 
 def _parts(prefix: str, names: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
-    """Yield (description, value) for each possibly mutable value in `names` or captured by its functions."""
+    """Yield (description, value) for each possibly mutable value in `names`.
+
+    For a function, yield the possibly mutable values of its default arguments and closure variables.
+    """
     for name, value in names.items():
         if type(value) is FunctionType:
             if value.__defaults__ or value.__kwdefaults__ or value.__closure__:

@@ -72,7 +72,7 @@ class NoLongerBroken(Exception):
 class Check:
     """A test of one property of an exercise ("9.1") or exercise group ("9.E"), created by ``checks``.
 
-    With ``runtime="cluster"``, the function gets the program's source code to run as real processes
+    With ``runtime="cluster"``, the function gets the program's source code and runs it in real processes
     (``cluster.played``). The grader skips such checks, because its verdicts must not depend on timing.
     """
 
@@ -96,7 +96,7 @@ class Check:
 class Verdict:
     """The result of a check. ``what`` says why it did not pass, and ``evidence`` lists the tests that ran.
 
-    ``drawn`` is true if a passing check used its seed. A check that passes without it passes for every seed.
+    ``drawn`` is true if a passing check used its seed. Otherwise, a pass holds for every seed.
     """
 
     check: Check

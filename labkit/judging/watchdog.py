@@ -26,7 +26,7 @@ CPU_S = 2.0
 """The CPU time limit for one call, in seconds. Correct answers take a few milliseconds."""
 
 LOOK_S, SOON_S = 0.5, 0.002
-"""The sampling period, and the delay before retrying an interrupt that was postponed, in seconds."""
+"""Two durations in seconds: the sampling period, and the delay before retrying a postponed interrupt."""
 SLEEPS = 4
 """A blocked call uses no CPU time, so it is interrupted after SLEEPS samples have found it blocked."""
 
@@ -39,7 +39,7 @@ CALLS = (handle.LocalHandle._run.__code__, LocalProgram.call.__code__)
 
 
 class NeverReturned(KeyboardInterrupt):
-    """Aborts a stuck call. As a KeyboardInterrupt, it is not caught and reported as the program's error."""
+    """Aborts a stuck call. It extends KeyboardInterrupt so that it is not caught as a program error."""
 
 
 class Stopped(KeyboardInterrupt):
@@ -111,7 +111,7 @@ def _call_of(frame: FrameType | None) -> FrameType | None:
 
 
 def _raise_on_next_line(frame: FrameType | None, call: FrameType) -> None:
-    """Raise NeverReturned again on the next executed line, after a bare ``except`` has swallowed it."""
+    """Raise NeverReturned on the next executed line, because a bare ``except`` swallowed the last one."""
 
     def trace(_frame: FrameType, event: str, _: object) -> Any:
         if event == "line":

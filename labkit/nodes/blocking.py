@@ -1,4 +1,4 @@
-"""Turn ``time.sleep`` and ``input`` in a learner's program into errors while it is being checked.
+"""During a check, turn a learner's calls to ``time.sleep`` and ``input`` into errors.
 
 A check calls a handler thousands of times, so even a short sleep would stall the check. These calls are still
 allowed in a real cluster, where a sleeping handler slows down only its own node.

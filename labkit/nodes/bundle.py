@@ -82,10 +82,10 @@ class Loaded:
             self._refuse_redefinitions(vars(self.given), sections)
 
     def _refuse_redefinitions(self, given: Mapping[str, Any], sections: Sequence[Any]) -> None:
-        """If the program redefines a given message or node class, make its answer classes raise at boot.
+        """Make the answer classes raise at boot if the program redefines a given message or node class.
 
-        Such classes are looked up by name, so the notebook, the sandbox and a cluster would use different
-        classes.
+        Such classes are looked up by name. After a redefinition, the notebook, the sandbox and a
+        cluster would resolve the same name to different classes.
         """
         answers = [self.namespace.get(name) for name in " ".join(self.exercises.values()).split()]
         classes: list[Any] = [answer for answer in answers if isinstance(answer, type)]
@@ -187,7 +187,7 @@ def is_in_file(problem: str) -> bool:
 def base(lab: str) -> types.ModuleType | None:
     """Return the module of the earlier lab `lab`.
 
-    Return None unless given code that builds on that lab is currently being loaded.
+    The module is available only while a dependent lab's given code is loading. Otherwise, return None.
     """
     return (_bases.get() or {}).get(lab)
 
@@ -270,7 +270,7 @@ def _load_section(
 
 
 def module_from(path: Path, known: Mapping[str, types.ModuleType]) -> types.ModuleType:
-    """Load the file at `path` as a uniquely named module, in which imports resolve to `known` first."""
+    """Load the file at `path` as a uniquely named module. Its imports are looked up in `known` first."""
     module = fresh_module(path.stem)
     module.__dict__["__builtins__"] = program_builtins(known) | {"print": print}
     module.__file__ = str(path)

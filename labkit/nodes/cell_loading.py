@@ -30,7 +30,7 @@ OMISSION = pattern_of(_OMISSION, quote=pattern_of(_QUOTE, cell=_SECTION, line=r"
 """A regular expression that finds a ``left_out`` message in a verdict from another process."""
 QUOTE_CHARS_MAX = 60
 CPU_S = 2.0
-"""The CPU time limit for one statement, in seconds. In the grader, it covers the entire program load."""
+"""The CPU time limit for one statement, in seconds. The grader applies it to the entire program load."""
 
 _is_optional: ContextVar[bool] = ContextVar("is_optional", default=False)
 
@@ -54,7 +54,7 @@ def refuse_while_loading() -> None:
 
 
 def left_out(cell: str, source: str, line: int, reason: str) -> str:
-    """Format the message for a statement that an answer needs but that was skipped."""
+    """Format the message for a skipped statement that an answer needs."""
     return _OMISSION.format(quote=quoted(cell, source, line), reason=f"{reason}.")
 
 
@@ -70,8 +70,8 @@ def run_statements(
 ) -> Iterator[tuple[str, dict[str, str]]]:
     """Run a cell, and yield (message, undefined names) for the statements that are skipped.
 
-    The message is "" if no answer needs the statement. The dict maps each name that stays undefined to the
-    missing name that it depends on.
+    The message is "" if no answer needs the statement. The dict maps each name that the statement would have
+    defined to the undefined name that the statement reads.
 
     An exception in an import, definition or assignment ends the cell. Any other statement that raises
     is undone and left out.

@@ -209,7 +209,7 @@ class Counterexample:
 
     @property
     def summary(self) -> list[tuple[str, str]]:
-        """A timed run's (label, text) rows: minimization, faults, last progress and final state."""
+        """The (label, text) rows of a timed run: minimization, faults, last progress and final state."""
         known = self.setup.get("summary")
         if not isinstance(known, dict):
             return []

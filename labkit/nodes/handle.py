@@ -39,11 +39,11 @@ _PYTHON = map(sysconfig.get_path, ("stdlib", "platstdlib", "purelib", "platlib")
 NOT_THEIRS = (*KIT, *_PYTHON, "<string>", "<frozen")
 """File name prefixes of traceback frames that are not in the learner's code."""
 GIVEN = "given.py"
-"""The traceback file name of the code that a lab provides. Further files are named ``given_*.py``."""
+"""The file name that tracebacks show for a lab's provided code. Further files are named ``given_*.py``."""
 LINES_MAX = 3
 _FRAME = "(?m)^" + pattern_of(FRAME, file="(?P<file>.+)", line=r"(?P<line>\d+)", function="[^:]*")
 _ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=>)")
-"""Matches the memory address in a repr. It is removed so that a counterexample's hash is reproducible."""
+"""Matches the memory address in a repr. Removing addresses makes a counterexample's hash reproducible."""
 
 
 class Handle(Protocol):
@@ -164,7 +164,7 @@ def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", *
 
 @lru_cache(maxsize=1)  # all nodes of a run have the same seed
 def hashed(seed: str) -> str:
-    """Hash a run's seed before nodes see it, so that they cannot predict the network's random choices.
+    """Hash a run's seed before nodes see it, so that no node can predict the network's random choices.
 
     This is idempotent, so an already hashed seed can be passed to another process.
     """

@@ -1,7 +1,7 @@
 """Histories: the client operations of a run, each with an invocation and possibly a response.
 
-A history is the only input of the checkers in ``labkit.consistency``. Events are ordered by when they were
-recorded, never by timestamp, so even two events at the same virtual time have an order.
+A history is the only input of the checkers in ``labkit.consistency``. Events are ordered by their position in
+the history, never by timestamp. As a result, even two events at the same virtual time have an order.
 
 An operation has one of three outcomes, named as in Jepsen:
 
@@ -73,7 +73,7 @@ class History:
     """The client operations of one run, in order of invocation.
 
     An operation ends as ``ok``, ``fail`` or ``info`` (outcome unknown), as in Jepsen. A process has one
-    operation in flight at a time, and an ``info`` operation stays open forever, so its client continues
+    operation in flight at a time. An ``info`` operation stays open forever, so its client continues
     as a new process.
     """
 

@@ -1,8 +1,8 @@
 """Static analysis of node classes for nondeterminism and shared state.
 
-Real clocks, unseeded randomness, threads, sockets and set iteration make runs with the same seed differ.
-Globals and mutable class attributes share state between nodes, which real nodes cannot do. Only definite
-problems are reported. The model checker (``runs.states``) finds others by running transitions twice.
+Two runs with the same seed can differ if a node uses real clocks, unseeded randomness, threads, sockets or
+set iteration. Globals and mutable class attributes let simulated nodes share memory, unlike real nodes. Only
+definite problems are reported. The model checker (``runs.states``) finds others by running transitions twice.
 """
 
 from __future__ import annotations
