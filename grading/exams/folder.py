@@ -68,7 +68,8 @@ def write(
 ) -> int:
     """Write the pages that are new or have changed, and return the number of pages written.
 
-    Changing an existing page requires `force`, which also deletes the versions that are not in `pages`.
+    Changing an existing page requires `force`. With `force`, existing exam versions and answer keys are also
+    deleted unless they are in `pages`.
     """
     found = [*folder.glob("exam-[A-Z].html"), *folder.glob("keys/key-[A-Z].html")]
     existing = {path.relative_to(folder).as_posix(): path.read_bytes() for path in sorted(found)}

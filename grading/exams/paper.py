@@ -1,4 +1,4 @@
-"""Plan an exam, and draw the questions of each version with seeds from the course's secret."""
+"""Plan an exam, and draw each version's questions. The random seeds derive from the course's secret."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from labkit.notebook.lab import CourseError
 from labkit.notebook.question_format import Question
 
 WORKING_PERCENT = 90
-"""The percentage of exam time available for questions. The rest is for reading instructions and review."""
+"""The percentage of exam time available for questions. The rest is for review and reading instructions."""
 MAX_PER_KIND = 2
 MAX_DRAWS = 500
 """How many seeds to try for one question before concluding that its kind has no unused instance."""
@@ -38,7 +38,7 @@ class Version:
 
     @property
     def code(self) -> str:
-        """A hash of the questions. It is printed on the exam and its key, to show that they match."""
+        """A hash of the questions, printed on both the exam and its answer key so the two can be paired."""
         fingerprints = " ".join(question.fingerprint for question in self.questions)
         return hashlib.sha256(fingerprints.encode()).hexdigest()[:6]
 

@@ -13,7 +13,7 @@ from labkit.notebook.lab import CourseError
 GROUP = "labkit-students"
 """Only members of this Unix group can log in."""
 NAME = re.compile(r"[a-z_][a-z0-9_.-]{0,31}")
-"""Matches a valid user name. It must be lowercase, because JupyterHub lowercases names at login."""
+"""Matches a valid user name. Names must be lowercase, because JupyterHub lowercases them at login."""
 FIRST_UID, NOBODY = 1000, 65534
 """Accounts with a lower uid than FIRST_UID belong to the system."""
 LETTERS = "abcdefghijkmnpqrstuvwxyz23456789"

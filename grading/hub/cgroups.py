@@ -5,7 +5,7 @@ All cgroups are created below the cgroup in which the hub was started:
     labkit-hub/                 the hub itself (v2 only, where an inner cgroup cannot contain processes)
     labkit-ID/student-NAME/     one student's server and everything that it starts
 
-Sibling cgroups have equal CPU weights by default, so creating them is enough for a fair share.
+Sibling cgroups have equal CPU weights by default, so students share the CPU fairly without further setup.
 
 Sources: admin-guide/cgroup-v2.rst and cgroup-v1/memory.rst in the Linux documentation, and systemd's
 CGROUP_DELEGATION.md. This file runs as root, and imports only the standard library.
@@ -110,7 +110,7 @@ def oom_counter(folder: Path) -> Path:
 
 
 def remove(group: Cgroups) -> None:
-    """Remove the cgroup and its descendants. Linux keeps those that still contain a process."""
+    """Remove the cgroup and its descendants. Any cgroup that still contains a process is left in place."""
     for top in dict.fromkeys(group.values()):
         for folder, _, _ in os.walk(top, topdown=False):
             with suppress(OSError):
@@ -127,7 +127,7 @@ def _create(group: Cgroups) -> None:
 def _move_to_leaf(own: Path) -> None:
     """Move this process from the cgroup `own` into a child cgroup.
 
-    With v2, a non-root cgroup can enable controllers for its children only if it contains no processes.
+    With v2, a non-root cgroup must contain no processes before it can enable controllers for its children.
     """
     is_root = not (own / "cgroup.type").exists()
     if not is_root and set((own / "cgroup.procs").read_text().split()) != {str(os.getpid())}:

@@ -234,7 +234,7 @@ def _require_free_port(ip: str, port: int) -> None:
 
 
 def _lock(state: Path) -> None:
-    """Hold a lock until the hub exits, so that its environment is never replaced while it runs."""
+    """Hold a lock until the hub exits, so that a running hub's Python environment is never replaced."""
     import fcntl
 
     descriptor = os.open(state / "lock", os.O_CREAT | os.O_RDWR, 0o600)

@@ -22,7 +22,7 @@ HERE = Path(__file__).parent
 PACKAGES = ("jupyterhub", "jupyterhub-idle-culler")
 PROXY, PROXY_VERSION, NODE_MIN = "configurable-http-proxy", "5.3.0", 20
 COPIED = ("jupyterhub_config.py", "namespaces.py", "limits.py", "cgroups.py")
-"""The files copied into the installation: JupyterHub's configuration, then the modules that it needs."""
+"""The files copied into the installation: JupyterHub's configuration file, then its helper modules."""
 EXTRAS = "[databases]"
 """The labkit extras to install. Lab 22b needs database clients, and students cannot install packages."""
 
@@ -75,7 +75,7 @@ def check_private_course(hints: HintPolicy) -> None:
 
 
 def create_folders(layout: Layout) -> None:
-    """Create the prefix, after checking that students can read it and that only root can change it."""
+    """Create the installation folder, after checking that students can read it and only root can write."""
     prefix = layout.prefix
     if any(prefix.is_relative_to(folder) for folder in PRIVATE_FOLDERS):
         raise CourseError(

@@ -63,11 +63,11 @@ class NamespaceSpawner(LocalProcessSpawner):
             raise HTTPError(403, "Your account no longer has access to this hub. Ask your instructor.")
 
     def get_env(self) -> dict[str, str]:
-        """Add LABKIT_CGROUPS to the environment. limits.py reads it, along with MEM_LIMIT and CPU_LIMIT."""
+        """Add the environment variable LABKIT_CGROUPS, which limits.py uses with MEM_LIMIT and CPU_LIMIT."""
         return {**super().get_env(), "LABKIT_CGROUPS": json.dumps(OPTIONS["cgroups"])}
 
     def make_preexec_fn(self, name: str) -> None:
-        """Return None: namespaces.py switches to the user after it has created the namespaces."""
+        """Return None: namespaces.py switches to the user after creating the namespaces."""
 
     def get_state(self) -> dict[str, Any]:
         """Return the state to persist, without the server's pid.
@@ -133,7 +133,7 @@ c.JupyterHub.services = [
         "command": [
             *(*WITH_THE_HUB, sys.executable, "-I", "-m", "jupyterhub_idle_culler"),
             *(f"--timeout={idle_s}", f"--cull-every={activity_s}"),
-            # Also limit a server's age, because a cluster that was left running can keep it from going idle.
+            # Also limit a server's age: a server may never become idle if a student leaves a cluster running.
             f"--max-age={max(idle_s, 24 * 3600)}",
         ],
     }

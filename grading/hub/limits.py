@@ -20,12 +20,12 @@ POLL_S = 0.25
 SERVER_OOM_SCORE, CHILD_OOM_SCORE = 500, 1000
 """The ``oom_score_adj`` values of a student's server and of the processes that it starts.
 
-The out-of-memory (OOM) killer picks the process with the highest score, which is the process's memory use
+The out-of-memory (OOM) killer picks the process with the highest score. A process's score is its memory use
 plus ``oom_score_adj / 1000`` times the memory limit. The hub's adjustment is 0, so the hub is killed last. A
-server is picked only if its memory use exceeds that of each child process by half the limit.
+server is picked only if its memory use exceeds every child process's use by at least half the limit.
 """
 NICENESS = 5
-"""The nice increment that gives students' processes a lower priority than the hub if no CPU cgroup exists."""
+"""The nice increment used if there is no CPU cgroup. It gives the hub priority over students' processes."""
 OOM_COUNTER = Path("/dev/shm/labkit-oom-kills")
 """The file that counts OOM kills if there is no memory cgroup. It uses the format of memory.events."""
 

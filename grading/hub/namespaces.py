@@ -1,9 +1,9 @@
 """``namespaces.py USER COMMAND...``: as root, run a student's server in its own namespaces.
 
-In a PID namespace the server sees only its own processes, and when the namespace's first process
+In a PID namespace, the server sees only its own processes. When the namespace's first process
 exits, the kernel kills all the others, even daemons (pid_namespaces(7)). The temporary folders are
 tmpfs mounts in a mount namespace, so they disappear with the last process. No clean-up code has to run,
-and SIGKILL leaves nothing behind either.
+so even SIGKILL leaves nothing behind.
 
     hub -> supervisor (root) -> init (root, PID 1) -> server (the student)
 
@@ -74,7 +74,7 @@ def _become(user: pwd.struct_passwd, command: Sequence[str], limits: Limits) -> 
     os.setgid(user.pw_gid)
     os.setuid(user.pw_uid)
     os.umask(0o077)
-    # Start even if the home directory is missing, so that the server can report that to the student.
+    # Start the server even without a home directory, so that the server can report the problem.
     with suppress(OSError):
         os.chdir(user.pw_dir)
     os.execv(command[0], list(command))

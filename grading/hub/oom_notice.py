@@ -23,9 +23,11 @@ Look for a loop or a data structure that grows without bound.
 Free memory with Kernel > Shut Down All Kernels, then run the notebook again from the top."""
 
 _reported: dict[str, int] = {}
-"""Maps each kernel ID to the out-of-memory kill count at the kernel's first connection or last notice.
+"""Maps each kernel ID to the number of out-of-memory kills that need no further notice.
 
-This is module state because reloading the page creates a new Connection.
+The count is recorded at the first connection to the kernel, and updated after each notice.
+
+The dictionary is global because reloading the page creates a new Connection.
 """
 
 

@@ -19,7 +19,7 @@ from grading.lms.student_folders import StudentFolders
 from grading.lms.uploads import listed
 
 STABLE_KINDS = ("student", "id", "login", "email", "name")
-"""A new student folder is named after the first of these identifiers that is unique in the roster."""
+"""Identifier kinds, in order of preference for naming a student's folder. Only a unique value is used."""
 
 
 @dataclass
@@ -30,7 +30,7 @@ class Author:
     origin: Origin
     assignment: str
     group: Author | None = None
-    """If this author is a member of a group, the Author under whose name the group submitted."""
+    """The Author that represents this student's group, or None for an individual submission."""
     row: int | None = None
     folder: str = ""
     problem: str = ""
@@ -103,7 +103,7 @@ class ClassList:
         return "" if is_expected else f"this student is not in {name}"
 
     def _separate(self, authors: Sequence[Author]) -> None:
-        """Unassign a roster row from any two authors who both matched it but have conflicting identifiers.
+        """Discard both matches if two authors with conflicting identifiers matched the same roster row.
 
         The matches are kept if the row lists both identifiers, such as a student's two email addresses.
         """
@@ -122,7 +122,7 @@ class ClassList:
     def _adopt(self, author: Author, at: int, earlier: Sequence[tuple[str, Origin]]) -> None:
         """Copy the identifiers of roster row `at` to the author, and choose the author's folder name.
 
-        `earlier` lists the existing student folders that match this row. One of them is reused if possible.
+        `earlier` lists the existing student folders that match this row. If possible, one folder is reused.
         """
         row, person, origin = self._roster.rows[at], self._roster.people[at].without("moodle"), author.origin
         own = [] if author.group else [("name", author.student), ("name", origin.name)]

@@ -1,8 +1,8 @@
 """Copy the notebooks of a download to ``STUDENT/LAB/``, the layout that ``grade`` reads.
 
 A download is a class's submissions, usually exported from a learning management system (LMS). An upload is
-one file in it, and an ``Origin`` holds a submission's metadata. The optional times file (``--times``) lists
-each student's submission time.
+one file in a download, and an ``Origin`` holds a submission's metadata. The optional times file (``--times``)
+lists each student's submission time.
 """
 
 from __future__ import annotations
@@ -250,8 +250,8 @@ def _warn_if_ambiguous(choices: Sequence[Choice], listings: Mapping[str, Listed]
     """Add a warning to each submission whose version or time is ambiguous.
 
     The version is ambiguous if several downloads contain the submission and nothing shows which is newest.
-    The time is ambiguous if the student submitted several labs, because the times file has one time per
-    student.
+    The times file has only one time per student, so that time is ambiguous if the student submitted several
+    labs.
     """
     copies = Counter((one.latest.student, one.lab.id) for one in choices if one.used)
     labs = Counter(student for student, _ in copies)
@@ -268,8 +268,8 @@ def _warn_if_ambiguous(choices: Sequence[Choice], listings: Mapping[str, Listed]
 def _only_lab(uploads: Sequence[Upload], labs: Mapping[str, CourseLab]) -> str:
     """Return the lab that an LMS download is for, or "" if it cannot be inferred.
 
-    Raises CourseError if the download contains notebooks from several labs. Collecting all of them would let
-    a notebook that was uploaded by mistake replace the student's real submission for an earlier lab.
+    Raises CourseError if the download contains notebooks from several labs. Without this check, a student who
+    uploaded an earlier lab's notebook by mistake would overwrite their real submission for that lab.
     """
     submitted = {id(one.file): one for one in uploads if one.origin.service and content(one).lab in labs}
     chosen = [one for one in submitted.values() if not is_in_course_copy(one)] or submitted.values()

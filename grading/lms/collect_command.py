@@ -99,7 +99,7 @@ def _collect(given: argparse.Namespace) -> int:
 def _opened(
     sources: Sequence[Path], target: Path, stack: ExitStack
 ) -> Iterator[tuple[Path | None, Download]]:
-    """Open the sources, and yield (path, download) for each folder or class archive.
+    """Open the sources, and yield (path, download) for each folder or archive of a class's submissions.
 
     Sources that are individual files are combined into one download, which comes first and has the path None.
     """

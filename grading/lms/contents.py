@@ -29,7 +29,7 @@ from labkit.notebook.project_file import FILE_BYTES_MAX, may_be_program
 ARCHIVE_BYTES_MAX = 200_000_000
 ARCHIVE_FILES_MAX = 5_000
 ARCHIVE_DEPTH_MAX = 3
-"""Limits on each archive inside a download, including the archives nested in it."""
+"""Limits on each archive inside a download. Nested archives count towards the outer archive's limits."""
 START_BYTES = 1024
 DECOMPRESSORS: dict[bytes, Callable[..., Any]] = {
     b"\x1f\x8b": gzip.open,
@@ -42,7 +42,7 @@ DAMAGE = (zipfile.BadZipFile, tarfile.TarError, zlib.error, lzma.LZMAError, EOFE
 
 
 class _OverLimit(Exception):
-    """An archive exceeds a limit, so all of it is rejected. A ValueError rejects only one member."""
+    """Rejects a whole archive for exceeding a limit. In contrast, a ValueError rejects only one member."""
 
 
 class Examiner:

@@ -1,6 +1,6 @@
-"""Move a staged submission into the student's folder, backing up any older submission that it replaces.
+"""Move a staged submission into the student's folder, and back up the previous submission, if any.
 
-A staged submission has been assembled in a temporary folder. Its ``Origin`` holds its metadata and warnings.
+A staged submission has been assembled in a temporary folder. An ``Origin`` holds its metadata and warnings.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ class Delivery:
         return read_submission(Location("", self.lab.name, self.lab.id, folder), self.lab)
 
     def _keep_other_notebooks(self, old: Submission) -> None:
-        """Carry over the notebooks of the `old` submission that the student did not resubmit."""
+        """Copy each notebook from the `old` submission, unless the student has resubmitted that notebook."""
         present = {one.number for one in self._read(self.staged).notebooks}
         kept = [one.path for one in old.notebooks if one.number not in present]
         for path in kept:
@@ -100,8 +100,8 @@ class Delivery:
     def _inherit(self, old: Submission, is_same: bool) -> None:
         """Copy the student's identifiers from the `old` submission to the staged one.
 
-        If the staged submission has no reliable time, also copy the old time, provided that the answers are
-        unchanged (`is_same`) or that this is an instructor's correction.
+        A staged submission without a reliable time also inherits the old time in two cases: the answers are
+        unchanged (`is_same`), or the submission is an instructor's correction.
         """
         new, before = self._read(self.staged), old.origin
         history = "" if self.is_correction else before.history_notes if is_same else self._compared(old, new)

@@ -1,6 +1,6 @@
 """List the files in a download of submissions, which is a zip archive or a folder.
 
-Archive members are read into memory and never extracted to their stored paths, which prevents path traversal.
+To prevent path traversal, archive members are read into memory, never extracted to their stored paths.
 """
 
 from __future__ import annotations
@@ -181,8 +181,8 @@ def _courses(folder: Path, depth: int = COURSE_DEPTH_MAX) -> list[Path]:
 def _looks_like_home(folder: Path, courses: list[Path]) -> bool:
     """Return True if the folder looks like one user's home directory.
 
-    The folder must contain exactly one copy of the course, or a copy must be its direct child. Several copies
-    at deeper levels suggest that the folder holds the work of a whole class.
+    A folder qualifies if it contains exactly one copy of the course, or has a copy as a direct child. Several
+    copies at deeper levels suggest that the folder holds the work of a whole class.
     """
     return len(courses) == 1 or _is_directly_in((folder, courses))
 

@@ -1,4 +1,7 @@
-"""Shared grade export logic: match records to gradebook rows, and report changed or omitted grades."""
+"""Match grade records to gradebook rows, and report changed or omitted grades.
+
+A record holds one student's results for one lab. The gradebook comes from a learning management system (LMS).
+"""
 
 from __future__ import annotations
 
@@ -44,8 +47,8 @@ class Export:
     def without_roster(self, records: Sequence[Record]) -> list[Record]:
         """Return the records to export in a format that has no roster.
 
-        Manually awarded points for a student with no submission cannot be exported without a roster. They are
-        reported in `problems`.
+        A student with no submission may still have manually awarded points. Exporting those points requires a
+        roster, so they are reported in `problems` instead.
         """
         for record in self._manual(records):
             self.problems.append(
@@ -55,7 +58,7 @@ class Export:
         return self.usable(records)
 
     def match(self, records: Sequence[Record], roster: Roster) -> dict[int, Record]:
-        """Map roster row indexes to one lab's records, omitting records with neither grade nor comment."""
+        """Map roster row indexes to one lab's records. Only records with a grade or comment are included."""
         candidates: dict[int, list[Record]] = {}
         matches = match_class(records, roster)
         for record in self.usable(records):

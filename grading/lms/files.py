@@ -22,7 +22,7 @@ class Content:
     exercises: frozenset[str] = frozenset()
     """The notebook's exercise IDs. Two files that share an exercise ID are copies of the same notebook."""
     problem: str = ""
-    """The reason why a file that looks like a notebook or an archive cannot be used."""
+    """Why the file is unusable. This is set if an apparent notebook or archive cannot be read."""
     program: Path | None = None
     """The path of a temporary copy, if the file is a Python file that may be a project's program."""
 
@@ -43,7 +43,7 @@ class File:
     """A warning that `changed` may record when the file was copied, not when the student last saved it."""
     content: Content | None = None
     outer: File | None = None
-    """The top-level archive that contains this file, or else the file itself. Set together with `content`."""
+    """The top-level archive containing this file, or else the file itself. None until `content` is set."""
 
     @property
     def path(self) -> str:
@@ -73,7 +73,7 @@ class Download:
 
 
 def member(name: str, read: Callable[..., bytes]) -> File | None:
-    """Return the File for an archive member, or None if it is ignored.
+    """Return the File for an archive member, or None if the member is ignored.
 
     If the member's path is absolute or contains "..", the File's `read` raises ValueError.
     """

@@ -100,7 +100,7 @@ def nbgrader(records: Sequence[Record], export: Export | None = None) -> Export:
 
 
 def _canvas_grade(text: str) -> str:
-    """Rewrite an existing grade with a decimal point, as a comma-separated file requires."""
+    """Convert an existing grade's decimal comma to a decimal point, as a comma-separated file requires."""
     value = number(text)
     return text if value is None else f"{value:.12g}"
 
@@ -165,8 +165,8 @@ def _canvas_column(table: Table, lab: str, heading: str) -> int | None:
 def _moodle_grade_column(table: Table) -> int:
     """Find the grade column, by its English heading or else by position.
 
-    In every language, the grade column directly precedes the maximum grade column, which contains the same
-    number in every row.
+    In every language, the grade column directly precedes the maximum grade column. The maximum is
+    recognizable because it is the same number in every row.
     """
     if (column := table.column("Grade")) is not None:
         return column

@@ -61,7 +61,7 @@ def attribute(
 
 
 def _without_shared_ids(uploads: Sequence[Upload]) -> list[Upload]:
-    """Discard a parsed user ID if it occurs with several names, since it cannot be a real ID.
+    """Discard any parsed user ID that occurs with several names. A real ID belongs to only one person.
 
     For example, ``ada_1_2027_a`` and ``ben_1_2027_a`` both look like Canvas file names with the user ID 1.
     """

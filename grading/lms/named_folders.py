@@ -101,7 +101,7 @@ class NamedFolders:
     def _named_children(self, files: Sequence[File], depth: int) -> dict[str, list[File]]:
         """Group a folder's notebooks by the first path component below that folder.
 
-        Keep only names that could identify a different person than the folder's own name does.
+        Keep a component only if it could name a person who is not already identified by the folder's name.
         """
         children: dict[str, list[File]] = {}
         folder = files[0].parts[depth]
@@ -147,8 +147,8 @@ class NamedFolders:
 def _has_one_named_subfolder(files: Sequence[File], depth: int, children: Iterable[list[File]]) -> bool:
     """Return True if all notebooks are in one subfolder that could be named after a person.
 
-    The outer folder may then be a section with a single student. A copy of the course, an archive or a folder
-    inside an archive does not count as such a subfolder, because students name those freely.
+    The outer folder may then be a section with a single student. Course copies, archives and folders inside
+    archives do not count, because students can give them any name.
     """
     count = sum(file.is_notebook for file in files)
     paths = [file.parts[depth:] for own in children if len(own) == count for file in own]

@@ -35,9 +35,9 @@ IDS = tuple(heading for headings in ID_COLUMNS.values() for heading in headings)
 ALIASES = ("Aliases", "Alias")
 GROUPS = ("Group", "Group name", "Team")
 NOT_STUDENTS = ("pointspossible", "studenttest", "teststudent")
-"""The normalized names of the rows in a Canvas gradebook that are not real students."""
+"""The normalized names of a Canvas gradebook's non-student rows."""
 PARTICIPANT = re.compile(r"[^\d@]+?(\d+)")
-"""Matches a Moodle identifier such as "Participant 657742". The word depends on the site's language."""
+"""Matches a Moodle identifier such as "Participant 657742". The prefix depends on the site's language."""
 
 
 class Roster:
@@ -93,7 +93,7 @@ class Roster:
         return match([Person.submitting(student, origin) for student, origin in students], rows)
 
     def find(self, student: str, origin: Origin) -> list[list[str]]:
-        """Return the candidate rows for one student. Unlike `match`, this ignores competing students."""
+        """Return the candidate rows for one student. Unlike `match`, ignore other students' matches."""
         (found,) = self.match([(student, origin)])
         return [self.rows[at] for at in found.rows]
 

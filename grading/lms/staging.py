@@ -98,7 +98,7 @@ class Chooser:
         return choices
 
     def _started(self, by_lab: dict[str, list[Upload]]) -> dict[str, list[Upload]]:
-        """Drop the labs that the student has not started, in case they uploaded the whole course folder."""
+        """Drop unstarted labs, which are present when a student uploads the whole course folder."""
         started = {
             id: uploads
             for id, uploads in by_lab.items()
@@ -153,8 +153,7 @@ class Chooser:
     def _add_programs(self, choice: Choice, programs: Sequence[Upload]) -> None:
         """Add the Python files from the latest attempt that includes Python files.
 
-        If those files are newer than the notebook and the notebook contains no answers, they determine the
-        submission time.
+        Those files determine the submission time if the notebook is older and contains no answers.
         """
         if not programs:
             return

@@ -37,8 +37,8 @@ class StudentFolders:
     def origin(self, student: str, assignment: str) -> Origin:
         """Return the metadata of the student's submission for `assignment`.
 
-        If there is no such submission, use another of the student's submissions, but drop its Moodle
-        participant number, which is valid for only one assignment.
+        If there is no such submission, use another of the student's submissions. In that case, drop the
+        Moodle participant number, which is valid for only one assignment.
         """
         own = self.origins[student]
         origin = own.get(assignment) or max(own.values(), key=lambda one: bool(one.service))
@@ -49,13 +49,13 @@ class StudentFolders:
         return bool(self._everyone.find(text)) and not self._everyone.is_guess(text)
 
     def named(self, text: str) -> str:
-        """Return the folder for a name that the instructor typed. Raises CourseError if it is ambiguous."""
+        """Return the folder for a name typed by the instructor. An ambiguous name raises CourseError."""
         return one_student(self._everyone, text) if self.is_known(text) else safe_name(text)
 
     def of(self, student: str, origin: Origin, assignment: str) -> str:
         """Return the name of the student folder for a submission.
 
-        Raises ValueError if the submission has no ID and its name resembles that of an existing student.
+        Raises ValueError if the submission has no ID and the submitter's name resembles a known student's.
         """
         name, person = safe_name(student), Person.submitting(student, origin)
         # Compare normalized names, because macOS may store accented letters in decomposed form (NFD).
@@ -100,7 +100,7 @@ class StudentFolders:
 
 
 def safe_name(text: str) -> str:
-    """Sanitize `text` for use as a file name. If it has to change, append a digest to keep it unique.
+    """Sanitize `text` for use as a file name. A name that was changed gets a hash suffix for uniqueness.
 
     >>> safe_name("Zoë O'Neill"), safe_name("../x")
     ("Zoë O'Neill", '_._x-f646b57e')

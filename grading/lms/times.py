@@ -60,7 +60,7 @@ def read_times(path: Path) -> Roster:
 
 
 def look_up(times: Roster, students: Mapping[str, Origin]) -> tuple[dict[str, Listed], list[str]]:
-    """Return each student's entry in the times file, and the names in rows that match no student."""
+    """Return each student's entry in the times file, and the names from the unmatched rows."""
     column, name = times.table.require(*TIME_COLUMNS), times.table.name
     found, used = {}, []
     for student, match in zip(students, times.match(students.items()), strict=True):
@@ -87,7 +87,7 @@ def contradict(one: str, other: str, zone: tzinfo | None) -> bool:
 
 
 def _submissions(text: str) -> Iterator[Any]:
-    """Yield the submissions in `text`, which holds one JSON list per Canvas page of up to 100 entries."""
+    """Yield the submissions in `text`, which holds one JSON list per Canvas page (up to 100 entries)."""
     decoder = json.JSONDecoder()
     while text := BETWEEN_PAGES.sub("", text, count=1):
         page, end = decoder.raw_decode(text)

@@ -49,7 +49,7 @@ class LabNotebook(CourseNotebook):
         self.addfinalizer(self._open.close)
         self._folder = self._open.enter_context(course_copy(self.lab, name))
         hide_installed_solutions(self._folder)
-        # Write the project's embedded program to its file. The byte order mark (BOM) makes labkit read the
+        # Extract the project's program from the notebook. The byte order mark (BOM) makes labkit read the
         # file as UTF-8 even if the program declares another encoding.
         if self.lab.project and (text := embedded_in(self.cells)):
             (self._folder / self.lab.project.file).write_text(text, encoding="utf-8-sig", errors="replace")
@@ -95,7 +95,7 @@ def collector(path: Path, parent: pytest.Collector, course: Path) -> pytest.File
 
 
 def _recording_of_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
-    """Return code that registers a project's program cells with labkit, to be prepended to check cells.
+    """Return code to prepend to check cells. The code registers a project's program cells with labkit.
 
     The check then sees the whole program, including cells that have not run yet. The result is "" if the
     program is in a file or has not been written.

@@ -28,7 +28,7 @@ from labkit.notebook.question_format import Question
 class Kind:
     """A question template, whose instances all have the same subquestions and points.
 
-    `sample` generates a random instance. If it returns None, the instance was rejected and `sample` is called
+    `sample` generates a random instance. It may reject the instance by returning None, and is then called
     again. `minutes` is the estimated time needed to answer one instance.
     """
 

@@ -48,10 +48,12 @@ class Execution:
         return self.cut(self.vectors[event])
 
     def crossing(self, counts: tuple[int, ...], *, backward: bool) -> list[int]:
-        """Return the indexes of the messages that cross a cut, given as an event count per process.
+        """Return the indexes of the messages that cross a cut.
 
-        By default, these are the messages sent inside the cut and received outside it. If `backward` is true,
-        they are the messages sent outside the cut and received inside it.
+        `counts` defines the cut: it gives the number of included events for each process.
+
+        If `backward` is false, select the messages sent inside the cut and received outside it. Otherwise,
+        select the messages sent outside the cut and received inside it.
         """
         inside = self.cut(counts)
         ends = [(send in inside, receive in inside) for send, receive in self.messages]

@@ -44,7 +44,7 @@ class Draw:
 
 
 class Draft(NamedTuple):
-    """A generated question's content. A generator returns None instead to reject the sampled instance."""
+    """A generated question's content. To reject a sampled instance, a generator returns None instead."""
 
     body: list[str | Table | Figure]
     parts: list[Part]

@@ -72,7 +72,7 @@ class Analysis:
         return ()
 
     def overwritten(self, edges: Edges) -> list[tuple[int, int]]:
-        """Return the (read, write) pairs in which, under `edges`, the write overwrites the value read."""
+        """Return each (read, write) pair where `edges` forces the write to overwrite the read's value."""
         return [(r, w) for r, w in self.rivals if r not in self.source or _path(edges, self.source[r], w)]
 
     def contradiction(self, edges: Edges) -> list[str]:
@@ -103,8 +103,8 @@ class Analysis:
     def classify(self) -> tuple[str, tuple[int, ...]]:
         """Return the strongest model that the history satisfies, and a witness.
 
-        The witness is a valid total order for "linearizable" and "sequential", () for "causal", and otherwise
-        a (read, write) pair that violates causality.
+        For "linearizable" and "sequential", the witness is a valid total order. For "causal", it is (). If no
+        model holds, it is a (read, write) pair that violates causality.
         """
         if order := self.order(self.real_time | self.causal):
             return "linearizable", order
@@ -159,7 +159,7 @@ def _operations(draw: Draw) -> list[dict[str, Any]]:
     for value, op in enumerate(writes, 1):
         op["value"] = value
     for op in ops:
-        # A read sees only writes that start before it ends, which also keeps the causal order acyclic.
+        # A write is visible only if it starts before the read ends. This rule also prevents causal cycles.
         if op["f"] == "read":
             visible = [w["value"] for w in writes if w["key"] == op["key"] and w["start"] < op["end"]]
             op["value"] = draw.pick([0, *visible])

@@ -80,7 +80,7 @@ def swim_updates(draw: Draw) -> Draft | None:
 
 @dataclass
 class ViewService:
-    """The view service of lab 04. `lost` holds the view's members that have crashed since they joined it."""
+    """The view service of lab 04. `lost` lists the servers that crashed after joining the current view."""
 
     primary: str
     backup: str | None

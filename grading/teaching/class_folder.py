@@ -1,4 +1,4 @@
-"""Create a class's settings file and the secret from which its grading seeds are derived."""
+"""Create a class's settings file and the secret used to derive the random seeds for grading."""
 
 from __future__ import annotations
 

@@ -97,7 +97,7 @@ def display_names(records: Sequence[Record], roster: Roster | None) -> dict[str,
 
 
 def _own_name(record: Record) -> str:
-    """Return the name from the submission, or the folder name if Canvas removed the name's spaces."""
+    """Return the submitter's name. If it is missing or Canvas removed its spaces, use the folder name."""
     origin = record.get("origin", {})
     name: str = origin.get("name", "")
     is_squashed = origin.get("service") == "canvas" and " " not in name

@@ -22,7 +22,7 @@ from labkit.notebook.course_folder import HANDOUT, lab_folders
 from labkit.notebook.lab import CourseError, files_of
 
 FIRST_LAB = "00"
-"""Every handout includes this lab, because it has no exercises and the start page begins with it."""
+"""The lab that every handout includes. It has no exercises and comes first on the start page."""
 PARTIAL_TEXT = "*Your instructor releases the labs week by week. Those without a link come later.*"
 MARKER_TEXT = "This course comes from an instructor's handout, and only a newer handout updates it.\n"
 
@@ -74,7 +74,7 @@ def hand_out(
             raise CourseError(f"The handout cannot be written to {folder}: {error.strerror}") from error
     yield from about_hints
     yield from _solved_notebooks(chosen, folder)
-    # An earlier release may have copied these excluded files, and ``update`` never deletes notebooks.
+    # An older grader may have copied these excluded files, and ``update`` never deletes notebooks.
     for name in strays:
         if (folder / name).exists():
             yield f"Warning: {folder / name} is still in the handout. Delete it unless students need it."
@@ -211,7 +211,7 @@ def _stage(
 
 
 def _solved_notebooks(labs: Mapping[str, CourseLab], folder: Path) -> Iterator[str]:
-    """Yield a warning for each notebook in the handout that contains answers.
+    """Yield a warning for each handout notebook that contains answers.
 
     An update preserves edits, so answers that the instructor typed into the handout would reach the students.
     """

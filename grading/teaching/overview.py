@@ -19,7 +19,7 @@ from labkit.figures.theme import NODE_COLOURS
 from labkit.figures.vega import enable
 
 PAGES = "overview_pages"
-"""The folder for the feedback pages that the overview links to. It is a sibling of overview.html."""
+"""The folder, next to overview.html, that holds the feedback pages linked from the overview."""
 CHECKS_SHOWN = 10
 BINS = 10
 NOT_ATTEMPTED = ("unwritten", "waits")
