@@ -1,8 +1,8 @@
 """A brute-force linearizability checker, the test oracle for the kit's checkers.
 
 It is deliberately simple and slow: it tries every order without memoization, and prunes only prefixes that
-are already illegal. This module also generates small random histories, both valid and invalid, that include
-operations without a response.
+are already illegal. This module also generates small random histories, both valid and invalid. Some of their
+operations have no response.
 """
 
 from __future__ import annotations
@@ -83,8 +83,8 @@ def small_history(
     """Generate a history by running clients on a random schedule, with occasional injected errors.
 
     Each operation takes effect at one instant between its invocation and its response. An operation without a
-    response may never take effect. There are two kinds of error: a completed operation has no effect, or it
-    returns the result of another operation.
+    response may have no effect at all. There are two kinds of error: a completed operation has no effect, or
+    it returns the result of another operation.
     """
     history, states, answers = History(), {key: model.initial_for(key) for key in keys}, []
     open_: dict[str, Operation] = {}

@@ -24,8 +24,8 @@ class Changes:
 def changes(root: Path, base: str = "") -> Changes:
     """Compare the working tree with the merge base of HEAD and `base` (by default, the main branch).
 
-    The default base is unknown in an unmodified checkout of origin's main branch, which is how CI sees a
-    commit that was just pushed. It is also unknown on the main branch of a repository without an origin.
+    The default base is unknown in an unmodified checkout of origin's main branch. CI uses such a checkout
+    after a push. The default base is also unknown on the main branch of a repository without an origin.
     """
     commit = _git(root, "rev-parse", "HEAD") if (root / ".git").exists() else None
     if not commit:

@@ -116,7 +116,7 @@ class Beat(Node):
 
 
 class Looping(Beat):
-    """A node whose timer handler never returns on n1."""
+    """A node that loops forever in its timer handler if its id is n1."""
 
     def on_timer(self, name: Any) -> None:
         while self.id == "n1":
@@ -125,7 +125,7 @@ class Looping(Beat):
 
 
 class Leaving(Beat):
-    """A node whose timer handler exits the process on n1."""
+    """A node that exits the process from its timer handler if its id is n1."""
 
     def on_timer(self, name: Any) -> None:
         if self.id == "n1":

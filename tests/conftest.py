@@ -1,4 +1,4 @@
-"""Shared test settings: fixed Hypothesis examples, and skips that name the missing tool.
+"""Shared test settings: fixed Hypothesis examples, and skipping of tests that need a missing tool.
 
 With ``make test PASSED=FILE``, passing tests are recorded in FILE, and tests already listed there are not
 run.

@@ -48,7 +48,7 @@ class CounterProject:
         (self.public / "checks_z.py").write_text(header + text)
 
     def plant(self, *edits, milestone="92.1", rejected_by="adds_up", design="reference") -> None:
-        """Overwrite ``wrong.py`` with a single seeded bug. Its edits are on line 2 of that file."""
+        """Overwrite ``wrong.py`` with a single seeded bug. The bug's edits are on line 2 of that file."""
         (self.own / "wrong.py").write_text(
             f"bug({milestone!r}, misconception='planted', rejected_by={rejected_by!r},\n"
             f"    edits={{{design!r}: {list(edits)!r}}})\n"

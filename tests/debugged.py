@@ -99,7 +99,7 @@ class Grant:
 
 
 class Voter(Node):
-    """A node in a faulty election: n1 and n2 ask n3 for its only vote, which n3 does not persist."""
+    """A node in a faulty election: n1 and n2 ask n3 for its only vote. The vote is not persisted."""
 
     def on_start(self):
         self.voted_for, self.is_leader = None, False

@@ -38,7 +38,7 @@ def own_lab(path: str) -> str:
 
 
 def affected_labs(paths: Iterable[str], root: Path = ROOT) -> dict[str, str]:
-    """Map each lab affected by changes to `paths`, directly or through other labs, to an explanation."""
+    """Return {lab: reason} for the labs that depend on `paths`, directly or through other labs."""
     code = {lab: _code_of(lab, root) for lab in labs_in(root)}
     affected: dict[str, str] = {}
     for path in sorted(paths, key=lambda path: (not own_lab(path), not path.startswith("labkit/"), path)):

@@ -1,6 +1,6 @@
 """Network namespaces that have only a loopback interface.
 
-They keep tests offline, including those that start unmodified Ray, which would query cloud metadata servers.
+They keep tests offline. Without them, a test that starts unmodified Ray would query cloud metadata servers.
 """
 
 from __future__ import annotations
@@ -48,8 +48,8 @@ def isolated(home):
 def loopback_only():
     """Move this thread, and the processes it starts, to a network that has only a loopback interface.
 
-    Yield whether the move succeeded. The move requires root on Linux; otherwise the block runs on the normal
-    network.
+    Yield whether the move succeeded. The move requires Linux and root privileges. If it fails, the block runs
+    on the normal network.
     """
     if sys.platform != "linux":
         yield False

@@ -1,4 +1,4 @@
-"""Install a pinned tool that only one test needs, outside the project's environment."""
+"""Install a pinned tool outside the project's environment. Use this for tools that only one test needs."""
 
 from __future__ import annotations
 

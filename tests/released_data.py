@@ -11,8 +11,8 @@ RELEASED = Path(__file__).resolve().parent / "data" / "released"
 def unpack(archive: Path, folder: Path) -> Path:
     """Write the regular files of a tar archive into `folder`, owned by the current user. Return `folder`.
 
-    This avoids ``extractall``, which has no ``filter`` argument before Python 3.11.4, and warns without one
-    in 3.12 and 3.13.
+    This avoids ``extractall``: its ``filter`` argument does not exist before Python 3.11.4, but omitting the
+    argument causes a warning in 3.12 and 3.13.
     """
     with tarfile.open(archive) as members:
         for member in members:

@@ -1,6 +1,6 @@
 """List a checkout's public names, signatures and commands, for the backward compatibility tests.
 
-To record a release's interface, unpack it and run this file on its code:
+To record a release's interface, unpack the release into CHECKOUT and run:
 
     PYTHONPATH=CHECKOUT python tests/released_interface.py CHECKOUT tests/data/released/COMMIT
 """

@@ -1,7 +1,7 @@
 """Synthetic submissions by 20 students for three real labs, with their expected grades and review flags.
 
-To test another installation of the grader, or another user account, write the submissions, grade them, and
-compare the grades with the expected ones:
+You can use them to test another installation of the grader or another user account. Write the submissions,
+grade them, and compare the grades with the expected ones:
 
     python -m tests.sample_class DIR
     labkit-grader grade DIR --out OUT --budget small

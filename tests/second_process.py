@@ -1,8 +1,8 @@
 """A determinism test: run a program again in a process with another hash seed, and compare the runs.
 
-This detects state that depends on a set's iteration order or on the ``hash()`` of a string, which static
-analysis and repeating a step in one process both miss. The program is sent as source code (a `Bundle`), so
-the processes share nothing.
+This detects state that depends on a set's iteration order or on the ``hash()`` of a string. Neither static
+analysis nor repeating a step in one process finds such a dependency. The program is sent as source code (a
+`Bundle`), so the processes share nothing.
 """
 
 from __future__ import annotations

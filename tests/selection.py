@@ -103,7 +103,7 @@ def selection() -> Selection:
 def selected(is_selected: bool, *values: Any, marks: Iterable[pytest.MarkDecorator] = ()) -> Any:
     """Return a ``pytest.param`` that is marked as slow.
 
-    The test is skipped unless `is_selected` is true or the test file has changed.
+    The test runs only if `is_selected` is true or the test file has changed.
     """
     return pytest.param(
         *values, marks=[pytest.mark.slow, *marks, *([] if is_selected else [pytest.mark.unselected])]

@@ -1,6 +1,7 @@
 """Test cases for extracting a student's program from the top-level statements of a notebook.
 
-Each case is a way to write lab 90's `double` that works in a kernel, or scratch code around that answer.
+Each case is an implementation of lab 90's `double`, or scratch code around one. The implementations all work
+in a kernel.
 """
 
 from __future__ import annotations

@@ -21,7 +21,7 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
     """Return one line per group of simultaneous faults.
 
     If there are more than LINES_MAX groups, list those nearest to the steps that the report shows
-    (`excerpt`), and only count the others.
+    (`excerpt`), and give only a count of the other faults.
     """
     groups: dict[tuple[object, ...], list[Injected]] = {}
     for one in run.injected_of(FAULTS):

@@ -2,8 +2,8 @@
 
 ``freeze`` converts lists, dicts, sets and ordinary objects to immutable values, and ``thaw`` rebuilds them.
 Numbers, strings, enums and messages are kept as they are. Dict order is part of the state, because a handler
-may iterate over the dict. Objects that do not support the pickle protocol are rejected. So are two references
-to the same mutable object, because ``thaw`` would turn them into independent copies.
+may iterate over the dict. Objects that do not support the pickle protocol are rejected. Two references to the
+same mutable object are also rejected, because ``thaw`` would turn them into independent copies.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _new = tuple.__new__
 
 
 class NotComparable(TypeError):
-    """Raised if a node cannot be model-checked because it holds a value that cannot be snapshotted."""
+    """Raised if a node holds a value that the model checker cannot snapshot."""
 
 
 class _Made(NamedTuple):

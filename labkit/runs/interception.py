@@ -1,8 +1,8 @@
 """Faults that depend on a message's content: drop it, hold it back, or crash its sender.
 
-Some bugs need one particular message to be lost or late, which random faults rarely cause. A test scenario
-adds a *rule* with a predicate over messages instead. Rules draw no random numbers, so they do not change the
-delays of other messages.
+Some bugs need one particular message to be lost or late, and random faults rarely hit that message. A test
+scenario adds a *rule* with a predicate over messages instead. Rules draw no random numbers, so they do not
+change the delays of other messages.
 """
 
 from __future__ import annotations
@@ -195,7 +195,7 @@ class Interception(Runtime):
     def _redeliver(self, source: NodeId, destination: NodeId, count: int) -> None:
         if send_row := self._held_rows.get(
             (source, destination, count)
-        ):  # when a recorded run is replayed on changed code, the message may never have been held
+        ):  # a replay on changed code may try to release a message that was never held
             self._deliver_now(source, destination, send_row)
 
     def _deliver_now(self, source: NodeId, destination: NodeId, send_row: Any) -> None:

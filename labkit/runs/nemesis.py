@@ -34,8 +34,9 @@ def busiest(run: Simulation) -> NodeId | None:
 class Nemesis:
     """Repeatedly injects a random fault from `kinds` until `until_ms`. Call ``calm`` afterwards.
 
-    ``aim`` is the probability that a fault hits the node that `target` returns instead of a random one.
-    `every_ms` is the (min, max) time between faults, and `lasting_ms` is the (min, max) duration of a fault.
+    ``aim`` is the probability that a fault hits the node returned by `target`. Other faults hit a random
+    node. `every_ms` is the (min, max) time between faults, and `lasting_ms` is the (min, max) duration of a
+    fault.
     """
 
     def __init__(
@@ -240,7 +241,8 @@ def recovers(
 ) -> bool:
     """End all faults, and return whether `goal` is reached within `within_ms` of virtual time.
 
-    Also return True after an invariant violation, so that it is not reported as a liveness failure.
+    Also return True after an invariant violation, so that the violation is not reported as a liveness
+    failure.
     """
     calm(run, only)
     run.run_until(goal, run.now_ms + within_ms)

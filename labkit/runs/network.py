@@ -1,8 +1,8 @@
 """The simulated network: message delay, loss, duplication, corruption and partitions.
 
-Each channel (from one source to one destination) has its own random number generator, seeded by its name, so
-an extra message on one link never affects another link. Draws use only integer arithmetic on ``getrandbits``,
-so they are the same in every Python version.
+Each channel (from one source to one destination) has its own random number generator, seeded by the channel's
+name. An extra message on one link therefore never affects another link. Draws use only integer arithmetic on
+``getrandbits``, so they are the same in every Python version.
 
 Every fault is counted, so that a check can tell whether its faults actually occurred. Bandwidth is not
 modelled: a large message is as fast as a small one.

@@ -28,8 +28,8 @@ from labkit.runs.network import Stream
 Derive = Callable[[Event], Iterable[tuple[Any, Any]]]
 """A function that derives facts from an event (such as a send), so that checks need not trust ``Node.facts``.
 
-It must be pure, because the model checker reuses its results. If it has a ``kinds`` attribute, a runtime only
-calls it for events of those kinds.
+It must be pure, because the model checker reuses its results. If it has a ``kinds`` attribute, a runtime
+calls it only for events of those kinds.
 """
 
 
@@ -47,10 +47,10 @@ def by_kind(derive: Iterable[Derive]) -> dict[str, list[Derive]]:
 
 
 def is_disconnected(ends: Ends, crashed: NodeId, *, is_within_handler: bool) -> bool:
-    """Return whether the messages on the FIFO link `ends` are lost when the node `crashed` crashes.
+    """Return whether the messages on the FIFO link `ends` are lost in a crash of the node `crashed`.
 
-    Outgoing messages survive a crash inside a handler. Otherwise, no test could catch a node that sends a
-    reply before it saves the corresponding state.
+    Outgoing messages survive a crash inside a handler. If they were lost, no test could catch a node that
+    sends a reply before it saves the corresponding state.
     """
     return ends[1] == crashed or (ends[0] == crashed and not is_within_handler)
 

@@ -5,8 +5,8 @@ some faults and operations omitted. The omitted events are identified by kind an
 scenario reacts to the nodes and may make different calls in the new run. The run is unchanged up to the first
 omission.
 
-The recorded script repeats the run without the scenario's code, which a student does not have for a hidden
-check.
+The recorded script repeats the run without the scenario's code. This is needed because students do not have
+the code of hidden checks.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ FAULT_OF = {
 """The kind of fault that each method injects. Repairs such as ``heal`` are never omitted."""
 METHODS = (*FAULT_OF, "crash_within", "restart", "resume", "set_link", "heal", "invoke")
 RULE_METHODS = ("_announce", "_redeliver")
-"""The methods that message interception rules call (see ``interception``).
+"""The methods that are called by interception rules (see ``interception``).
 
 A rule's predicate cannot be serialized, so a script records these calls and the rule's decisions instead.
 """

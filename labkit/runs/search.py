@@ -1,11 +1,11 @@
 """Explicit-state model checking: a bounded breadth-first search over all interleavings of a small system.
 
 The network is modelled as the set of all messages ever sent, which covers loss, delay, reordering and
-duplication. The search uses subsumption: it skips a state if it has seen one with the same local states and a
-superset of its messages. This is sound because messages may be lost. As in DSLabs, deep bugs are reached in
+duplication. The search uses subsumption: it skips a state if an earlier state has the same local states and
+at least the same messages. This is sound because messages may be lost. As in DSLabs, deep bugs are reached in
 stages: search until a goal holds, then start a new search from that state.
 
-With FIFO links the network is a queue per link instead (``fifo``), which has many more states.
+With FIFO links the network is a queue per link instead (``fifo``). This gives many more states.
 
 The search checks invariants (see ``nodes.facts``), but not properties of client histories such as
 linearizability. It uses neither symmetry nor partial-order reduction.
@@ -38,7 +38,7 @@ COVERS_MAX = 32
 WORK_MAX = 2
 """A search stops once its handler calls and their effects (sends, saves, ...) total WORK_MAX * states_max.
 
-Most searches need a tenth of this limit. Without it, an endless exchange of replies would take minutes.
+Without this limit, an endless exchange of replies would take minutes. Most searches use a tenth of the limit.
 """
 
 COMPLETE, INCOMPLETE = "search complete within the bounds", "search incomplete"
@@ -160,7 +160,7 @@ class Search:
         return False
 
     def _reach(self, index: int, edge: Edge, state: Global, goal: Goal | None) -> bool:
-        """Add a successor of the state at `index`. Return whether it is a violation or a goal state."""
+        """Add a successor of the state at `index`. Return whether the successor is a violation or a goal."""
         self.end = len(self.states)
         self.states.append(state)
         self._parents.append((index, edge))
@@ -268,8 +268,8 @@ def stuck(
 ) -> tuple[Step, ...] | None:
     """Find a dead state: one from which `goal` is unreachable even without further faults.
 
-    Return the schedule that leads to it, or None. If `only` is given, only those nodes act after that state,
-    which tests whether the goal depends on the others.
+    Return the schedule that leads to it, or None. If `only` is given, only those nodes act after that state.
+    This tests whether the goal depends on the other nodes.
 
     This is a liveness check for terminating protocols, and needs no fairness assumption. It searches for the
     goal from every reachable combination of local states, with an empty network (FIFO queues are kept). Raise

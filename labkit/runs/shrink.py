@@ -1,4 +1,4 @@
-"""Counterexample minimization: delete steps from a schedule while it still violates the same invariant.
+"""Counterexample minimization: delete steps from a schedule as long as it violates the same invariant.
 
 This is delta debugging (Zeller & Hildebrandt 2002) on untimed schedules. It deletes chunks from the end
 backwards, from halves down to single steps. If a step's message no longer exists, a replay delivers another
@@ -7,7 +7,7 @@ election changes the term in every later message. The result is short, but not n
 
 Shrinking adds no fault. Crashes can only be deleted, and a message may be duplicated only if the original run
 duplicated a message of the same type on the same link. If the original run was timed and lost no message, the
-result may not leave a message undelivered for longer than its link's maximum delay.
+result must not leave a message undelivered for longer than its link's maximum delay.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ STEPS_MAX = 5_000
 TIMED_MAX, STORY_MAX = 400, 60
 """The maximum numbers of steps in the input and in the result of a second shrinking attempt.
 
-The second attempt respects the original run's timing bounds. It is made if the first result violates them.
+If the first result violates the original run's timing bounds, a second attempt shrinks within those bounds.
 """
 TAIL = 15
 """The number of steps to show if a run cannot be shrunk."""
@@ -86,7 +86,7 @@ def shrink(
 
 
 def _with_own_duplicates(experiment: Experiment, schedule: Sequence[Step]) -> Experiment:
-    """Return `experiment` limited to the duplicate deliveries in `schedule`, unless it is already limited."""
+    """Return `experiment`, allowing only the duplicate deliveries in `schedule`. Keep any existing limit."""
     if experiment.duplicates is not None or len(schedule) > STEPS_MAX:
         return experiment
     return replace(experiment, duplicates=duplicates_of(experiment.replay(schedule)[0].trace))
@@ -111,7 +111,7 @@ def _one_pass(
 ) -> tuple[list[Step], int]:
     """Try deleting each chunk of `size` steps, last first. Return the result and the number of attempts.
 
-    `needed` tracks the (start, end) chunks of the best schedule that cannot be deleted, to skip replays.
+    `needed` records the (start, end) of each chunk that cannot be deleted, so that it is not tried again.
     """
     end, replays = len(best), 0
     while end > 0:
@@ -151,7 +151,7 @@ def _calls(schedule: list[Step]) -> list[int]:
 
 
 def _without_cuts(goal: _Goal, best: list[Step]) -> list[Step]:
-    """Remove each crash inside a handler that is not needed to reproduce the failure."""
+    """Remove each mid-handler crash (a *cut*) if the failure still occurs without that crash."""
     for place, step in enumerate(best):
         if step.cut is not None:
             whole = [*best[:place], replace(step, cut=None), *best[place + 1 :]]

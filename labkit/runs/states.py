@@ -134,7 +134,7 @@ class Space:
             local.options.clear()
 
     def _grow(self, place: int, local: Local, fresh: int) -> None:
-        """Compute the transitions of `local` for the messages in `fresh`, which it has not yet received."""
+        """Compute the transitions of `local` for `fresh`, the messages not yet tried in this state."""
         if not local.options:
             self._open(place, local)
         local.known |= fresh
@@ -258,7 +258,7 @@ class Space:
 def _enabled(local: Local, heard: int) -> tuple[list[Edge], list[Edge]]:
     """Return the (edges, self-loops) of `local` that the messages in the bit set `heard` enable.
 
-    A self-loop is omitted if earlier self-loops already produce all of its messages and facts.
+    A self-loop is omitted if all of its messages and facts are already produced by earlier self-loops.
     """
     missing, loops, said = local.heeded ^ heard, [], 0
     for edge in local.loops:

@@ -1,6 +1,6 @@
 """Identify a failure's *subjects*: the nodes, operations and values (such as keys) that it is about.
 
-Reports search messages and node states for the subject values, in order to choose which steps to show.
+To choose which steps to show, a failure report looks for these values in messages and node states.
 """
 
 from __future__ import annotations

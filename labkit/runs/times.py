@@ -22,9 +22,9 @@ class Pace(NamedTuple):
     """The timing bounds of a run: its range of message delays, and how early or late its timers fired.
 
     ``gap_us`` is the shortest time between the end of a client's operation and the start of its next
-    operation. ``links`` contains (source, destination, min, max) for each link used, covering both configured
-    and observed delays. If the run was ``lossless``, a schedule must end before any undelivered message
-    exceeds its maximum delay.
+    operation. ``links`` contains (source, destination, min, max) for each link that was used. Each range
+    covers both configured and observed delays. If the run was ``lossless``, a schedule must end before any
+    undelivered message exceeds its maximum delay.
     """
 
     least_us: int
@@ -37,7 +37,7 @@ class Pace(NamedTuple):
 
 
 def pace_of(trace: Trace, channels: Mapping[tuple[str, str], Channel] | None = None) -> Pace:
-    """Measure a run's timing bounds, which slow links, clock drift and pauses can widen."""
+    """Measure a run's timing bounds. They can be widened by slow links, clock drift and pauses."""
     configured = (channels or {}).items()
     links = {ends: (one.least_us, one.tail_us if one.tail else one.most_us) for ends, one in configured}
     sent: dict[tuple[Any, int], int] = {}

@@ -1,6 +1,6 @@
 """Record the steps of a timed run, with their causal links and the node's state after each step.
 
-Runs are deterministic, so states are only recorded when a failed run is repeated.
+Runs are deterministic, so states are recorded only when a failed run is repeated.
 """
 
 from __future__ import annotations
@@ -80,11 +80,12 @@ class _Recorder:
 class RunStep:
     """One handler call. `number` counts from 1, and `row` is its index in the trace.
 
-    `cause` is the step that sent its message or set its timer, and `previous` is the same node's preceding
-    step. `intended` lists all effects (sends, saves, ...) that the handler returned; if the node crashed in
-    this step, only the first `cut` effects were applied. `after` contains the node's attributes after the
-    step, or is empty if they were not recorded. `deliveries` and `timeouts` are the steps that this step
-    caused, and `lost` lists the drop events of its messages that never arrived.
+    `cause` is the step that sent the message or set the timer that triggered this step, and `previous` is the
+    same node's preceding step. `intended` lists all effects (sends, saves, ...) that the handler returned; if
+    the node crashed in this step, only the first `cut` effects were applied. `after` contains the node's
+    attributes after the step, or is empty if they were not recorded. `deliveries` and `timeouts` are the
+    steps that this step caused. `lost` lists the drop events of messages that were sent in this step and
+    never arrived.
     """
 
     number: int

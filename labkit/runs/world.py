@@ -1,9 +1,9 @@
 """``World``: an untimed runtime in which any pending message or timer may be the next event.
 
 The schedule determines loss, delay and reordering: a lost message is simply never delivered. A crash and its
-restart are one step, because for safety a node that is down is equivalent to a slow one. ``perform`` uses
-*loose matching*: it delivers the recorded message if that is in flight, and otherwise the newest one of the
-same type on the same channel. This lets a schedule be shrunk, or replayed on changed code.
+restart are one step, because safety properties do not distinguish a crashed node from a slow one. ``perform``
+uses *loose matching*: it delivers the recorded message if that is in flight, and otherwise the newest one of
+the same type on the same channel. This lets a schedule be shrunk, or replayed on changed code.
 
 On FIFO links, only the oldest message may be delivered. If `gaps` is true, a later message may be delivered
 instead, and the earlier messages are then lost. This option is used to replay a timed run that lost messages.
@@ -171,7 +171,7 @@ class World(Runtime):
         return step if message is step.data else Step(step.kind, to, source, message, step.cut)
 
     def _match(self, step: Step) -> tuple[int | None, _Item | None]:
-        """Find the message to deliver for `step`. Return its index among those in flight, and the message.
+        """Find the message to deliver for `step`. Return (index among the messages in flight, message).
 
         Prefer the recorded message if it is in flight, then a permitted duplicate of it, then the newest
         message of the same type on that channel. The index is None for a duplicate, and both results are None

@@ -42,7 +42,7 @@ ROOT = Path(__file__).resolve().parents[2]
 Settings = Mapping[str, Mapping[str, str]]
 DARK: Settings = {"apputils-extension/themes": {"theme": "JupyterLab Dark"}}
 WHOLE: Settings = {"notebook-extension/tracker": {"windowingMode": "none"}}
-"""JupyterLab settings that render all cells at once, instead of when they are scrolled into view."""
+"""JupyterLab settings that render all cells at once, including cells that are out of view."""
 TOKEN = "labkit-browser-tests"
 READY_S = 60
 START = "import sys; from labkit.command.server import Path, start; start(Path(sys.argv[1]), sys.argv[2:])"
@@ -70,7 +70,7 @@ CHROMIUM_ARGS = [
     *("--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run"),
     *("--disable-background-networking", "--disable-component-update", "--disable-sync"),
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-    # Disable V8's optimizing compilers and collect garbage less often, which speeds up short-lived pages.
+    # To speed up short-lived pages, disable V8's optimizing compilers and collect garbage less often.
     "--js-flags=--no-turbofan --no-maglev --no-flush-bytecode"
     " --min-semi-space-size=64 --initial-old-space-size=500",
 ]
@@ -100,7 +100,7 @@ class Notebook:
     console_errors: list[str] = field(default_factory=list)
 
     def turn_to(self, path: str) -> Notebook:
-        """Open another notebook in this page. Use it only for viewing, as the previous kernel is reused."""
+        """Open another notebook in this page. Do not run its cells: the previous kernel is reused."""
         kernel = self.page.evaluate(LEAVE)
         self.path = path
         self.foreign_requests.clear()

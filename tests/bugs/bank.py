@@ -113,7 +113,7 @@ RAFT_WITH_ONE_BEHIND = Protocol(
 )
 """Raft with a guided search for `counts_failed_appends`.
 
-Random simulation alone sometimes misses this bug: only 1 in 70 runs with leader faults finds it.
+Random simulation alone sometimes misses this bug: with leader faults, only 1 run in 70 finds it.
 """
 
 # -- Paxos ------------------------------------------------------------------------------------

@@ -83,7 +83,7 @@ class Acceptor(Node):
 
 
 class Proposer(Client):
-    """Proposes the requested value, or the one that Paxos forces it to adopt, until a value is chosen."""
+    """Proposes until a value is chosen. Uses the requested value unless Paxos requires another one."""
 
     BUG = ""
 

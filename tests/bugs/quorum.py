@@ -2,8 +2,8 @@
 
 Based on Attiya, Bar-Noy & Dolev 1995 and Lynch & Shvartsman 1997.
 
-A client first queries a majority for the newest value. A writer then stores its own value with a higher
-timestamp on a majority, and a reader writes back the value that it read. Not implemented: reconfiguration.
+A client first queries a majority for the newest value. A writer then stores its own value on a majority, with
+a higher timestamp. A reader writes back the value that it read. Not implemented: reconfiguration.
 """
 
 from __future__ import annotations

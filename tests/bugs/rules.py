@@ -22,9 +22,9 @@ from labkit.nodes.system import System
 class Protocol:
     """A protocol, its named bugs, and the settings for checking it.
 
-    ``equivalent`` maps each mutant that violates no property to an explanation. ``beyond`` maps each mutant
-    that a student-facing check can miss, given its search budget, to an explanation. ``more`` contains
-    keyword arguments for ``portfolio``.
+    ``equivalent`` and ``beyond`` map the names of mutants to explanations. The mutants in ``equivalent``
+    violate no property. Those in ``beyond`` can escape a student-facing check, because its search budget is
+    limited. ``more`` contains keyword arguments for ``portfolio``.
     """
 
     module: ModuleType
@@ -104,7 +104,7 @@ def entries_told(event):
 
 
 def leaders_seen(event):
-    """Invariant: one leader per term. Only leaders send Append, so two senders in a term violate it."""
+    """Invariant: one leader per term. A node that sends Append counts as the leader of that term."""
     if event.kind == "send" and type(event.data).__name__ == "Append":
         yield ("leader of term", event.data.term), event.node
 

@@ -1,4 +1,4 @@
-"""Small nodes that each test one guarantee of the programming model, which every runtime must provide."""
+"""Small nodes that test the programming model. Each tests one guarantee that every runtime must provide."""
 
 from __future__ import annotations
 

@@ -4,8 +4,8 @@ The machine has a copy of /etc, and empty /srv, /var/log and /var/mail, so the t
 Home directories are in /srv/home, because the repository may be in /home. The machine's init process blocks
 on a pipe from pytest, so the machine shuts down even if pytest is killed.
 
-The host's cgroups are hidden unless a test passes `with_cgroups`. Commands then run in a new child of the
-test's cgroup, with a memory limit. This option requires cgroup v1, because v2 would require moving other
+The host's cgroups are hidden unless a test passes `with_cgroups`. Commands then run under a memory limit, in
+a new child of the test's cgroup. This option requires cgroup v1, because v2 would require moving other
 processes.
 """
 
@@ -72,7 +72,7 @@ class Process:
 @dataclass(frozen=True)
 class Machine:
     init: int
-    """The pid of the machine's init process on the host."""
+    """The pid of the machine's init process, as seen from the host."""
     cgroups: dict[str, Path]
     """Maps each cgroup controller to the cgroup of the machine's commands; empty if cgroups are hidden."""
 

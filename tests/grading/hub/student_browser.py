@@ -159,7 +159,7 @@ class Student:
         self._call("() => jupyterapp.shell.currentWidget.context.save()")
 
     def evaluate(self, expression: str, before: str = ""):
-        """Evaluate an expression in the open notebook's kernel. Its value must be JSON-serializable."""
+        """Evaluate an expression in the open notebook's kernel. The result must be JSON-serializable."""
         code = f"{before}\nRESULT = __import__('json').dumps({expression}).encode().hex()"
         reply = self._call(EXECUTE, code)
         assert reply["status"] == "ok", reply
