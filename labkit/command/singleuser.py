@@ -1,6 +1,6 @@
 """``labkit-singleuser``: update a student's course folder, then run JupyterHub's single-user server.
 
-It replaces ``jupyterhub-singleuser`` in ``c.Spawner.cmd``, so it runs as the student (docs/hub.md).
+This command replaces ``jupyterhub-singleuser`` in ``c.Spawner.cmd``, so it runs as the student (docs/hub.md).
 """
 
 from __future__ import annotations
@@ -100,8 +100,8 @@ def prepare(folder: Path) -> Path:
 def root_for(page: Path, configured: str) -> Path:
     """Return the server's root folder.
 
-    Use `configured`, the hub's ``notebook_dir`` setting, if it contains `page`. Otherwise use the page's
-    parent folder.
+    `configured` is the hub's ``notebook_dir`` setting. Use that folder if it contains `page`. Otherwise use
+    the page's parent folder.
     """
     root = Path(configured).expanduser()
     return root if configured and page.is_relative_to(root) else page.parent

@@ -93,7 +93,7 @@ def _check_converging(found: ReadsFrom) -> None:
 
 
 def _force(order: Order, read: Operation, found: ReadsFrom) -> int:
-    """Add edges to the write that `read` observed from the other writes to its key that precede `read`.
+    """Order the write that `read` observed after all other same-key writes that precede `read`.
 
     Return the number of new edges.
     """

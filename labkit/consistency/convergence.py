@@ -17,7 +17,7 @@ Observation = tuple[str, Iterable[Hashable], Any]  # replica, updates it has rec
 
 
 def check_convergence(replicas: Mapping[str, Any], expected: Iterable[Any] | None = None) -> Judgement:
-    """Check that all replicas have the same state, which must be in `expected` if that argument is given.
+    """Check that all replicas have the same state. If `expected` is given, it must contain that state.
 
     `expected` lists several states when the outcome of an update is unknown: the update may or may
     not have been applied, but all replicas must agree.

@@ -81,7 +81,7 @@ def _cycle_through(graph: Graph, start: int, shorter_than: int) -> tuple[Way, in
     """Return the shortest cycle through `start`, and the number of edges examined.
 
     The cycle is () if none has fewer than `shorter_than` dependencies. This is a 0-1 breadth-first search:
-    edges out of a hub, and from a transaction's start to its commit, have length 0.
+    an edge has length 0 if it leaves a hub or leads from a transaction's start to its commit.
     """
     parents: dict[int, tuple[int, Dependency | None]] = {}
     queue: deque[tuple[int, int, int, Dependency | None]] = deque()

@@ -57,8 +57,9 @@ def check_isolation(
 
     `level` is "read uncommitted", "read committed", "snapshot isolation", "serializable" or
     "strict serializable". A violation names the anomaly and shows its dependency cycle, if any.
-    The verdict is "unknown" if the history is malformed, or if the check needs more than `budget` steps:
-    one per transaction, plus the search for an order of unread appends under snapshot isolation.
+    The verdict is "unknown" if the history is malformed, or if the check needs more than `budget` steps. Each
+    transaction costs one step. Snapshot isolation also spends steps on ordering the appends that no other
+    transaction read.
     """
     if level not in LEVELS:
         raise ValueError(f"unknown isolation level {level!r}; choose one of: {', '.join(LEVELS)}")
@@ -105,7 +106,7 @@ def _forbidden(transactions: Transactions, level: int, budget: Budget) -> tuple[
     """Find a cycle that ``LEVELS[level]`` forbids, trying the most severe anomalies first.
 
     Return (cycle, anomaly name). The cycle is () if there is none. The name is "" if `anomaly_of` can derive
-    it.
+    the name from the cycle.
     """
     edges = transactions.compact_dependencies()
     for kinds in (("ww",), ("ww", "wr"))[: level + 1]:

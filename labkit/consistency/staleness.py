@@ -1,9 +1,9 @@
 """The checker for bounded staleness, which limits how stale a read may be, in versions or milliseconds.
 
 Suppose that a read returned the value of write W. The read has certainly missed every write that was invoked
-after W completed, and that completed before the read was invoked. Its staleness in versions is the number of
-these missed writes. Its staleness in time runs from the first completion of a missed write to the read's
-invocation.
+after W completed, and that completed before the read was invoked. The read's staleness in versions is the
+number of these missed writes. Its staleness in time runs from the first completion of a missed write to the
+read's invocation.
 
 Concurrent writes are not counted, so both measures are lower bounds, and every reported violation is real.
 (Compare Golab, Li and Shah, "Analyzing consistency properties for fun and profit", 2011.)

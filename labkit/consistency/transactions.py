@@ -32,7 +32,8 @@ class Read(NamedTuple):
     """One read: transaction `by` read `key` and got the list `whole`.
 
     `own` is the number of values that the transaction had itself appended to the key before this read. `seen`
-    is `whole` without these values, or all of `whole` if it does not end with them.
+    is `whole` with these values removed from its end. If `whole` does not end with them, `seen` equals
+    `whole`.
     """
 
     by: Operation
@@ -186,9 +187,9 @@ class Transactions:
         Instead of one edge per pair, these dependencies pass through a *hub*, an extra node with a negative
         number.
 
-        A reader that made one of the unread appends gets direct edges, because the hub would give it a false
-        cycle with itself. This is done only for a key's first such reader. If there is a second such reader,
-        the two transactions form a lost update, which `lost_updates` reports.
+        A reader that made one of the unread appends gets direct edges, because the hub would create a false
+        cycle from that reader to itself. Only the first such reader of each key gets these edges. If there is
+        a second such reader, the two transactions form a lost update, which `lost_updates` reports.
         """
         edges, unread = list(self._between_versions()), self.unread_appends()
         hubs = {key: -number for number, key in enumerate(unread, 1)}

@@ -28,7 +28,7 @@ Reload = Callable[[Setup, tuple[type[Node], ...]], tuple[Setup, str]]
 class Session(Cursor):
     """A position in a run, with what-if branches. The subclass ``Debugger`` adds the notebook widget.
 
-    Each what-if method adds steps after the current one, on a branch, and moves to the last of them.
+    Each what-if method adds steps to a branch after the current step, and moves to the last new step.
     The original run never changes; ``original()`` returns to it.
 
     `opened_by` is the code that opens the run, and `guard` interrupts handlers that never return.
@@ -125,7 +125,7 @@ class Session(Cursor):
         return self._actions[0][0] if self._actions else None
 
     def original(self) -> Self:
-        """Leave the branch, and go to the step at which it began."""
+        """Leave the branch, and go to the step at which the branch began."""
         if self.branch_point is not None:
             self.timeline, self.position = self._original, self.branch_point
             self._actions, self._stepper = [], None
@@ -147,9 +147,9 @@ class Session(Cursor):
     def rerun(self, *classes: type[Node]) -> Self:
         """Run the same schedule on your current code, and return a debugger at the first step that differs.
 
-        For a run from ``simulate``, `classes` can specify replacement node classes. Printed output and
-        attributes that exist in only one version of the code do not count as differences. Steps that are no
-        longer possible are skipped, and messages that only the new code sends stay in flight.
+        For a run from ``simulate``, `classes` can specify replacement node classes. The comparison ignores
+        printed output. It also ignores attributes that exist in only one version of the code. Steps that are
+        no longer possible are skipped, and messages that only the new code sends stay in flight.
         """
         if self._reload is None:
             raise DebuggerError("this debugger has no access to the code; open the run with debug(...)")

@@ -25,8 +25,8 @@ def record_step_check(
 ) -> Timeline:
     """Build the timeline of a step check's `trace`.
 
-    `taken` contains one ``HandStep`` per handler call, which records the event and the node's resulting
-    state.
+    `taken` contains one ``HandStep`` per handler call. Each ``HandStep`` records the event and the node's
+    resulting state.
     """
     snapshots = _snapshots(program, taken)
     handlers = zip(taken, snapshots or [one.attributes for one in taken], strict=True)

@@ -31,8 +31,8 @@ class Setup:
     """The program and invariants of a run, and the settings that are needed to continue it.
 
     ``calls`` maps each client to its (operation, earliest invocation time in microseconds) pairs.
-    ``unchecked`` is the warning to show if some of the original check's assertions cannot be evaluated after
-    the user changes the schedule (a branch) or edits the code (a rerun).
+    ``unchecked`` is a warning that some of the original check's assertions cannot be evaluated. It is shown
+    after the user changes the schedule (a branch) or edits the code (a rerun).
     ``is_hidden`` marks a run from one of the grader's hidden checks. In that case, the warning applies to the
     original run too.
     """

@@ -15,8 +15,8 @@ from labkit.nodes.atomic_file import TEMPORARY, open_atomic
 def write(path: Path, content: bytes, *, like: Path | None = None) -> None:
     """Replace a file atomically, following symbolic links.
 
-    The file keeps its permissions, owner and extended attributes. If `like` is given, they are copied from
-    that file instead.
+    The file keeps its permissions, owner and extended attributes. If `like` is given, these properties are
+    copied from `like` instead.
     """
     path = Path(os.path.realpath(path))
     like = like or path

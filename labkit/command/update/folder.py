@@ -1,7 +1,8 @@
 """Copy the course's ``labs/`` and ``datasets/`` to a learner's folder, or update them there.
 
-The source is the installed course or a *handout*: a copy that an instructor has prepared for a class, which
-may omit some labs. Every step is atomic and idempotent, so running an interrupted update again completes it.
+The source is the installed course or a *handout*, a copy that an instructor has prepared for a class. A
+handout may omit some labs. Every step is atomic and idempotent, so running an interrupted update again
+completes it.
 """
 
 from __future__ import annotations
@@ -105,7 +106,7 @@ def lay(course: Path, folder: Path) -> list[str]:
 def renew(course: Path, folder: Path, notebook: Path) -> str:
     """Replace a notebook in `folder` with a fresh copy, and return a message for the learner.
 
-    Only the file name of `notebook` is used to find it. The old version is backed up next to the new one.
+    `notebook` is looked up by its file name alone. The old version is backed up next to the new one.
     """
     names = {Path(name).name: name for name in learners_files(course) if name.endswith(".ipynb")}
     if notebook.name not in names:

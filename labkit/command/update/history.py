@@ -1,7 +1,7 @@
 """A lab's cell history: the digests of all past and current versions of each cell.
 
-``python -m grading build`` maintains it in ``labs/NN_name/.cell_history.json``. The builder uses it
-to keep cell ids stable, and the updater to recognise released cells that have lost their metadata.
+``python -m grading build`` maintains the history in ``labs/NN_name/.cell_history.json`` and uses it to keep
+cell ids stable. The updater uses it to recognise released cells that have lost their metadata.
 """
 
 from __future__ import annotations

@@ -46,7 +46,7 @@ def merge(
 ) -> Merged:
     """Merge the learner's cells (`mine`) with the new release's cells (`new`), in the order of `new`.
 
-    `laid` describes the common ancestor: it maps the id of each cell that the learner received to its digest.
+    `laid` describes the common ancestor: it holds the digests of the cells that the learner received, by id.
     `history` contains the digests of other released versions of the cells.
     """
     cells = list(mine)
@@ -103,7 +103,8 @@ def _successor(old: Known, origin: Origin, new: Known, merged: Merged) -> dict[s
 def _as_own(cell: Known, taken: set[str]) -> dict[str, Any]:
     """Return the JSON for a cell that the learner added, with an id that is not yet in `taken`.
 
-    A copy of a released cell loses the course's metadata, which could prevent editing or deleting it.
+    A copy of a released cell loses the course's metadata, because that metadata could prevent the learner
+    from editing or deleting the copy.
     """
     id = cell.id
     while id in taken or not VALID_ID.fullmatch(id):

@@ -69,7 +69,7 @@ def update_notebook(
     base = stamp.cells or _assumed_base(mine, history)
     merged = merge(mine, release.cells, base, combined(history.digests, known))
     outdated = find_outdated(release.path.parent, release.cells, merged, stamp)
-    # Regenerate a changes page from an older labkit, which reported rewordings as changed requirements.
+    # Older labkit versions reported rewordings as changed requirements, so regenerate their changes pages.
     relabel = bool(outdated.written) and not stamp.written and changes_path(target).is_file()
     if not (outdated.news or relabel or _has_changes(mine, stamp, release, merged)):
         return
@@ -110,7 +110,7 @@ def _assumed_base(mine: Sequence[Known], history: CellHistory) -> dict[str, str]
 def _has_changes(mine: Sequence[Known], stamp: Stamp, release: ReleasedNotebook, merged: Merged) -> bool:
     """Whether the release changes this notebook.
 
-    If it does not, the notebook must not be rewritten, because that would undo any reordering of its cells.
+    An unaffected notebook must not be rewritten, because that would undo any reordering of its cells.
     """
     if merged.corrected or merged.added or merged.removed or merged.orphaned:
         return True
@@ -150,7 +150,7 @@ def _refusal(
 def write_changes(
     target: Path, backups: Path, outdated: Sequence[Known], changes: Mapping[str, Change] | None = None
 ) -> None:
-    """Write the changes page of `target`, or delete it if no cell is outdated. Back up the old page first."""
+    """Back up the changes page of `target`, then rewrite the page, or delete it if no cell is outdated."""
     page = changes_path(target)
     content = changes_text(target.name, {cell.id: cell.source for cell in outdated}, changes).encode()
     old = page.read_bytes() if page.is_file() else None

@@ -102,7 +102,7 @@ def match(origins: Sequence[Origin], new: Sequence[Known]) -> dict[int, Origin]:
 def _released_ids(mine: Sequence[Known], known: Digests) -> dict[int, str]:
     """Map the index of each recognised cell in `mine` to its released id.
 
-    Two cells get the same id only if both have it in their ``id`` field. Matching by metadata, text or
+    Two cells get the same id only if both have that id in their ``id`` field. Matching by metadata, text or
     decorator assigns each id once; further matches are treated as copies that the learner made.
     """
     by_text: dict[str, list[str]] = {}

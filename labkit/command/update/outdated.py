@@ -61,7 +61,7 @@ def find_outdated(lab_folder: Path, release: Sequence[Known], merged: Merged, st
 def answered_elsewhere(
     lab_folder: Path, learners_folder: Path, release: Sequence[Known], mine: Sequence[Known], merged: Merged
 ) -> list[str]:
-    """Return the cell ids of exercises whose requirements changed, and that were answered outside the stub.
+    """Return the cell ids of exercises that were answered outside the stub and have changed requirements.
 
     Such an answer is in a cell that the learner added, or in a project's Python file. The merge replaces the
     unedited stub without a conflict, so the learner needs a separate notice.

@@ -1,7 +1,8 @@
 """The update record of a course folder, ``.labkit/course.json``.
 
-It stores the digests of released files, to detect the learner's edits, and the version of the kit that wrote
-them. If the record is lost, no work is overwritten: a file that matches no known release counts as edited.
+The record stores the digests of released files, which are used to detect the learner's edits. It also stores
+the labkit version that wrote the files. If the record is lost, no work is overwritten: a file that matches no
+known release counts as edited.
 """
 
 from __future__ import annotations

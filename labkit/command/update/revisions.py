@@ -1,7 +1,7 @@
 """The revisions of each exercise's stub, and whether they changed its requirements.
 
-Authors classify each revision when they build the lab, which records it in ``labs/NN_name/.revisions.json``.
-An unclassified revision is assumed to change the requirements.
+Authors classify each revision when they build the lab. The build records the classification in
+``labs/NN_name/.revisions.json``. An unclassified revision is assumed to change the requirements.
 """
 
 from __future__ import annotations

@@ -28,7 +28,7 @@ def repairs(installed: Mapping[str, Path], folder: Path, *, apart_from: Collecti
     """Return the entries of `installed` that belong to labs with missing files in `folder`.
 
     Missing notebooks do not count, and the lab ids in `apart_from` are skipped. If an incomplete lab builds
-    on an earlier lab that also has missing files, that lab is included too.
+    on an earlier lab that also has missing files, the earlier lab is included too.
     """
     labs: dict[str, dict[str, Path]] = {}
     for name, path in installed.items():

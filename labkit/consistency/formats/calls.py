@@ -37,8 +37,8 @@ def _not_empty(value: Any) -> bool:
 class Signature:
     """The validators of an operation's argument (`takes`) and result (`gives`).
 
-    A validator is None if the operation has no argument or no result, respectively. `words` describes a valid
-    value in error messages.
+    `takes` is None if the operation has no argument, and `gives` is None if it has no result. `words`
+    describes a valid value in error messages.
     """
 
     takes: Callable[[Any], bool] | None = None

@@ -52,7 +52,7 @@ class _Parser(argparse.ArgumentParser):
 def main(argv: list[str], draw: Draw | None = None) -> int:
     """Run the command, and return its exit status: 0 consistent, 1 violation, 2 unknown, 3 bad input.
 
-    `draw` saves a diagram of the result to a file. Without it, the --picture option is not offered.
+    `draw` saves a diagram of the result to a file. If `draw` is None, the --picture option is not offered.
     """
     try:
         given = _arguments(argv, can_draw=draw is not None)

@@ -34,8 +34,8 @@ def read_history(path: Path, model: str, initial: Any = ABSENT) -> tuple[History
 
     Raise `BadInput` if the file is invalid. The message includes the line number where possible.
 
-    The model is None for transactions, which ``isolation`` checks. Concatenated client logs are merged by
-    time.
+    For transactions, the model is None, because the ``isolation`` checker needs no model. Concatenated client
+    logs are merged by time.
 
     `initial` is each object's initial state; for kv, a dict gives one value per key. In Porcupine's logs, a
     key that was never written reads as "".

@@ -178,7 +178,8 @@ def _keyword(name: Any) -> Any:
 def _with_key(event: Entry, signature: Signature, call: Call | None) -> Entry:
     """Return the event with its ``[key, value]`` pair split into the fields "key" and "value".
 
-    For a response, `call` is the pending operation. If it has no key yet, it gets the key of the response.
+    For a response, `call` is the pending operation. If `call` has no key yet, it gets the key of the
+    response.
     """
     value = event.get("value")
     if not is_pair(value):

@@ -2,8 +2,8 @@
 
 Every operation must appear to take effect at one instant between its invocation and its response (Herlihy and
 Wing, 1990). Each key is checked separately. The checker uses a specialized near-linear algorithm (`chains`,
-`appends`, `queues`, `sets`, `counters`) where possible, which typically requires unique written values.
-Otherwise it falls back on the general `search`.
+`appends`, `queues`, `sets`, `counters`) where possible. These algorithms typically require unique written
+values. If none applies, the checker falls back on the general `search`.
 
 An *indeterminate* operation (outcome "info") has no response: it may take effect at any time after its
 invocation, or never. A failed operation certainly had no effect.

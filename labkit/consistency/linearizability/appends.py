@@ -11,7 +11,7 @@ append("b") and append("c") took effect in that order, with no other write in be
 
 Steps 1 and 2 take one pass over the values read. A log's tokens are its entries. A string can be split
 unambiguously if no written string is a prefix of another, because at most one then matches at each position.
-Otherwise the check raises `NotApplicable`, as it does for duplicate values, deletes and compare-and-set.
+The check raises `NotApplicable` if there is such a prefix, a duplicate value, a delete or a compare-and-set.
 """
 
 from __future__ import annotations

@@ -19,7 +19,8 @@ def find_order(operations: Sequence[Operation], model: Model, initial: Any, budg
     """Search for a linearization of one object's operations, visiting at most `budget` search nodes.
 
     Indeterminate writes (those without a response) make the exact search expensive, because it must track
-    which subset of them has taken effect. If there are any, two cheaper approximations are tried first:
+    which subset of them has taken effect. If the history has such writes, two cheaper approximations are
+    tried first:
 
     - The *hasty* search never revisits a point of the search with a different subset. It can miss a
       linearization, so only its success is conclusive.

@@ -12,7 +12,7 @@ linearizable if and only if:
 1. Within each chain, that order agrees with real time.
 2. The chains, each taken as a whole, can be put in an order that agrees with real time.
 
-Chain A must precede chain B if A's first return is before B's last invocation, and condition 2 says that this
+Chain A must precede chain B if A's first return is before B's last invocation. Condition 2 says that this
 relation has no cycle. It is enough to look for cycles of two chains. In a longer cycle, the chain with the
 earliest first return must precede all the others, including its own predecessor.
 
@@ -20,8 +20,8 @@ Such pairs are found with the zones of Gibbons and Korach ("Testing shared memor
 single values to chains. A chain's *zone* is the interval between its first return and its last invocation.
 The zone is *forward* if the return comes first: the chain then occupies the register for the whole zone.
 Otherwise it is *backward*: the whole chain can take effect at any one instant of the zone. Two chains must
-each precede the other if and only if they have overlapping forward zones or a backward zone lies inside a
-forward one. Sorting the zones decides this in O(n log n).
+each precede the other if and only if their forward zones overlap, or one chain's backward zone lies inside
+the other's forward zone. Sorting the zones decides this in O(n log n).
 
 A write with an unknown outcome is ignored unless its value was observed. Duplicate values and deletes raise
 `NotApplicable`. An unsuccessful cas also raises `NotApplicable`, unless the other operations already contain

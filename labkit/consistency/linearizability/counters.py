@@ -5,10 +5,10 @@ numbers the increments 1, 2, 3 and so on, calls each of them a *slot*, and tries
 slot.
 
 The reads limit when a slot can take effect. Slot k comes after every read that counted fewer than k adds, and
-before every read that counted k or more. So its *window* opens at the last invocation of a read of the first
-kind, and closes at the first return of a read of the second kind. An add *fits* a slot if it was in progress
-at some time in that window. For example, if a read of 0 was invoked at time 3 and a read of 1 returned at
-time 8, then slot 1 needs an add that was in progress at some time between 3 and 8.
+before every read that counted k or more. So the slot's *window* opens at the last invocation of a read of the
+first kind, and closes at the first return of a read of the second kind. An add *fits* a slot if it was in
+progress at some time in that window. For example, if a read of 0 was invoked at time 3 and a read of 1
+returned at time 8, then slot 1 needs an add that was in progress at some time between 3 and 8.
 
 The history is linearizable if and only if no window closes before it opens, and the adds can be matched to
 distinct slots that they fit, such that:
@@ -18,13 +18,14 @@ distinct slots that they fit, such that:
    with an unknown outcome may stay unmatched, because it may never have happened.
 
 Such a matching may put two adds in the wrong real-time order. That is harmless: the adds have the same
-effect, and a higher slot's window never opens or closes earlier, so the two can swap slots.
+effect, and a higher slot's window never opens or closes earlier than a lower slot's. The two adds can
+therefore swap slots.
 
 The two conditions are tested separately. If each is satisfied by some matching, then a single matching
 satisfies both (the Mendelsohn-Dulmage theorem, 1958). Since each add fits a consecutive range of slots, each
-test is earliest-deadline-first scheduling: go through the slots in order, and assign to each slot the unused
-fitting add whose range ends first (Glover, "Maximum matching in a convex bipartite graph", 1967). The cost is
-O(n log n).
+test is earliest-deadline-first scheduling: go through the slots in order. Among the unused adds that fit a
+slot, choose the add whose range ends first (Glover, "Maximum matching in a convex bipartite graph", 1967).
+The cost is O(n log n).
 """
 
 from __future__ import annotations

@@ -10,8 +10,9 @@ are dropped together, which does not affect the order of the other values.
 The operations that were not weakened are the *core*. Unless shrinking reached one of its limits, the core is
 minimal: weakening any one more operation makes the history linearizable.
 
-The *culprit* is the operation to blame: the history is linearizable until just before its response, but not
-once that response is included. In a minimal core, the culprit is the operation that returns last.
+The *culprit* is the operation to blame: the history is linearizable until just before that operation's
+response, but not once that response is included. In a minimal core, the culprit is the operation that returns
+last.
 """
 
 from __future__ import annotations
@@ -124,7 +125,7 @@ class _Shrinking:
         possible = [op for op in weak if op.value is not None and not mentioned.isdisjoint(_parts(op))]
         if len(possible) > MOST_DOUBTS:
             return [], Outcome(False, 0, stuck=last)
-        # If the search fails before it reaches `last`, add the weakened writes that let it get further.
+        # If the search fails before `last`, add the weakened writes that let the search get further.
         if self._search([*core, *possible]).stuck is not last:
             furthest = self._search([*core, *weak])
             if furthest.legal is None:
@@ -136,7 +137,7 @@ class _Shrinking:
         return (possible, finding) if finding.stuck else ([], Outcome(False, 0, stuck=last))
 
     def _observed(self, core: Sequence[Operation], possible: list[Operation]) -> list[Operation]:
-        """Keep only the weakened operations that affect the culprit or the states possible before it.
+        """Keep a weakened operation only if it affects the culprit or the possible preceding states.
 
         This only improves the explanation: the core is a violation with or without those operations.
         """

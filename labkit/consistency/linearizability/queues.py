@@ -12,14 +12,15 @@ which every operation has a response is linearizable unless it contains one of t
 To use this result, each operation without a response is first given the outcome that is most favorable to the
 history. An enqueue without a response is dropped unless its value was dequeued. A dequeue without a response
 may have removed any *leftover* value, one that no completed dequeue returned. The first of these dequeues to
-be invoked gets the leftover value whose enqueue returned first, the second gets the next, and so on. If this
-assignment shows one of the patterns, so does every other assignment:
+be invoked gets the leftover value whose enqueue returned first, the second dequeue gets the next value, and
+so on. If this assignment shows one of the patterns, so does every other assignment:
 
 - Removing a leftover value is never worse than leaving it, so it is best to use all these dequeues.
 - Leftover values are removed oldest first, so they cannot violate FIFO order among themselves.
 - A value must leave before the values enqueued after it, so older values have earlier deadlines. Serving the
   earliest deadline first meets all deadlines if any assignment does.
-- Whenever the queue is certainly non-empty under this assignment, it is under every other too.
+- Whenever the queue is certainly non-empty under this assignment, it is also non-empty under every other
+  assignment.
 """
 
 from __future__ import annotations

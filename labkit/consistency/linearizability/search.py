@@ -3,15 +3,16 @@
 This is Wing and Gong's backtracking search ("Testing and verifying concurrent objects", 1993) with Lowe's
 cache of visited configurations ("Testing for linearizability", 2017).
 
-The search builds a linearization from left to right; to *place* an operation is to append it. It goes through
-the history's returns in time order, and can pass a return only once that operation is placed. Until then, it
-tries to place one of the *open* operations, those that were invoked but have not yet returned. If the
-specification allows none of them, it backtracks. Four optimizations reduce the search space:
+The search builds a linearization from left to right; to *place* an operation is to append it. The search goes
+through the history's returns in time order, and can pass an operation's return only once that operation is
+placed. Until then, the search tries to place one of the *open* operations, those that were invoked but have
+not yet returned. If the specification allows none of them, the search backtracks. Four optimizations reduce
+the search space:
 
 - A cached *configuration* is just (next return, open operations already placed, object state). It need not
   list the operations that returned earlier, because they are all placed.
-- A legal read is placed immediately. It changes no state, so any linearization that has it later stays valid
-  if the read is moved here.
+- A legal read is placed immediately. It changes no state, so moving it here from a later position keeps a
+  linearization valid.
 - Of several open operations with the same call and result, the one that returns first is placed first. They
   can be swapped in any linearization that has them the other way around.
 - An *indeterminate* write, one without a response, may be placed once or never. It is placed (*spent*) only
@@ -48,8 +49,8 @@ class Outcome:
     """The result of a search that visited `nodes` search nodes.
 
     `legal` says whether a linearization exists, and is None if the budget ran out. On success, `order` is the
-    linearization. On failure, it is the partial one that got furthest, `stuck` is the operation that could
-    not be placed, and `states` lists the object's possible states at that point.
+    linearization. On failure, `order` is the partial linearization that got furthest, `stuck` is the
+    operation that could not be placed, and `states` lists the object's possible states at that point.
     """
 
     legal: bool | None
@@ -62,8 +63,9 @@ class Outcome:
 class OrderSearch:
     """One run of the search, which is exact unless an approximation is chosen.
 
-    With `hasty`, no configuration is visited twice, whichever writes were spent, so a linearization may be
-    missed. With `generous`, a write may be spent repeatedly, so an invalid history may be accepted.
+    With `hasty`, each configuration is visited at most once, regardless of which writes were spent. A
+    linearization may therefore be missed. With `generous`, a write may be spent repeatedly, so an invalid
+    history may be accepted.
     """
 
     def __init__(self, steps: Steps, window: Window, *, hasty: bool = False, generous: bool = False) -> None:
@@ -163,7 +165,7 @@ class OrderSearch:
         return sorted(legal, key=lambda j: rows[after[j]][calls[i]] != NOT_LEGAL)
 
     def _spendable(self, node: Point) -> Iterator[int]:
-        """Yield the index of the oldest unspent indeterminate write invoked so far, per distinct call."""
+        """Per distinct call, yield the index of the oldest unspent indeterminate write invoked so far."""
         i, _, state, spent, _ = node
         if state not in self.useful:
             calls = enumerate(self.window.maybe_calls)

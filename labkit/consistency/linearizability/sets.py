@@ -13,10 +13,11 @@ Operations within a layer commute. A read must precede all later layers, and so 
 We choose the add that was invoked first; the element's other adds change nothing and may come later. Call the
 reads and these first adds *required*.
 
-The history is linearizable if and only if every element that was read was added (or initially present), and
-no operation returned before a required operation of an earlier layer was invoked. To see that this is
-sufficient, linearize each operation as soon as both it and all required operations of earlier layers have
-been invoked. That instant respects the order of the layers, and is before the operation's return.
+The history is linearizable if and only if two conditions hold. First, every element that was read was added
+or initially present. Second, each operation returned after all required operations of earlier layers were
+invoked. To see that this is sufficient, linearize each operation as soon as both it and all required
+operations of earlier layers have been invoked. That instant respects the order of the layers, and is before
+the operation's return.
 
 Apart from sorting, the cost is one pass over the values read.
 """

@@ -77,8 +77,8 @@ class Steps:
     def matters(self, state: int, call: int) -> bool:
         """Whether applying `call` in `state` could help to explain any call in the history.
 
-        This is true if some call is legal afterwards that would otherwise be illegal or lead to another
-        state. If there is no such call, a search can skip `call` when its outcome is unknown.
+        This is true if `call` makes some next call legal, or changes the state that a legal next call leads
+        to. Otherwise, a search can skip `call` when the outcome of `call` is unknown.
         """
         found = self._matters.get((state, call))
         if found is None:

@@ -22,8 +22,8 @@ class Window:
     """One object's operations, indexed for the search.
 
     `done` lists the completed operations in order of return, and `bits` holds their mask bits. `maybe` lists
-    the indeterminate writes in order of invocation. `calls` and `maybe_calls` give the ids that the
-    operations of these two lists have in the transition table `steps`.
+    the indeterminate writes in order of invocation. For each operation in these two lists, `calls` or
+    `maybe_calls` gives its id in the transition table `steps`.
     """
 
     def __init__(self, operations: Sequence[Operation], steps: Steps) -> None:
