@@ -15,7 +15,7 @@ from typing import NamedTuple
 from labkit.nodes.statements import DEFINITIONS, FACE, IMPORTS, Uses, marked_exercise
 
 ANSWER = "@exercise"
-"""A pseudo-variable that defining an answer mutates. It is always needed, so every answer is loaded."""
+"""A pseudo-variable that each answer's definition mutates. It forces every answer to be loaded."""
 ARGUMENT = "*argument"
 """A pseudo-name for any object that is passed to a function."""
 MUTATING_METHODS = frozenset({
@@ -40,7 +40,7 @@ class Effects(NamedTuple):
     filled: set[str]
     """Names whose new value builds on the old one, as with ``append`` or ``+=``."""
     receivers: set[str]
-    """The names on which the code calls an unknown method, which may mutate them."""
+    """The names of objects that may be mutated, because the code calls an unknown method on them."""
     calls: list[tuple[str, set[str]]]
     """Each name that the code calls, with the names in that call's arguments."""
 
@@ -121,7 +121,7 @@ class Mutations:
         return names - {ARGUMENT}
 
     def reached(self, names: Iterable[str]) -> list[Uses]:
-        """Return the definitions reachable from `names`, without following references out of answers."""
+        """Return the definitions reachable from `names`. References inside an answer are not followed."""
         found: dict[str, Uses] = {}
         waiting = sorted(names)
         while waiting:
@@ -198,7 +198,7 @@ def _effects(nodes: Iterable[ast.AST]) -> Effects:
 
 
 def _add_aliased(aliases: list[tuple[set[str], set[str]]], names: set[str]) -> None:
-    """Extend `names` with the variables that they alias, such as ``grid`` for ``for row in grid``."""
+    """Add the source of each alias in `names`. In ``for row in grid``, the source of ``row`` is ``grid``."""
     for alias, origins in reversed(aliases):
         if alias & names:
             names.update(origins - {""})

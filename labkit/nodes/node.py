@@ -1,12 +1,12 @@
 """The programming model: a node is a deterministic, event-driven state machine.
 
 The runtime calls a node's handlers (``on_start``, ``on_message``, ``on_timer``), which call methods such as
-``send``, ``set_timer`` and ``storage.save``. Each of these only appends an *effect* to a list, and the
+``send``, ``set_timer`` and ``storage.save``. Each such method only appends an *effect* to a list, and the
 runtime applies the effects in order after the handler returns. A crash can truncate the list at any point, so
 tests can expose bugs such as sending a reply before saving the state.
 
-A node must use only ``now_ms`` for time and ``self.random`` for randomness, and no sockets, files or threads.
-A crash loses its attributes, but not its ``storage``.
+A node must use only ``now_ms`` for time and ``self.random`` for randomness. It must not use sockets, files or
+threads. In a crash, the node loses its attributes but keeps its ``storage``.
 """
 
 from __future__ import annotations
@@ -82,7 +82,7 @@ class Storage:
         self._effects.append(("sync",))
 
     def get(self, name: str, default: Any = None) -> Any:
-        """Return the value last saved under `name`, even before a restart, or `default` if there is none."""
+        """Return the value last saved under `name`, or else `default`. Saved values survive restarts."""
         return self._fields.get(name, default)
 
     def _is_log(self, name: str, value: tuple[Any, ...]) -> bool:
@@ -224,7 +224,7 @@ class Client(Node):
 
 
 def _operation_id(client: Client, operation: Any) -> int:
-    """Return the id of the operation that `client` is ending. Raise TypeError if it is not an Operation."""
+    """Return the id of `operation`, which `client` is ending. Raise TypeError unless it is an Operation."""
     if not isinstance(operation, Operation):
         raise TypeError(
             f"{client.id} tried to end {operation!r}, which is not an operation. "

@@ -33,7 +33,7 @@ _INSTEAD = {
 
 
 class NotPlainData(TypeError):
-    """A node tried to send or persist a value that is not plain data, or has the wrong type."""
+    """A node tried to send or persist a value that has the wrong type or is not plain data."""
 
 
 def is_message(value: object) -> bool:

@@ -1,7 +1,7 @@
 """Capture the ``print`` output of handlers during a check, and truncate it for reports.
 
 A check calls handlers many thousands of times, so their output cannot go to the cell. A
-counterexample keeps the lines of each of its steps, and a `Sample` keeps the first lines of a check.
+counterexample stores the output of each of its steps, and a `Sample` stores a check's first lines of output.
 """
 
 from __future__ import annotations

@@ -79,8 +79,8 @@ class LocalProgram:
     def _stub(self, function: str) -> Any:
         """Return the placeholder method named `function` from any class in the program, or None.
 
-        A lab's classes have a placeholder for each method that the learner must write. Calling it raises
-        NotImplementedError, so the exercise is reported as unwritten instead of missing.
+        A lab's classes have a placeholder for each method that the learner must write. Calling a placeholder
+        raises NotImplementedError, so the exercise is reported as unwritten instead of missing.
         """
         members = (vars(cls).get(function) for cls in self.namespace.values() if inspect.isclass(cls))
         return next((member for member in members if getattr(member, "is_unwritten", False)), None)
@@ -101,9 +101,9 @@ class LocalProgram:
 
 
 def _sibling_modules(module: str) -> list[str]:
-    """Return the other modules to search for message classes, for a node class defined in `module`.
+    """Return the modules that may define message classes for the nodes in `module`.
 
     A lab may split the code that it provides over modules named ``given`` and ``given_*``. If `module` is one
-    of them, the result lists all that are imported. Otherwise it is empty.
+    of them, return every such module that has been imported. Otherwise, return an empty list.
     """
     return [name for name in sys.modules if is_given(name)] if is_given(module) else []

@@ -4,8 +4,8 @@ An *answer* is a definition marked ``@exercise``, and a name is *needed* if an a
 *experiment* is a statement that uses the notebook API, for example to start a simulation or a check.
 
 Imports, definitions and assignments run by default. Any other statement runs only if it defines an answer or
-affects a needed name, is not an experiment, and does not depend on the machine. docs/grading.md states the
-rule for instructors.
+affects a needed name. Even then, the statement is skipped if it is an experiment or depends on the machine.
+docs/grading.md states the rule for instructors.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ SPLIT = "Move the definitions that your answer needs out of it, and write comput
 
 
 class Choice(NamedTuple):
-    """A decision to run or skip one statement, which overrides the default for its type of statement."""
+    """A decision to run or skip one statement. It overrides the default for that type of statement."""
 
     run: ast.stmt | None
     """The statement to run, with calls such as ``print`` removed, or None if it is skipped."""

@@ -55,7 +55,7 @@ class Parsed(NamedTuple):
 
 
 def statements(source: str) -> ast.Module:
-    """Return a cell's definitions, imports and assignments, dropping magics and all other statements.
+    """Return a cell's definitions, imports and assignments. Drop IPython magics and all other statements.
 
     Raise SyntaxError, with the line number, if the cell is not valid Python.
     """
@@ -92,7 +92,8 @@ def is_always_loaded(statement: ast.stmt) -> bool:
 def reachable(source: str, names: Container[str]) -> tuple[str, dict[str, str]]:
     """Return a cell's text without the assignments that would raise NameError, given the globals `names`.
 
-    Also return a dict that maps each name left undefined to the missing name that it depends on.
+    Also return a dict that maps the targets of each removed assignment to a missing name that the assignment
+    reads.
     """
     defined, skipped, missed = set[str](), list[ast.stmt](), dict[str, str]()
     for use in uses(source):
@@ -197,7 +198,7 @@ def _uses_of(statement: ast.stmt, postpones_annotations: bool = False) -> Uses |
 
 
 def _temporaries(statement: ast.stmt, steps: list[dis.Instruction]) -> set[str]:
-    """Return the names that a loop or ``with`` assigns before reading. These are not dependencies."""
+    """Return the names that a loop or ``with`` assigns before it reads them. They are not dependencies."""
     targets: list[ast.expr] = []
     for node in () if isinstance(statement, KEPT) else ast.walk(statement):
         if isinstance(node, ast.For | ast.While | ast.With):

@@ -20,7 +20,7 @@ def exercise_in(message: str) -> str:
 
 
 def report(message: str) -> None:
-    """Record that a run stopped at a stub that raised NotImplementedError with this message."""
+    """Record that a run stopped at a stub. `message` is the text of the stub's NotImplementedError."""
     if exercise := exercise_in(message):
         _exercises[exercise] = None
 

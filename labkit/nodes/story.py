@@ -34,7 +34,7 @@ def _text(told: Told) -> str:
 
 
 def condensed(steps: Sequence[Told], what: str) -> tuple[Told, ...]:
-    """Collapse repeated steps. If too many remain, keep only the last few and the relevant steps.
+    """Collapse repeated steps. If too many remain, keep only the relevant steps and the last few steps.
 
     A step is relevant if it mentions a name from the failure message `what`. The final step is always kept.
     """

@@ -13,8 +13,9 @@ from labkit.nodes.statements import global_names
 def undefined_names(namespace: Mapping[str, Any], answers: Iterable[str]) -> Iterator[tuple[str, str]]:
     """Yield (undefined name, name of the function or class that refers to it).
 
-    The search starts from `answers`, the names of the learner's exercise solutions, and from every class in
-    `namespace`. It follows their references to other functions, so unused functions are ignored.
+    `answers` holds the names of the learner's exercise solutions. The search starts from those solutions and
+    from every class in `namespace`. It follows their references to other functions, so unused functions are
+    ignored.
     """
     used = {name: set(_global_names(value, namespace.get("__name__"))) for name, value in namespace.items()}
     waiting = [*answers, *(name for name, value in namespace.items() if isinstance(value, type))]

@@ -1,7 +1,7 @@
 """Persistent storage for a learner's answers, attempts and progress, in ``.labkit/`` in the course folder.
 
 Each lab has one JSON file, which is replaced atomically under a lock, so that concurrent notebooks lose no
-updates. Under nbgrader nothing is saved or loaded, so that one student's answers cannot reach the next.
+updates. Under nbgrader, nothing is saved or loaded, so that answers cannot leak between students.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ SETUP = "from labkit import exercise\nfrom given import *"
 REFERENCE_PROGRAM = "programs/reference.py"
 """The path of a project's reference solution, relative to the lab's solution folder."""
 OWN, RELEASED, COURSE, NOBODY = "your answer", "instructor's solution", "reference solution", "not solved yet"
-"""The possible origins of an answer, as ``find`` returns them and the learner sees them."""
+"""Labels for the possible origins of an answer. ``find`` returns one, and it is shown to the learner."""
 EMPTY: dict[str, Any] = {"attempts": {}, "passed": {}, "hints": {}, "predictions": {}, "answers": {}}
 
 
@@ -77,7 +77,8 @@ def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
 
     An id such as "9.E" checks all answers together, so all of them are saved.
 
-    The cells that the learner added are saved with each answer, because it may call helpers defined there.
+    The cells that the learner added are saved with each answer, because an answer may call helpers in those
+    cells.
     """
     own = [s.source for s in bundle.sections if s.name != "setup" and not answered_in(s.source)]
     found = {id: s.source for s in bundle.sections for id in answered_in(s.source)}
@@ -94,7 +95,7 @@ def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
 
 
 def find(lab: Lab, exercise: str) -> tuple[str, list[Cell]]:
-    """Return the origin of an exercise's answer, and its cells: the learner's helpers, then the answer."""
+    """Return (origin, cells) for an exercise's answer. The learner's helper cells precede the answer cell."""
     id = f"ex-{lab.id}-{exercise.split('.')[1]}"
     own = kept(lab)["answers"].get(exercise)
     if own:
@@ -119,7 +120,10 @@ def course_answer(lab: Lab, exercise: str) -> str | None:
 
 
 def course_sources(lab: Lab) -> list[str]:
-    """Return the lab's source files with their solutions, from a clone or an installed package, if any."""
+    """Read the lab's sources, including solutions, from a clone or an installed package.
+
+    Return an empty list if the solutions are not available.
+    """
     found = (files_of(folder, "source") for folder in _solution_folders(lab))
     return [path.read_text(encoding="utf-8") for path in next(filter(None, found), [])]
 
@@ -175,7 +179,7 @@ def _read(lab: Lab) -> dict[str, Any]:
 
 
 def _change(lab: Lab, change: Callable[[dict[str, Any]], Any]) -> Any:
-    """Lock the lab's progress file, apply `change` to its data, save it, and return the call's result."""
+    """Lock the lab's progress file, apply `change` to the data, and save. Return the result of `change`."""
     path = _path(lab)
     if is_marked():
         return change(dict(EMPTY))

@@ -2,7 +2,7 @@
 
 An answer may pass its exercise's checks and still break the system. Each of the learner's answers is replaced
 in turn by its reference solution, and the first replacement that makes the check pass identifies the
-exercise. Nothing is reported if no single replacement is enough, or if the solutions are not available.
+exercise. An exercise is reported only if the solutions are available and a single replacement is enough.
 """
 
 from __future__ import annotations

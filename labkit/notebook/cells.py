@@ -1,4 +1,4 @@
-"""Read notebooks, and select the cells that form the learner's program, for both the kit and the grader.
+"""Read notebooks, and select the cells of the learner's program. labkit and the grader share this code.
 
 A *released* cell is one that came with the notebook. Its id has the form ``<kind>-<lab>-<rest>``: ``ex-01-3``
 holds exercise 1.3, and ``check-09-E`` checks *part* 9.E, the system that several answers form together. Cells
@@ -80,7 +80,7 @@ def answered_in(source: str) -> list[str]:
 
 
 def written_in(cell: Cell) -> set[str]:
-    """Return the ids of the exercises in a code cell whose stubs the learner has replaced with code."""
+    """Return the ids of the exercises that a code cell answers with more than a stub."""
     every = parsed(cell.source).every if cell.cell_type == "code" and "exercise" in cell.source else ()
     return {marked_exercise(one) for use in every for one in answers_within(use) if not is_stub(one)}
 
@@ -120,8 +120,9 @@ def lab_in(cells: Iterable[Cell]) -> str | None:
 def program_cells(cells: Iterable[Cell], released: Mapping[str, str] | None = None) -> list[Section]:
     """Return the program's cells as bundle sections, in order.
 
-    `released` maps cell ids to their source as handed out. If it is passed, setup and given cells are taken
-    from it instead of the notebook, and a cell with any other id counts as added by the learner.
+    `released` maps cell ids to their source as handed out. If this mapping is passed, it overrides the source
+    of the notebook's setup and given cells. Any cell that is missing from the mapping then counts as added by
+    the learner.
     """
     sections: list[Section] = []
     names: set[str] = set()

@@ -67,7 +67,7 @@ def changes_text(
 
 
 def changed_requirements(lab_folder: Path, exercise: str) -> str:
-    """Return a message that refers to the changes page if the exercise's requirements changed, or ""."""
+    """If the exercise's requirements changed, return a pointer to the changes page. Otherwise, return ""."""
     for page in sorted(lab_folder.glob(f"*{SUFFIX}")):
         with suppress(OSError):
             if _heading(exercise) in page.read_text(encoding="utf-8", errors="replace").splitlines():

@@ -104,7 +104,7 @@ def _fail(report: Report) -> NoReturn:
 
 
 def _with_debugger(report: Report, lab: Lab, bundle: Bundle, path: Path) -> DebuggableReport:
-    """Attach a debugger for the counterexample in `path` to the report. It is created on first use."""
+    """Give the report a debugger for the counterexample in `path`. The debugger is created on first use."""
     open_debugger = cache(lambda: debug_failure(lab, bundle, report.exercise, path))
     return DebuggableReport(**vars(report), open_debugger=open_debugger)
 
@@ -177,7 +177,7 @@ def _locate_fault(lab: Lab, bundle: Bundle, report: Report, budget: str) -> Iter
     """Yield a message naming the exercise responsible for a part's failure, if it can be identified."""
     failed = report.verdicts[-1]
     if failed.counterexample is None or failed.passed or failed.check.runtime != "simulation":
-        # This also skips code that killed its worker process, which would kill the kernel if run here.
+        # This also skips code that killed its worker process. Running that code here would kill the kernel.
         return
 
     def passes(changed: Bundle) -> bool:

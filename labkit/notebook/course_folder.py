@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 RECORD = Path(".labkit", "course.json")
-"""The file that tracks the copied course files. ``labkit lab`` creates it before it copies anything."""
+"""The file that tracks the copied course files. ``labkit lab`` creates it before copying anything."""
 LEGACY_RECORD = Path(".labkit", "laid.json")
 """The file that older versions of labkit use instead of ``RECORD``.
 

@@ -1,4 +1,4 @@
-"""Approximate dataflow analysis: find the variables that a cell assigns or reads from earlier cells."""
+"""Approximate dataflow analysis: find the variables that a cell takes as input and those that it assigns."""
 
 from __future__ import annotations
 

@@ -34,9 +34,9 @@ UNCHECKED = "That does not mean that it passes: the tests in the check's scenari
 
 
 def debug(source: Any, name: str = "", *, file: str | Path | None = None) -> Debugger:
-    """Open the debugger on a failed check, a simulated run, or (read-only) a cluster or a trace.
+    """Open the debugger on a failed check or a simulated run. A cluster or a trace opens read-only.
 
-    ``debug("9.1")`` runs the latest failure of that check on your current code, and opens it at the
+    ``debug("9.1")`` runs the latest failure of that check on your current code, and opens the debugger at the
     failing step. `name` and `file` select another counterexample, as in ``replay``.
     """
     if isinstance(source, str):
@@ -124,7 +124,8 @@ def _with_classes(setup: Setup, classes: tuple[type[Node], ...]) -> tuple[Setup,
     """Replace the node classes in `setup` for ``rerun``. Return the new setup and an empty status note.
 
     Each class is updated to its current definition. Then each of `classes` replaces the class with the same
-    name, or else its base class, or else the only class of its kind (client or server).
+    name. If no name matches, the new class replaces its base class. Failing that, it replaces the only class
+    of the same kind (client or server).
     """
     program, shell = setup.program, notebook_shell()
     if not isinstance(program, LocalProgram):

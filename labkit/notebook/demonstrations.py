@@ -53,7 +53,8 @@ def your_code() -> Iterator[None]:
 def lab_package(lab: str, name: str) -> ModuleType | None:
     """Import a package from another lab's folder. If that lab is missing, print a notice and return None.
 
-    The folder stays off `sys.path`, where its other modules could shadow those of the current lab.
+    The folder is not added to `sys.path`, because the folder's other modules could shadow those of the
+    current lab.
     """
     try:
         path = load_lab(lab).folder / name / "__init__.py"
@@ -75,7 +76,10 @@ def lab_package(lab: str, name: str) -> ModuleType | None:
 
 
 class Step(NamedTuple):
-    """A rule: `sender` sends `message` to `receivers` on receiving `trigger`, or at startup if it is None."""
+    """A rule: when `sender` receives `trigger`, it sends `message` to `receivers`.
+
+    If `trigger` is None, the message is sent at startup.
+    """
 
     sender: NodeId
     trigger: tuple[NodeId, Any] | None

@@ -75,10 +75,10 @@ def returned_in_vain(sections: Iterable[Section], exercise: str, messages: Conta
 
 
 def unsaved(executed: Sequence[Ran], files: Sequence[Path]) -> str:
-    """Detect unsaved work: a cell that ran after `files` were last saved, and whose code is not in them.
+    """Detect unsaved work: code that ran after the last save and is missing from `files`.
 
-    Return the name of the first affected exercise or of a variable that an answer needs, or "" if there is
-    none.
+    Return the name of the first affected exercise or variable, or "" if there is none. A variable counts only
+    if an answer needs it.
     """
     saved = max(file.stat().st_mtime for file in files)
     saved_sources = [_text(cell) for file in files for cell in read_notebook(file)]
@@ -101,7 +101,7 @@ def _text(cell: Cell) -> list[str]:
 def local_imports(
     cells: Sequence[Cell], folder: Path, *, also_unused: bool = False
 ) -> dict[str, list[ast.stmt]]:
-    """Map each module in `folder` that the answers depend on to the statements that import it."""
+    """Find the answers' dependencies in `folder`. Return the import statements, grouped by module name."""
     program = list(filter(is_in_program, cells))
     needed = select(tuple(cell.source for cell in program)).needed
     own = (use for cell in program if kind_of(cell.id) != "setup" for use in parsed(cell.source).every)

@@ -2,7 +2,7 @@
 
 The learner's own answer is used if it has passed its check. The first fallback is the solution that the
 instructor released in the lab's ``answers.json``, and the second is the reference solution, if available.
-The answer joins this notebook's program as if it were one of its cells.
+The chosen answer becomes part of the program, like a cell of the current notebook.
 """
 
 from __future__ import annotations
@@ -44,8 +44,9 @@ def use_answers(*exercises: str) -> None:
 def earlier_lab(id: str, *, quiet: bool = False) -> types.ModuleType:
     """Load an earlier lab's program, so that another lab can build on it: ``raft = earlier_lab("09")``.
 
-    During a check, this returns the copy that is bundled with the program under test. Otherwise it prints
-    that lab's unsolved exercises. With `quiet` it prints nothing, and the calling lab must report them.
+    During a check, this returns the copy that is bundled with the program under test. Outside a check, it
+    loads the earlier lab and lists any unsolved exercises. With `quiet`, it prints nothing, and the calling
+    lab must report those exercises.
     """
     if bundled := base(id):
         return bundled
@@ -80,7 +81,7 @@ def used_answers(source: str) -> list[str]:
 
 
 def _execute(sources: list[str], name: str) -> None:
-    """Execute an answer and its helpers in the notebook's namespace, so that later cells can call it.
+    """Execute an answer and its helpers in the notebook's namespace, for use by later cells.
 
     Errors are not shown here, because ``check`` reports them when it loads the same code.
     """
@@ -92,7 +93,7 @@ def _execute(sources: list[str], name: str) -> None:
 
 
 def _listed(ids: list[str]) -> str:
-    """Format exercise ids as a range if they are consecutive and number at least three, or else as a list.
+    """Format three or more consecutive exercise ids as a range. Format any other ids as a list.
 
     >>> _listed(["9.1", "9.2", "9.3"]), _listed(["9.1", "9.3"])
     ('9.1 to 9.3', '9.1, 9.3')

@@ -1,11 +1,11 @@
 """The ``@exercise`` decorator, and the record of the cells that the kernel has executed.
 
 ``@exercise("9.1", into=Raft)`` adds a function as a method to a class that the lab provides; without
-``into``, it stays a plain function. If an exercise leaves the design to the learner, ``@exercise`` decorates
-a whole node class.
+``into``, the function is not added to any class. If an exercise leaves the design to the learner,
+``@exercise`` decorates a whole node class.
 
-A check collects the source of the executed cells in a *bundle*, and loads it into a fresh namespace. The
-decorator therefore runs in both places: it patches the notebook's class, and later the bundle's copy of it.
+A check collects the source of the executed cells in a *bundle*, and loads the bundle into a fresh namespace.
+The decorator therefore patches the notebook's class first, and later the bundle's copy of that class.
 """
 
 from __future__ import annotations
@@ -134,7 +134,8 @@ class Recorder:
         """Record a cell's latest execution, and return the cell's id in the original notebook.
 
         `id` comes from the front end, which may have replaced the original id (such as ``ex-01-3``). The cell
-        is then identified by its source. If that fails too, return `id`, or "" if it is None.
+        is then identified by its source. If the source is not recognized either, return `id` unchanged (""
+        for None).
         """
         what = id or ""
         if kind_of(what) == OWN:
@@ -163,7 +164,7 @@ class Recorder:
         return tuple(doubts(self._cells.values(), notebook_file(shell) if shell else None, classes))
 
     def _released_id(self, source: str) -> str | None:
-        """Look up a released cell's id by its source, searching the notebooks in the working directory."""
+        """Find the original id of the cell with this source. Search the working directory's notebooks."""
         if not self._released:
             for path in Path.cwd().glob("*.ipynb"):
                 self._released |= _released_cells(path)
@@ -171,7 +172,7 @@ class Recorder:
 
 
 def _answer_id(source: str) -> str:
-    """Return the cell id, such as ``ex-01-3``, of the exercise that `source` answers, or "" if none."""
+    """If `source` answers an exercise, return that exercise's cell id, such as ``ex-01-3``, or else ""."""
     lab, _, number = (answered_in(source) or [""])[0].partition(".")
     return f"ex-{int(lab):02d}-{number}" if lab else ""
 

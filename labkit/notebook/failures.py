@@ -91,7 +91,7 @@ def _newest(lab: Lab, exercise: str) -> Path:
 
 
 def check_behind(checks: list[Check], program: LocalProgram, example: Counterexample) -> Check | None:
-    """Return the check that produced `example`, or None if it is not in `checks` (a hidden check)."""
+    """Return the check that produced `example`. Return None for a hidden check, which is not in `checks`."""
     name = example.setup.get("name") or _find_check(checks, program, example)
     return next((check for check in checks if check.name == name), None)
 

@@ -57,7 +57,7 @@ def advice_when_stuck(lab: Lab, exercise: str) -> str:
 def _available(lab: Lab, exercise: str) -> tuple[list[str], str]:
     """Return the hints that the learner may see, and a notice if any hints are withheld."""
     # nbgrader puts an assignment outside the course folder, so `lab` is the installed copy with all hints.
-    # Use the assignment's hints file, in the working directory, if the instructor withholds hints there.
+    # The assignment's own hints file is in the working directory. Prefer that file if it withholds hints.
     beside = Lab(lab.id, Path.cwd())
     with suppress(CourseError, OSError):  # an unrelated file may have the hint file's name
         if beside.withheld_hints() and exercise in beside.hints():
@@ -140,7 +140,7 @@ def _progress_in(lab: Lab, listing: Listing, places: dict[str, tuple[str, int]])
 
 
 def _places(lab: Lab) -> dict[str, tuple[str, int]]:
-    """Map each question to the notebook that contains its check cell, and the cell's offset in that file.
+    """Map each id, such as "9.1", to the location of its check cell: (notebook name, offset in the file).
 
     If several notebooks contain the cell, use the shortest file name, since copies have longer names.
     """

@@ -33,7 +33,7 @@ SOLUTIONS = PACKED.parents[1] / "labkit_solutions"
 """The reference solutions, if a self-study learner has installed them (grading/pyproject.toml)."""
 HINTS_FILE = "hints.json"
 WITHHELD_KEY = "withheld"
-"""The key in the hints file that lists the numbers of the hints that an instructor has withheld."""
+"""Under this key, the hints file lists the numbers of the hints that an instructor has withheld."""
 
 
 class CourseError(Exception):
@@ -127,7 +127,7 @@ def is_marked() -> bool:
 
 
 def is_strict() -> bool:
-    """Whether strict mode is on, in which a check that does not pass raises an exception.
+    """Whether strict mode is on. In strict mode, a check raises an exception unless it passes.
 
     This is the default under nbgrader and nbval, which treat a cell without an exception as a success.
     """
@@ -172,7 +172,7 @@ def course_root(*places: Path) -> Path:
 
 
 def course_around(*places: Path) -> Path | None:
-    """Return the course folder near `places`, or None. The LABKIT_ROOT environment variable overrides it.
+    """Return the course folder near `places`, or None. If LABKIT_ROOT is set, return that path instead.
 
     For each place, try the folder itself, then its ancestors, then its ``distributed-systems`` subfolder.
     """

@@ -61,7 +61,7 @@ class Steps:
         return self.counterexample.steps_text(self.last, self.details)
 
     def html(self) -> str:
-        """Render the steps. A step's results move below it if there is no room beside it."""
+        """Render the steps. Results appear beside their step, or below it in a narrow window."""
         steps = self.counterexample.numbered(self.last)
         heads = self.counterexample.heads(self.last)
         width = min(40, max(map(len, heads), default=0))

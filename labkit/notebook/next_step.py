@@ -44,8 +44,8 @@ def suggested_labs(labs: Mapping[str, LabProgress]) -> list[str]:
     """Return the unfinished labs that the learner is ready for, with the best suggestion first.
 
     The most recently used lab comes first, followed by core labs, projects and electives. A prerequisite
-    counts as done if the learner has started a lab that requires it, or if the course omits it. Skipped
-    work is suggested only when nothing else is left.
+    counts as done if it is missing from the course, or if the learner has started a lab that requires it.
+    Skipped work is suggested only when nothing else is left.
     """
     listings = {id: lab.listing for id, lab in labs.items()}
     started = [id for id, lab in labs.items() if lab.is_started]

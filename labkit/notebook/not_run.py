@@ -1,7 +1,7 @@
 """Distinguish an unwritten exercise from one whose cell has not been run, as after a kernel restart.
 
-The kernel only knows the cells that it has executed. Other answers are found in the notebook's file or, if
-the front end does not name the file, among the answers that were saved when they passed.
+The kernel only knows the cells that it has executed. Other answers are found in the notebook's file. If the
+front end does not report that file's path, the saved answers from passed checks are used instead.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def not_run(lab: Lab, executed: Iterable[Section]) -> list[str]:
 
 
 def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:
-    """Reword verdicts that report an exercise as unwritten if its answer exists but has not been run."""
+    """If an answer is written but has not been run, make the affected verdicts say "not run yet"."""
     pending = [] if report.passed else not_run(lab, bundle.sections)
     if report.exercise in pending:
         verdicts = tuple(Verdict(v.check, "unwritten", NOT_RUN_ADVICE) for v in report.verdicts)
@@ -61,5 +61,5 @@ def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:
 
 
 def _written(sources: Iterable[str]) -> list[str]:
-    """Return the ids of the exercises in `sources` whose stubs have been replaced with code."""
+    """Return the ids of the exercises that `sources` answer with more than a stub."""
     return [id for source in sources for id in answered_in(source) if id not in STUB.findall(source)]

@@ -1,6 +1,6 @@
 """Run a group of checks in two worker processes, and stream the verdicts up to the first failure.
 
-This is used for slow checks of a whole system, such as "9.E", which the course calls a *part*.
+This module runs *parts*. A part, such as "9.E", is a group of slow checks on a whole system.
 
 Each worker loads the program from source and runs one check at a time; the kernel only dispatches and
 displays. Forking would be faster, but would copy a kernel whose other threads may hold locks. Verdicts are
@@ -67,7 +67,7 @@ def listened(judge: RunCheck, check: Check) -> tuple[Verdict, str]:
 
 
 class _WorkerPool:
-    """A pool of worker processes that run checks. They are killed when `stack` closes, even if busy."""
+    """A pool of worker processes that run checks. Closing `stack` kills all workers, even busy ones."""
 
     def __init__(self, checks: int, given: Sequence[Any], stack: ExitStack, processes: int) -> None:
         self._unassigned = list(range(checks))
@@ -126,7 +126,7 @@ def _started() -> Any:
 
 
 def serve(judge_of: Callable[..., tuple[Sequence[Check], RunCheck]]) -> None:
-    """Run a worker: read the program and then check indexes from stdin, and write verdicts to stdout."""
+    """Run a worker. Stdin supplies the program, then the index of each check. Verdicts go to stdout."""
     from queue import SimpleQueue
     from threading import Thread
 

@@ -1,8 +1,9 @@
 """Replace output that depends on an unwritten exercise with a notice that names the exercise.
 
-A run stops when it reaches an unwritten exercise, so any chart, table or verdict computed from it is wrong. A
-cell is affected if one of its runs stopped, or if it reads a variable that an affected cell computed. Only
-cells that came with the notebook have their output replaced, never cells that the learner added.
+A run stops when it reaches an unwritten exercise, so any chart, table or verdict computed from that run is
+wrong. A cell is affected if one of its runs stopped, or if it reads a variable that an affected cell
+computed. Only cells that came with the notebook have their output replaced, never cells that the learner
+added.
 """
 
 from __future__ import annotations
@@ -82,7 +83,7 @@ def _notice(exercises: list[str], cell_id: str, variable: str, is_not_run: Calla
 
 
 def _other_notebook(exercise: str, cell_id: str) -> str:
-    """Return the name of the notebook that contains `exercise`, or "" if it also contains `cell_id`."""
+    """Return the name of the notebook that contains `exercise`, or "" if `cell_id` is in the same one."""
     with suppress(CourseError, OSError, ValueError):
         lab = lab_of(exercise)
         exercise_id = f'"ex-{lab.id}-{exercise.partition(".")[2]}"'

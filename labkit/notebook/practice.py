@@ -175,7 +175,7 @@ def _missing(part: Part) -> str:
 def _typed_answers(answer: Any, parts: Sequence[Part]) -> list[str]:
     """Convert `answer` to one string per question part.
 
-    It may be a list, a dict keyed by part letter, or a string separated by semicolons or newlines.
+    `answer` may be a list, a dict keyed by part letter, or a string separated by semicolons or newlines.
     """
     count = len(parts)
     letters = list(ascii_lowercase[:count])

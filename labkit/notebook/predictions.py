@@ -1,8 +1,8 @@
 """Predictions: ask for a guess before a run, save it, and show it next to the run's outcome.
 
 Questions and options have stable keys. A guess is saved as question key -> option key, so authors can reword
-both without losing guesses. A question without a key is saved under its text, as in earlier releases; a lab's
-``reworded_predictions.json`` maps those old texts to keys.
+questions and options without losing guesses. A question without a key is saved under its text, as in earlier
+releases; a lab's ``reworded_predictions.json`` maps those old texts to keys.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ class Question:
         return guess
 
     def option(self, value: Any) -> Any:
-        """Return the key of the option whose key or label is `value`. Without options, return `value`."""
+        """Look up an option by key or label, and return its key. If there are no options, return `value`."""
         found = [key for key in self.options if str(key) == str(value)]
         found += [key for key, text in self.options.items() if text == str(value)]
         if self.options and not found:

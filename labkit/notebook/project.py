@@ -27,8 +27,8 @@ PROJECT_FILE = "project.json"
 MARK = '_marked = [exercise("{}")({}) for exercise in [_labkit.exercise]]'
 """A code template that applies ``@exercise`` to a class.
 
-Static analysis recognizes answers by the name ``exercise``. The comprehension binds that name locally, so
-that it cannot overwrite a student's variable of the same name.
+Static analysis recognizes answers by the name ``exercise``. The comprehension binds that name locally, so the
+template cannot overwrite a student's variable of the same name.
 """
 MAIN_GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
 
@@ -42,7 +42,7 @@ class ProjectError(CourseError):
 
 @dataclass(frozen=True, slots=True)
 class Code:
-    """A student's project code. `cells` is empty if the source file is unreadable or a cell conflicts."""
+    """A student's project code. `cells` is empty if the file is unreadable or conflicts with a cell."""
 
     cells: Sequence[Cell] = ()
     file_text: str = ""
@@ -53,7 +53,7 @@ class Code:
     """The message to show if the student has not started. In that case, `cells` holds the starter code."""
 
     def bundle(self, given: str, bases: tuple[tuple[str, Bundle], ...] = ()) -> Bundle:
-        """Bundle the program with `given`, the lab's provided code. Raises ProjectError if it cannot run."""
+        """Bundle the program with the lab's `given` code. Raises ProjectError if the program cannot run."""
         if self.problem:
             raise ProjectError(self.problem)
         return Bundle(given, tuple(program_cells(self.cells)), bases)
@@ -156,7 +156,7 @@ class Project:
         )
 
     def _without_stubs(self, cells: Sequence[Cell]) -> list[Cell]:
-        """Remove the stub of each class that the student has implemented, so it cannot shadow that class."""
+        """Remove the stubs of implemented classes, so that no stub shadows the student's implementation."""
         written = {one.name for one in self._replacing(cells)}
         result = []
         for cell in cells:
@@ -237,7 +237,7 @@ def _dump(source: str) -> list[str]:
 
 
 def _without_main(source: str) -> str:
-    """Disable the ``if __name__ == "__main__"`` blocks of a file, which is loaded as a module."""
+    """Disable a file's ``if __name__ == "__main__"`` blocks, because the file is loaded as a module."""
     replacements: dict[ast.stmt | ast.expr, str] = {}
     for one in (use.statement for use in parsed(source).every):
         if isinstance(one, ast.If) and ast.unparse(one.test) in MAIN_GUARDS:

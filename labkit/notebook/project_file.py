@@ -21,7 +21,7 @@ FILE_BYTES_MAX = 200_000
 CANDIDATES_MAX = 100
 """The maximum number of files per folder to examine when searching for a misnamed program."""
 EMBEDDED = "# Embedded by hand_in(): "
-"""The prefix of the cell that embeds the file. It is a raw cell, so it never runs or overrides newer code."""
+"""The prefix of the raw cell that embeds the file. A raw cell never runs or overrides newer code."""
 
 
 def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere: Path) -> Code:

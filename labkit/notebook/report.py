@@ -32,7 +32,7 @@ PRINTING_STEPS = 5
 LINES_MAX, PASSED_MAX = 60, 110
 """A report longer than LINES_MAX lines omits details and steps.
 
-A passing check's evidence is collapsed if its line would exceed PASSED_MAX characters.
+A passing check's summary of what it tested is collapsed if the line would exceed PASSED_MAX characters.
 """
 LONG_FROM = 160
 """Failure messages longer than this many characters omit field names, so that the values stand out."""
@@ -59,17 +59,17 @@ class Report:
 
     @property
     def only_waits(self) -> bool:
-        """Whether some checks are blocked by another, unwritten exercise, and all the other checks passed."""
+        """Whether some checks are waiting for another exercise to be written, and all the rest passed."""
         return {verdict.status for verdict in self.verdicts} - {"passed"} == {"waits"}
 
     @property
     def has_failed(self) -> bool:
-        """Whether a check did not pass for a reason other than unwritten code."""
+        """Whether any check failed or was inconclusive. Checks blocked by unwritten code do not count."""
         return any(verdict.status not in ("passed", "unwritten", "waits") for verdict in self.verdicts)
 
     @property
     def summary(self) -> str:
-        """A one-line summary of the result, which describes the first check that did not pass, if any."""
+        """A one-line summary. It describes the first check that did not pass, if any."""
         first = next((verdict for verdict in self.verdicts if not verdict.passed), None)
         if first is None:
             return f"✓ {self.exercise}"
@@ -141,7 +141,7 @@ class Report:
                 yield from (Line(step, 2), *(Line(f"printed: {line}", 4) for line in lines))
 
     def _rest(self, unjudged: int) -> Iterator[Row]:
-        """Yield the footer. `unjudged` counts the checks that hit an exception that is already reported."""
+        """Yield the footer. `unjudged` is the number of checks stopped by an already reported exception."""
         if unjudged:
             yield Line(f"{counted(unjudged, 'more check')} stopped at the same exception", 2)
         if self.left:
@@ -222,8 +222,8 @@ def _steps(verdict: Verdict, last: int | None) -> Iterator[Row]:
 def _advice(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
     """Yield the advice on where to look, and the ``replay`` and ``debug`` commands.
 
-    The advice is omitted if a traceback already points to the exercise, and for later failures, which usually
-    have the same cause as the first.
+    The advice is omitted if a traceback already points to the exercise. It is also omitted after the first
+    failure, because later failures usually have the same cause.
     """
     check, what = verdict.check, verdict.what
     places = [name.partition(",")[0] for name in traceback_files(what)]  # e.g. "exercise 1.2, cell 7"

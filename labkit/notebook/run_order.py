@@ -38,7 +38,7 @@ KINDS = {"check": "check", "hint": "hint", "predict": "prediction", "text": "tex
 
 
 class Change(NamedTuple):
-    """A statement in the cell at index `place` that changes `name`."""
+    """A statement that changes `name`. `place` is the index of the statement's cell."""
 
     place: int
     use: Uses
@@ -48,8 +48,9 @@ class Change(NamedTuple):
 def without_scratch_code(bundle: Bundle) -> tuple[Bundle, str] | None:
     """Remove top-level scratch code, such as loops and calls, that mutates variables used by the answers.
 
-    A student may experiment after an answer has passed, and break it by accident. Return the cleaned bundle
-    and a warning to show if only that version passes, or None if there is nothing to remove.
+    A student may experiment after an answer has passed, and break the answer by accident. Return (cleaned
+    bundle, warning), or None if there is nothing to remove. The warning applies when the cleaned bundle
+    passes but the original fails.
     """
     sources = own_sources(bundle.sections)
     selection = select(sources)
@@ -90,7 +91,7 @@ class RunOrder:
         return next(filter(None, checks), "")
 
     def as_checked(self, question: str) -> Sequence[Cell]:
-        """Return the cells with ``later_changes`` removed, or the same `cells` object if there are none."""
+        """Return the cells without ``later_changes``. If nothing is removed, return `self.cells` itself."""
         if not (changes := self.later_changes(question)):
             return self.cells
         cells = list(self.cells)
@@ -115,7 +116,7 @@ class RunOrder:
         )
 
     def replaced_helpers(self, question: str) -> Iterator[str]:
-        """Yield a warning for each helper that is redefined after an answer uses it and before the check."""
+        """Yield a warning for each helper that is redefined between an answer that uses it and the check."""
         last = self._check_place(question)
         defined: dict[str, Uses] = {}
         used: set[str] = set()
@@ -134,7 +135,7 @@ class RunOrder:
                 defined[name] = use
 
     def misplaced(self) -> Iterator[str]:
-        """Yield a warning for each needed name that only an IPython magic or an ungraded cell defines."""
+        """Yield a warning if an answer needs a name defined only by an IPython magic or an ungraded cell."""
         defined = {name for _, use, _ in self._statements for name in use.made}
         for name in sorted(self._needed - defined - {ANSWER, "*", *self._given, *vars(builtins)}):
             if found := next(self._definitions_outside(name), ""):

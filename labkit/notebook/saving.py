@@ -1,9 +1,9 @@
 """A Jupyter server extension that removes dead widgets from course notebooks on save (docs/jupyter.md).
 
-An output may contain a widget and a static picture or text as a fallback. JupyterLab never uses the fallback:
-it says "model not found" for a widget whose state is not in the file, and it drops the state of widgets whose
-kernel has ended (``get_state_sync`` in @jupyter-widgets/base-manager). References to widgets without state
-are therefore removed.
+A widget's output may include a static picture or text as a fallback. If the widget's state is missing from
+the file, JupyterLab ignores the fallback and says "model not found". JupyterLab itself drops that state once
+the widget's kernel has ended (``get_state_sync`` in @jupyter-widgets/base-manager). References to widgets
+without state are therefore removed.
 """
 
 from __future__ import annotations

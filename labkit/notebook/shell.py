@@ -37,7 +37,7 @@ def notebook_file(shell: Any) -> Path | None:
 
 
 class GivenFinder:
-    """The last finder on ``sys.meta_path``. If ``import given`` fails, it explains where ``given.py`` is."""
+    """The last finder on ``sys.meta_path``. It adds the location of ``given.py`` to import errors."""
 
     def find_spec(self, name: str, *_: Any) -> None:
         """Raise a helpful ModuleNotFoundError for a lab's ``given`` modules, and ignore all others."""

@@ -41,9 +41,9 @@ def start_cluster(
     """Start a real process for each node and each client, and return the running cluster.
 
     `link` and `fifo` configure the links, as in ``simulate``. The cluster runs until you ``close`` it or
-    start another one. `recorded` names the recording to show where processes are not available.
-    ``launcher="subprocess"`` starts the processes without Ray. `address`, as in ``"10.0.0.1:6379"``,
-    spreads the nodes over the machines of an existing Ray cluster.
+    start another one. `recorded` names a recording, which is shown if processes are not available.
+    ``launcher="subprocess"`` starts the processes without Ray. `address`, as in ``"10.0.0.1:6379"``, spreads
+    the nodes over the machines of an existing Ray cluster.
     """
     if address and launcher == "subprocess":
         raise ValueError('address= needs Ray, but launcher="subprocess" runs without it. Remove one of them.')
@@ -97,7 +97,7 @@ def _save_at_end(cluster: Any, path: Path) -> None:
 
 
 def _as_given(bundle: dict[str, Any]) -> dict[str, Any]:
-    """Return an encoded program without any answers, including the answers to earlier labs.
+    """Return a copy of an encoded program with all answers removed, even those from earlier labs.
 
     Recordings are distributed to learners, so they must not contain solutions.
     """
@@ -147,7 +147,7 @@ class Recorded:
         return self._recording.observations.get(id, {})
 
     def observations(self, *ids: str) -> dict[str, dict[str, Any]]:
-        """Return the final observable states of the members in `ids`, or of all members by default."""
+        """Return the final observable state for each of `ids` (by default, every node and client)."""
         return {id: self.observe(id) for id in ids or self._recording.observations}
 
     def recording(self) -> Any:

@@ -1,4 +1,4 @@
-"""A progress indicator for slow checks, which is removed from the output when the check ends.
+"""A progress indicator for slow checks. It is removed from the output when the check ends.
 
 Progress is shown only in interactive front ends, because nbval and nbclient would record it as output. A
 check keeps the kernel's main thread busy, so a second thread updates the progress line.
@@ -24,8 +24,8 @@ DELAY_S, INTERVAL_S = 2.0, 1.0
 class Ticker:
     """A context manager that displays progress. It displays nothing outside a ``with`` block.
 
-    Jupyter can only clear a cell's whole output, which is safe only if the cell contains nothing but the
-    check. In any other cell, the progress line is replaced with empty output instead.
+    Jupyter cannot clear just part of a cell's output. The output is therefore cleared only if the check is
+    the cell's sole statement. In any other cell, the progress line is replaced with empty output instead.
     """
 
     def __init__(self, subject: str = "") -> None:

@@ -25,8 +25,8 @@ def verify(check: Callable[[Program], object], *classes: type[Node], seed: objec
 
     `check` receives the program, and passes it to ``walks``, ``scenarios``, ``all_orders`` or ``by_hand``. If
     the check passes, return a summary of the explored runs. Otherwise, raise AssertionError with the violated
-    invariant and a short counterexample. The same `seed` always gives the same result. A check that runs
-    nothing, or whose model checking is skipped, does not pass.
+    invariant and a short counterexample. The same `seed` always gives the same result. AssertionError is also
+    raised if the check runs nothing or if model checking is skipped.
     """
     __tracebackhide__ = True  # hide this frame from pytest's tracebacks
     if not classes or not all(isinstance(cls, type) and issubclass(cls, Node) for cls in classes):

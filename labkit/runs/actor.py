@@ -25,7 +25,7 @@ from labkit.runs.frozen import freeze, thaw
 
 
 class Key(NamedTuple):
-    """A hashable snapshot of a member's local state, which determines its response to any event.
+    """A hashable snapshot of a member's local state. It determines how the member responds to any event.
 
     ``waiting`` is the index of a client's next operation, and ``free`` is true if the client can invoke that
     operation now. ``rng`` is the state of the random number generator: (incarnation, number of draws). The
@@ -110,7 +110,7 @@ class Actor:
 
 
 class _Draft:
-    """A mutable copy of a ``Key``, without the node's attributes, to which a step's effects are applied."""
+    """A mutable copy of a ``Key`` without the node's attributes. A step's effects are applied to the copy."""
 
     __slots__ = ("free", "incarnation", "storage", "timers", "waiting")
 

@@ -1,8 +1,8 @@
 """Byzantine fault injection: make a correct node stay silent, lie, equivocate or replay messages.
 
-The learner's node runs unchanged, and a wrapper alters its outgoing messages. This tests which faults a
-protocol tolerates without a separate faulty implementation. The adversary is random: it knows the message
-types and node ids, but not the protocol's weak points, and it cannot forge a message's sender.
+The learner's node runs unchanged, and a wrapper alters its outgoing messages. A protocol's fault tolerance
+can therefore be tested without writing a separate faulty implementation. The adversary is random: it knows
+the message types and node ids, but not the protocol's weak points, and it cannot forge a message's sender.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ class Byzantine:
     """Wraps `program` so that some nodes are Byzantine, as in ``Byzantine(program, {"n3": "lying"})``.
 
     ``silent`` sends nothing. ``lying`` corrupts a field of a message in the same way for all recipients, and
-    ``equivocating`` does so independently for each. ``replaying`` resends old messages.
+    ``equivocating`` corrupts each recipient's copy independently. ``replaying`` resends old messages.
     """
 
     def __init__(self, program: Program, behaviours: Mapping[NodeId, str]) -> None:

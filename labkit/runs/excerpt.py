@@ -26,7 +26,7 @@ NODES_MAX = 7
 """The maximum number of nodes in an excerpt. A space-time diagram with more nodes is unreadable."""
 PATH_MAX = 60
 FEW_FAULTS = 4
-"""Steps are chosen for being near a fault only in runs with at most this many faults.
+"""The steps around a fault get priority only if the run has at most this many faults.
 
 In a run with more faults, any single fault is probably irrelevant.
 """
@@ -160,7 +160,7 @@ class Excerpt:
         return step in self.moves or bool(self._carried([step.event, *step.effects]))
 
     def _first_statement(self) -> list[RunStep]:
-        """If the violation contradicts an earlier fact, return a list with the step that asserted it."""
+        """If the violation contradicts an earlier fact, return the step that asserted the fact, in a list."""
         row = self._run.violation.earlier if self._run.violation else None
         return [] if row is None else [self.step_at(row)]
 

@@ -6,7 +6,7 @@ Random walks are cheap and good at finding unusual interleavings. A walk chooses
 from the enabled events, or by priority as in probabilistic concurrency testing (PCT, Burckhardt et al. 2010).
 With PCT, each channel and timer has a random priority, and the enabled event with the highest priority runs.
 At a few random steps, the chosen channel or timer drops to the lowest priority. PCT's probability bound needs
-event chains of known length, which nodes do not guarantee, so here PCT is only a heuristic.
+event chains of known length. Nodes give no such guarantee, so here PCT is only a heuristic.
 """
 
 from __future__ import annotations
@@ -109,8 +109,9 @@ class Walk:
     """Limits on a random schedule's length, restarts, crashes inside handlers (``cuts``) and duplicates.
 
     At most ``timers`` timers fire in one schedule, and usually fewer, because constant timeouts would
-    prevent any progress. Steps are chosen uniformly at random. With ``demotions``, they are chosen by
-    random priorities that change that many times, as in probabilistic concurrency testing (PCT).
+    prevent any progress. Steps are chosen uniformly at random. If ``demotions`` is set, steps are chosen by
+    random priority instead, as in probabilistic concurrency testing (PCT). ``demotions`` is the number of
+    random points at which a priority is lowered.
     """
 
     steps_max: int = 60
