@@ -20,7 +20,7 @@ class Origin:
     name: str = ""
     email: str = ""
     id: str = ""
-    """The student's ID in `service`. That field names the system that the download came from."""
+    """The student's ID in the LMS named by `service`."""
     service: str = ""
     return_as: str = ""
     """The file name under which the service accepts feedback."""

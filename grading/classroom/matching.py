@@ -191,7 +191,11 @@ def _has_lookalike_id(person: Person, row: Person) -> bool:
 
 
 def _matches_alias(one: Person, other: Person) -> bool:
-    """Return True if a normalized name, alias or ID of `one` equals a comparable identifier of `other`."""
+    """Return True if either of these matches holds after normalization.
+
+    - A name or alias of `one` equals an alias or unique identifier of `other`, excluding Moodle numbers.
+    - A generic ID of `one` equals the student ID or login of `other`.
+    """
     ids = other.values(*KINDS.keys() - {"moodle"})
     return bool(
         one.values("name", "alias") & (ids | other.values("alias"))

@@ -17,7 +17,7 @@ class Strength(IntEnum):
     UNORDERED = 2
     """The words match, but it is unclear which is the family name, as in ``okaforada`` and Ada Okafor."""
     SPELLING = 3
-    """Only accents, punctuation or the form "Family, Given" differ."""
+    """The names differ only in accents, punctuation or format ("Family, Given" versus "Given Family")."""
     NAME = 4
     """The names are identical, apart from case and spacing."""
     ALIAS = 5

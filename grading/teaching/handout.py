@@ -74,7 +74,7 @@ def hand_out(
             raise CourseError(f"The handout cannot be written to {folder}: {error.strerror}") from error
     yield from about_hints
     yield from _solved_notebooks(chosen, folder)
-    # An older grader may have copied these excluded files, and ``update`` never deletes notebooks.
+    # An earlier version of this command may have copied these files, and ``update`` never deletes notebooks.
     for name in strays:
         if (folder / name).exists():
             yield f"Warning: {folder / name} is still in the handout. Delete it unless students need it."

@@ -34,8 +34,9 @@ class TrustedProgram(LocalProgram):
 def remote_program(
     host: Template, bundle: Bundle, given: types.ModuleType | None, meter: Meter | None = None
 ) -> RemoteProgram:
-    """Load a bundle in forks of `host`. `given` is this process's copy of the code that the lab provides.
+    """Load a bundle in child processes that are forked from the template process `host`.
 
+    `given` is the module with the lab's provided code, as loaded in this process.
     Raises ProgramError if the bundle cannot be loaded at all.
     """
     return RemoteProgram(host, bundle, classes_of(vars(given)) if given else {}, meter)

@@ -25,7 +25,7 @@ from labkit.consistency.cycles import Dependency, Way
 from labkit.consistency.dependency_graph import Graph, components, event_graph, find_cycle, transaction_graph
 
 Appends = dict[int, dict[Any, Any]]
-"""Maps each transaction to {key: the first value that it appended and no other transaction read}."""
+"""Maps each transaction to {key: value}: its first append to that key that no other transaction read."""
 
 
 class BudgetExceeded(Exception):

@@ -70,8 +70,8 @@ def run_statements(
 ) -> Iterator[tuple[str, dict[str, str]]]:
     """Run a cell, and yield (message, undefined names) for the statements that are skipped.
 
-    The message is "" if no answer needs the statement. The dict maps each name that the statement would have
-    defined to the undefined name that the statement reads.
+    The message is "" if no answer needs the statement. If an assignment is skipped because it reads an
+    undefined name, the dict maps each target to that name: ``y = x + 1`` gives ``{"y": "x"}``.
 
     An exception in an import, definition or assignment ends the cell. Any other statement that raises
     is undone and left out.
@@ -163,7 +163,10 @@ def _time_limit() -> Iterator[None]:
 
 
 def _snapshot(namespace: dict[str, Any], changed: Iterable[str]) -> Callable[[], None]:
-    """Return a function that restores `namespace` and, shallowly, the classes and containers in `changed`."""
+    """Take a shallow snapshot, and return a function that restores it.
+
+    The snapshot covers `namespace`, and the classes and containers named in `changed`.
+    """
     values = [namespace, *(namespace.get(name) for name in changed)]
     containers = [(value, copy.copy(value)) for value in values if isinstance(value, dict | list | set)]
     classes = [(value, dict(vars(value))) for value in values if isinstance(value, type)]

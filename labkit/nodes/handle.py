@@ -96,7 +96,7 @@ class LocalHandle:
         return self.node
 
     def forget(self) -> None:
-        """Clear the cache of facts reported for invariant checking, so the next handler reports them all."""
+        """Clear the cache of ``Node.facts()`` values, so that all are reported again after the next event."""
         self._stated = {}
 
     def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:

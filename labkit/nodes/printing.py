@@ -39,7 +39,10 @@ def printed_by(effects: Iterable[tuple[Any, ...]]) -> tuple[str, ...]:
 
 @dataclass
 class Sample:
-    """The output of the first few handler calls that printed during a check, as (description, texts)."""
+    """A sample of the output that handlers printed during a check.
+
+    `steps` holds (step description, printed strings) for the first few handler calls that produced output.
+    """
 
     steps: list[tuple[str, list[str]]] = field(default_factory=list)
 

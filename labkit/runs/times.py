@@ -1,6 +1,6 @@
 """Timing feasibility: decide whether an untimed schedule could have occurred in a timed run.
 
-Each message's delay must be within the range of the timed run, each timer must fire within its delay range,
+Each message must arrive within the timed run's delay bounds, each timer must fire within its delay range,
 and a pending timer must not be overdue when its node takes a step. These are difference constraints of the
 form t(b) >= t(a) + w. They are unsatisfiable if and only if their graph has a cycle of positive weight, which
 Bellman-Ford detects (Cormen et al., "Difference constraints and shortest paths").
@@ -154,7 +154,8 @@ def _constraints(trace: Trace, pace: Pace) -> Iterator[Constraint]:
             last[node] = step
         if kind == "send":
             sent[number] = alike[node, peer, data] = step
-        elif kind == "deliver":  # among equal messages, any one may have been delivered
+        elif kind == "deliver":
+            # Identical messages are interchangeable, so the maximum delay is measured from the latest send.
             least, most = links.get((peer or "", node), pace[:2])
             yield sent[number], step, least
             yield step, alike[peer, node, data], -most

@@ -97,7 +97,7 @@ def forward_input(received: Callable[[bytes], None]) -> None:
 
 
 class EventLoop(asyncio.SelectorEventLoop):
-    """The same kind of event loop as on Linux, with a precise clock.
+    """A selector event loop, as on Linux, with a high-resolution clock.
 
     Before Python 3.13, ``time.monotonic`` advances in steps of about 16 ms on Windows, and asyncio fires
     timers up to one step early.
