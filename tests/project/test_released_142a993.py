@@ -23,14 +23,12 @@ from labkit.notebook import answers
 from labkit.notebook.check import check_bundle
 from labkit.notebook.lab import lab_of, load_lab
 from tests.released_data import RELEASED, unpack
-from tests.selection import long, selected, selection
 from tests.updates import ROOT, cells, run_update, snapshot, source
 
 PINNED = RELEASED / "142a993"
 WRONG_ANSWERS = json.loads((PINNED / "wrong_answers.json").read_bytes())
 EXERCISES = {"14": 9, "15": 12, "16": 10, "17": 8, "18": 7, "19": 9, "20": 9, "21": 8, "22": 7, "23": 7}
 NEWER = "9999"
-HAS_HANDOUT_CHANGED = selection().has_changed("grading/teaching/handout.py")
 
 
 @pytest.fixture(scope="module")
@@ -142,7 +140,8 @@ def test_an_update_keeps_the_students_work_and_replaces_the_rest(saved, handout,
     assert run_update(handout, student, NEWER) == []
 
 
-@pytest.mark.parametrize("id", [selected(True, id) if HAS_HANDOUT_CHANGED else long(id) for id in EXERCISES])
+@pytest.mark.slow
+@pytest.mark.parametrize("id", EXERCISES)
 def test_the_solved_notebooks_pass_after_the_update(student, id, capsys):
     notebooks = sorted(student.glob(f"labs/{id}_*/*.ipynb"))
     assert notebooks
@@ -150,7 +149,8 @@ def test_the_solved_notebooks_pass_after_the_update(student, id, capsys):
         assert main(["check", "--budget", "small", str(path)]) == 0, capsys.readouterr().out
 
 
-@pytest.mark.parametrize("id", [long(id) for id in EXERCISES])
+@pytest.mark.slow
+@pytest.mark.parametrize("id", EXERCISES)
 def test_released_labs_are_graded_by_the_current_kit(released_course, id):
     """The first wrong answer of each notebook fails the released check that it names."""
     lab = open_lab(id, released_course)

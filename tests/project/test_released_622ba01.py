@@ -9,7 +9,6 @@ import json
 import shutil
 from itertools import groupby
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -22,7 +21,6 @@ from labkit.notebook import answers
 from labkit.notebook.check import check_bundle
 from labkit.notebook.lab import lab_of, load_lab
 from tests.released_data import RELEASED, unpack
-from tests.selection import selected, selection
 
 ROOT = Path(__file__).resolve().parents[2]
 PINNED = RELEASED / "622ba01"
@@ -30,15 +28,6 @@ FILES = [Path(name) for name in json.loads((PINNED / "laid.json").read_bytes())]
 NOTEBOOKS = [path.name for path in FILES if path.suffix == ".ipynb"]
 LABS = sorted({name[:2] for name in NOTEBOOKS})
 WRONG_ANSWERS = json.loads((PINNED / "wrong_answers.json").read_bytes())
-
-
-def in_rotation(names: list[str], count: int, *, quick: tuple[str, ...]) -> list[Any]:
-    """Parameters: the `quick` names always run, and `count` of the others run in make check-all.
-
-    The pinned labs never change, so a change to the current lab does not select them.
-    """
-    drawn = selection().rotate(set(names) - set(quick), count)
-    return [name if name in quick else selected(name in drawn, name) for name in names]
 
 
 @pytest.fixture(scope="session")
@@ -87,7 +76,7 @@ def test_a_counterexample_replays_on_the_current_code(course: Path, name: str) -
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("id", in_rotation(LABS, 4, quick=("11",)))
+@pytest.mark.parametrize("id", LABS)
 def test_recordings_load_with_all_their_events(released_course: Path, id: str) -> None:
     paths = sorted(released_course.glob(f"labs/{id}_*/recorded/*.json"))
     assert paths
@@ -96,7 +85,8 @@ def test_recordings_load_with_all_their_events(released_course: Path, id: str) -
         assert recording.trace.encoded() == json.loads(path.read_bytes())["trace"], path.name
 
 
-@pytest.mark.parametrize("id", in_rotation(LABS[1:], 3, quick=("01", "02")))
+@pytest.mark.slow
+@pytest.mark.parametrize("id", LABS[1:])
 def test_released_labs_are_graded_by_the_current_kit(released_course: Path, id: str) -> None:
     """The first right and the first wrong answer of each notebook meet the public and hidden checks."""
     lab = open_lab(id, released_course)
@@ -108,7 +98,8 @@ def test_released_labs_are_graded_by_the_current_kit(released_course: Path, id: 
         assert [f"{one.title}: {one.what}" for one in verdicts if not one.ok] == []
 
 
-@pytest.mark.parametrize("name", in_rotation(NOTEBOOKS, 3, quick=()))
+@pytest.mark.slow
+@pytest.mark.parametrize("name", NOTEBOOKS)
 def test_a_released_notebook_runs_on_the_current_kit(released_course: Path, name: str) -> None:
     """The notebook as it was handed out, with its exercises solved, runs in a kernel and passes."""
     lab = open_lab(name[:2], released_course)

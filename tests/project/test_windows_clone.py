@@ -11,9 +11,7 @@ import pytest
 from grading.authoring.build import both_ways
 from grading.content.course import ROOT, open_lab
 from labkit.notebook.datasets import dataset
-from tests.selection import selected, selection
 
-IS_DUE = selection().has_changed(".gitattributes", "datasets/", "labkit/notebook/datasets.py")
 DATA_SETS = [path.parent.name for path in ROOT.glob("datasets/*/README.md")]
 LABS = ("labs/0[1-9]_*", "grading/0[1-9]_*")  # lab 07 builds on other labs
 
@@ -47,7 +45,8 @@ def test_every_data_set_loads_in_an_older_clone_that_has_crlf(tmp_path, monkeypa
         assert dataset(name).equals(frame), name
 
 
-@pytest.mark.parametrize("prefix", [selected(IS_DUE, "01"), selected(IS_DUE, "07a")])
+@pytest.mark.slow
+@pytest.mark.parametrize("prefix", ["01", "07a"])
 def test_notebooks_run_in_an_older_clone_that_has_crlf(tmp_path, prefix):
     lab = open_lab(prefix[:2], windows_clone(tmp_path, "datasets", *LABS))
     assert b"\r\n" in (lab.lab.folder / "given.py").read_bytes()
