@@ -195,6 +195,9 @@ def _calls(parser: argparse.ArgumentParser) -> Iterator[list[str]]:
 def _uses(action: argparse.Action) -> Iterator[list[str]]:
     if action.dest == "help":
         return
+    if isinstance(action.metavar, tuple):  # a flag that takes a fixed number of values
+        yield from ([flag, *action.metavar] for flag in action.option_strings)
+        return
     placeholder = (
         "1" if action.type in (int, float) or action.metavar == "N" else action.metavar or action.dest.upper()
     )

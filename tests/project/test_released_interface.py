@@ -8,6 +8,7 @@ import re
 import shlex
 import subprocess
 import sys
+import tomllib
 from importlib.metadata import entry_points
 from pathlib import Path
 
@@ -15,6 +16,8 @@ import pytest
 
 from labkit.notebook.cells import Definition
 from labkit.notebook.cells import parameters as parameters_of
+from labkit.notebook.lab import load_lab
+from labkit.notebook.project import project_of
 from tests.released_data import RELEASED, unpack
 from tests.released_interface import PROGRAMS, make_interface, parameters, parser_of, resolve
 
@@ -125,6 +128,15 @@ def test_the_commands_are_installed(name: str, module: str) -> None:
     assert script.load() is resolve(f"{module} main")
 
 
+def test_labkit_grader_runs_the_same_program_as_python_m_grading(monkeypatch: pytest.MonkeyPatch) -> None:
+    """``commands.txt`` lists the grader's commands only once, as ``python -m grading``."""
+    project = tomllib.loads((ROOT / "grading" / "package" / "pyproject.toml").read_text(encoding="utf-8"))
+    script = resolve(project["project"]["scripts"]["labkit-grader"].replace(":", " "))
+    monkeypatch.setattr("grading.__main__.main", lambda arguments: arguments)
+    monkeypatch.setattr(sys, "argv", ["labkit-grader", "exam", "--labs", "01"])
+    assert script() == ["exam", "--labs", "01"]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("loading", [[], ["-p", "grading.nbval_plugin"]], ids=["automatically", "by name"])
 def test_the_pytest_plugin_loads_and_accepts_its_flags(loading: list[str], tmp_path: Path) -> None:
@@ -158,8 +170,25 @@ def exercise_cells(course: Path) -> dict[str, list[str]]:
     return found
 
 
-@pytest.mark.parametrize("archive", ["notebooks.tar.xz", "622ba01/course.tar.xz", "142a993/course.tar.xz"])
+@pytest.mark.parametrize(
+    "archive",
+    [
+        "notebooks.tar.xz",
+        "622ba01/course.tar.xz",
+        "142a993/course.tar.xz",
+        pytest.param("3aba0b96/notebooks.tar.xz", marks=pytest.mark.slow),
+    ],
+)
 def test_exercises_keep_their_ids_and_signatures(archive: str, tmp_path: Path) -> None:
     released, current = exercise_cells(unpack(RELEASED / archive, tmp_path)), exercise_cells(ROOT)
     assert released
     assert {id: current.get(id) for id in released} == released
+
+
+def test_projects_keep_their_file_classes_and_milestones(tmp_path: Path) -> None:
+    paths = sorted(unpack(RELEASED / "3aba0b96" / "course.tar.xz", tmp_path, "labs").glob("*/project.json"))
+    assert len(paths) == 3
+    for path in paths:
+        released, current = json.loads(path.read_bytes()), project_of(load_lab(path.parent.name[:2], ROOT))
+        assert (current.file, list(current.classes)) == (released["file"], released["classes"])
+        assert list(current.milestones)[: len(released["milestones"])] == released["milestones"]
