@@ -14,7 +14,7 @@ from tests.browser import harness
 from tests.browser.acts import evaluate
 from tests.browser.harness import ROOT, TOKEN, Notebook, chromium
 from tests.browser.installation import git_url, install, labkit_lab, wheel
-from tests.released_data import RELEASED, unpack
+from tests.released_data import RELEASED, copy_released, unpack
 from tests.updates import NOTEBOOK, cells, editing, index_of, source, sources
 
 pytestmark = pytest.mark.browser
@@ -69,8 +69,8 @@ def test_the_students_path_that_github_runs_on_macos_and_windows(installed):
 def test_a_half_solved_622ba01_folder_is_updated_and_its_answers_pass(installed, tmp_path):
     folder = unpack(RELEASED / "622ba01" / "course.tar.xz", tmp_path / "distributed-systems")
     shutil.rmtree(folder / "grading")
-    shutil.copytree(RELEASED / "kept", folder / ".labkit")
-    shutil.copy(RELEASED / "622ba01" / "laid.json", folder / ".labkit")
+    copy_released("kept", folder / ".labkit")
+    copy_released("622ba01/laid.json", folder / ".labkit" / "laid.json")
     saved = json.loads((folder / ".labkit" / "answers" / "01.json").read_text())["answers"]
     answers = {f"ex-01-{name[2:]}": saved[name]["source"] for name in SOLVED}
     with editing(folder / NOTEBOOK) as notebook:

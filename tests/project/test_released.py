@@ -23,7 +23,7 @@ from labkit.cluster.recording import load_recording
 from labkit.notebook import answers
 from labkit.notebook.check import check_bundle
 from labkit.notebook.lab import lab_of, load_lab
-from tests.released_data import RELEASED, unpack
+from tests.released_data import RELEASED, copy_released, read_released, released_names, unpack
 
 ROOT = Path(__file__).resolve().parents[2]
 NAMES = (RELEASED / "names.txt").read_text().splitlines()
@@ -32,7 +32,7 @@ NAMES = (RELEASED / "names.txt").read_text().splitlines()
 @pytest.fixture
 def course(tmp_path: Path) -> Path:
     """Today's course in the hands of somebody who began with the first release."""
-    shutil.copytree(RELEASED / "kept", tmp_path / ".labkit")
+    copy_released("kept", tmp_path / ".labkit")
     for name in ("labs", "datasets"):
         (tmp_path / name).symlink_to(ROOT / name)
     return tmp_path
@@ -76,14 +76,13 @@ def test_a_guess_is_remembered(course: Path) -> None:
     assert guesses == {"1.2 Does a restart repeat an id?": "no"}
 
 
-COUNTEREXAMPLES = sorted(
-    [*(RELEASED / "kept/counterexamples").glob("*.json"), *(RELEASED / "graded").rglob("[0-9a-f]*.json")]
-)
+COUNTEREXAMPLES = [*released_names("graded/counterexamples"), *released_names("kept/counterexamples")]
 
 
-@pytest.mark.parametrize("path", COUNTEREXAMPLES, ids=lambda path: path.stem)
-def test_a_counterexample_is_played_on_todays_code(course: Path, path: Path) -> None:
+@pytest.mark.parametrize("name", COUNTEREXAMPLES, ids=lambda name: Path(name).stem)
+def test_a_counterexample_is_played_on_todays_code(course: Path, name: str) -> None:
     """On the course's own answers: the check that it broke passes, or cannot be judged here."""
+    path = copy_released(name, course / Path(name).name)
     exercise = json.loads(path.read_text())["check"]
     lab = lab_of(exercise, course)
     solved = open_lab(lab.id)
@@ -97,15 +96,15 @@ def test_a_saved_notebook_is_judged_as_before(
     course: Path, kind: str, status: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = course / "01_messages_and_failures.ipynb"
-    shutil.copy(RELEASED / "notebooks" / kind / path.name, path)
+    copy_released(f"notebooks/{kind}/{path.name}", path)
     assert main(["check", "--budget", "small", str(path)]) == status
     said = capsys.readouterr().out
     assert ("not written yet" in said) == (kind == "handed_out")
 
 
-@pytest.mark.parametrize("path", sorted((RELEASED / "recorded").iterdir()), ids=lambda path: path.stem)
-def test_a_recorded_run_opens_whole(path: Path) -> None:
-    recording = load_recording(path)
+@pytest.mark.parametrize("name", released_names("recorded"), ids=lambda name: Path(name).stem)
+def test_a_recorded_run_opens_whole(name: str, tmp_path: Path) -> None:
+    recording = load_recording(copy_released(name, tmp_path / name))
     assert len(recording.trace) > 50
 
 
@@ -113,24 +112,23 @@ def test_released_answers_are_found(course: Path) -> None:
     (course / "labs").unlink()
     folder = ROOT / "labs" / "04_primary_backup"
     shutil.copytree(folder, course / "labs" / folder.name)
-    shutil.copy(RELEASED / "answers_04.json", course / "labs" / folder.name / "answers.json")
+    copy_released("answers_04.json", course / "labs" / folder.name / "answers.json")
     whose, cells = answers.find(load_lab("04", course), "4.1")
     assert whose == answers.RELEASED
     assert '@exercise("4.1"' in cells[-1].source
 
 
 def test_settings_and_grades_are_read_and_shown_as_before(tmp_path: Path) -> None:
-    (tmp_path / "grading").mkdir()
-    shutil.copy(RELEASED / "course.toml", tmp_path / "grading")
+    copy_released("course.toml", tmp_path / "grading" / "course.toml")
     settings = read_settings(tmp_path)
     assert (settings.late, settings.is_secret) == ("none", False)
-    lines = (RELEASED / "graded" / "grades.jsonl").read_text().splitlines()
+    lines = read_released("graded/grades.jsonl").decode().splitlines()
     records = [json.loads(line) for line in lines]
     write_views(records, tmp_path, settings)
     assert json.loads((tmp_path / "grades.json").read_text()) == records
     old, new = (
-        list(csv.DictReader((folder / "grades.csv").read_text().splitlines()))
-        for folder in (RELEASED / "graded", tmp_path)
+        list(csv.DictReader(text.splitlines()))
+        for text in (read_released("graded/grades.csv").decode(), (tmp_path / "grades.csv").read_text())
     )
     assert [{column: row[column] for column in old[0]} for row in new] == old
 

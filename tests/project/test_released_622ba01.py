@@ -6,7 +6,6 @@ The files are described in ``tests/data/released/README.md``.
 from __future__ import annotations
 
 import json
-import shutil
 from itertools import groupby
 from pathlib import Path
 
@@ -20,11 +19,11 @@ from labkit.nodes.bundle import Section
 from labkit.notebook import answers
 from labkit.notebook.check import check_bundle
 from labkit.notebook.lab import lab_of, load_lab
-from tests.released_data import RELEASED, unpack
+from tests.released_data import RELEASED, copy_released, read_released, unpack
 
 ROOT = Path(__file__).resolve().parents[2]
 PINNED = RELEASED / "622ba01"
-FILES = [Path(name) for name in json.loads((PINNED / "laid.json").read_bytes())]
+FILES = [Path(name) for name in json.loads(read_released("622ba01/laid.json"))]
 NOTEBOOKS = [path.name for path in FILES if path.suffix == ".ipynb"]
 LABS = sorted({name[:2] for name in NOTEBOOKS})
 WRONG_ANSWERS = json.loads((PINNED / "wrong_answers.json").read_bytes())
@@ -39,7 +38,7 @@ def released_course(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture
 def course(tmp_path: Path) -> Path:
     """The current course, with the answers that a learner saved under 622ba01."""
-    shutil.copytree(PINNED / "saved", tmp_path / ".labkit")
+    copy_released("622ba01/saved", tmp_path / ".labkit")
     for name in ("labs", "datasets", "grading"):  # lab 12 builds on the reference solutions of earlier labs
         (tmp_path / name).symlink_to(ROOT / name)
     return tmp_path

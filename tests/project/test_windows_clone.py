@@ -11,6 +11,7 @@ import pytest
 from grading.authoring.build import both_ways
 from grading.content.course import ROOT, open_lab
 from labkit.notebook.datasets import dataset
+from tests.released_data import copy_released
 
 DATA_SETS = [path.parent.name for path in ROOT.glob("datasets/*/README.md")]
 LABS = ("labs/0[1-9]_*", "grading/0[1-9]_*")  # lab 07 builds on other labs
@@ -30,9 +31,13 @@ def windows_clone(folder: Path, *patterns: str) -> Path:
 
 
 def test_a_new_clone_has_the_committed_bytes(tmp_path):
-    names = ["datasets/cafe_orders/cafe_orders.csv", ".ci/run", "tests/data/released/graded/grades.csv"]
+    names = ["datasets/cafe_orders/cafe_orders.csv", ".ci/run", "tests/data/released/files.tar.xz"]
+    with_crlf = "tests/data/grades.csv"  # Git must not convert line endings in test data
+    grades = copy_released("graded/grades.csv", tmp_path / "origin" / with_crlf).read_bytes()
+    assert b"\r\n" in grades
     clone = windows_clone(tmp_path, ".gitattributes", *names)
     assert [name for name in names if (clone / name).read_bytes() != (ROOT / name).read_bytes()] == []
+    assert (clone / with_crlf).read_bytes() == grades
 
 
 def test_every_data_set_loads_in_an_older_clone_that_has_crlf(tmp_path, monkeypatch):

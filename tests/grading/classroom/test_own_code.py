@@ -5,12 +5,13 @@ from types import SimpleNamespace
 from grading.classroom.grade import _own_code
 from grading.content.course import open_lab
 from labkit.notebook.cells import Cell, read_notebook
-from tests.released_data import RELEASED
+from tests.released_data import copy_released
 
 
-def test_unedited_cells_of_an_earlier_release_are_left_out():
+def test_unedited_cells_of_an_earlier_release_are_left_out(tmp_path):
     lab = open_lab("01")
-    cells = read_notebook(RELEASED / "notebooks" / "solved" / "01_messages_and_failures.ipynb")
+    solved = copy_released("notebooks/solved", tmp_path)
+    cells = read_notebook(solved / "01_messages_and_failures.ipynb")
     submission = SimpleNamespace(cells=[*cells, Cell("mine", "x = 1")])
     answers = [cell.source for cell in cells if cell.id.startswith("ex-")]
     assert [cell["source"] for cell in _own_code(submission, lab)] == [*answers, "x = 1"]

@@ -14,10 +14,10 @@ import pytest
 from grading.classroom.store import exclusive_run
 from grading.untrusted import sandbox
 from tests.instructor import FORGETFUL, SOLVED, instructor, lines, write_files  # noqa: F401
+from tests.released_data import read_released
 from tests.tiny import ADD, DOUBLE
 
 HOST = "process" if sandbox.lacking() else "sandbox"
-ROOT = Path(__file__).resolve().parents[3]
 
 
 @pytest.fixture
@@ -90,7 +90,7 @@ def test_a_half_written_record_is_graded_again(three):
 
 
 def test_grades_of_the_first_release_stay_in_the_table(three):
-    released = (ROOT / "tests/data/released/graded/grades.jsonl").read_text()
+    released = read_released("graded/grades.jsonl").decode()
     write_files("grades", {"grades.jsonl": released})
     three.grade()
     assert len(lines("grades/grades.csv")) == 1 + 3 + len(released.splitlines())

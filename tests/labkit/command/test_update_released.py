@@ -15,7 +15,7 @@ import pytest
 from grading.content.source import read_source
 from labkit.__main__ import main
 from labkit.command.update.folder import learners_files
-from tests.released_data import RELEASED, unpack
+from tests.released_data import RELEASED, copy_released, unpack
 from tests.updates import (
     LAB,
     NOTEBOOK,
@@ -83,8 +83,7 @@ def mine(request, released, course, tmp_path):
     else:
         copy_lab(released[request.param[:7]], folder)
     if request.param == "622ba01":
-        (folder / ".labkit").mkdir()
-        shutil.copy(RELEASED / "622ba01" / "laid.json", folder / ".labkit")
+        copy_released("622ba01/laid.json", folder / ".labkit" / "laid.json")
     with editing(folder / NOTEBOOK) as notebook:
         at = index_of(notebook, "ex-01-1")
         notebook["cells"][at]["source"] = ANSWER
@@ -187,7 +186,7 @@ def test_an_update_killed_at_any_write_ends_like_an_uninterrupted_one(course, mi
 def test_a_notebook_built_with_its_solutions_keeps_them(course, lab_cells, tmp_path):
     """Its nbgrader checksums cover the solutions, so they look like unedited cells."""
     folder = copy_lab(ROOT, tmp_path / "mine")
-    shutil.copy(RELEASED / "notebooks" / "solved" / "01_messages_and_failures.ipynb", folder / LAB)
+    copy_released("notebooks/solved/01_messages_and_failures.ipynb", folder / NOTEBOOK)
     answers = [source(cell) for cell in cells(folder / NOTEBOOK) if cell["id"].startswith("ex-")]
     build_release(course, rewritten(lab_cells))
     run_update(course, folder)

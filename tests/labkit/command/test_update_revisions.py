@@ -149,11 +149,13 @@ def test_an_answer_outside_the_stub_is_told_about_a_change(course, tmp_path, pla
 
 
 def released_labs(commit, folder):
-    archive = RELEASED / ("notebooks.tar.xz" if commit == "8140140" else f"{commit}/course.tar.xz")
-    return unpack(archive, folder) / "labs"
+    archives = {"8140140": "notebooks.tar.xz", "3aba0b96": "3aba0b96/notebooks.tar.xz"}
+    return unpack(RELEASED / archives.get(commit, f"{commit}/course.tar.xz"), folder) / "labs"
 
 
-@pytest.mark.parametrize("commit", ["8140140", "622ba01", "142a993"])
+@pytest.mark.parametrize(
+    "commit", ["8140140", "622ba01", "142a993", pytest.param("3aba0b96", marks=pytest.mark.slow)]
+)
 def test_every_released_stub_is_a_recorded_revision(commit, tmp_path):
     paths = released_labs(commit, tmp_path).glob("*/*.ipynb")
     stubs = [
