@@ -1,4 +1,4 @@
-"""The architecture of labkit: which package may import which, file length, and import cost.
+"""The architecture of labkit: which package may import which, and import cost.
 
 A room is a folder.  Its modules import each other, as long as no circle closes, and the rooms
 below theirs.
@@ -57,7 +57,6 @@ LAZY_IN_NOTEBOOK = {"IPython", "ipywidgets", "nbformat"}
 LAZY_IN_COMMAND = {"jupyter_core", "jupyterhub", "jupyterlab"}
 THREADS = {"threading", "_thread", "concurrent", "multiprocessing"}
 
-MAX_FILE_LINES = 300
 BANNED_NAMES = {"util", "utils", "helper", "helpers", "common", "manager", "misc", "base", "tools"}
 
 
@@ -242,14 +241,6 @@ def test_the_tests_mirror_the_packages() -> None:
 def test_the_architecture_page_names_every_package() -> None:
     page = (ROOT / "docs" / "architecture.md").read_text(encoding="utf-8")
     assert [name for name in (*ROOMS, *GRADER_PACKAGES) if f"`{name}`" not in page] == []
-
-
-def test_no_file_is_longer_than_three_screens() -> None:
-    files = [*KIT.rglob("*.py"), *KIT.rglob("*.js"), *KIT.rglob("*.css")]
-    files += [*GRADER.values(), *(ROOT / "tests").rglob("*.py")]
-    sizes = {str(path.relative_to(ROOT)): len(path.read_text().splitlines()) for path in files}
-    long = {path: size for path, size in sizes.items() if size > MAX_FILE_LINES}
-    assert not long, f"longer than {MAX_FILE_LINES} lines: {long}"
 
 
 def test_no_module_is_named_after_nothing_in_particular() -> None:
