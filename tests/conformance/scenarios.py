@@ -68,13 +68,18 @@ def seen(id: str, *values: Any) -> Callable[[Look], bool]:
     return lambda look: look(id).get("seen") == values
 
 
+def seen_by_both(*values: Any) -> Callable[[Look], bool]:
+    """Wait for both nodes. Otherwise n2's timers may still fire while a recording is being saved."""
+    return lambda look: all(seen(id, *values)(look) for id in ("n1", "n2"))
+
+
 SCENARIOS = (
     Scenario(p.Echo, seen("n1", 1)),
     Scenario(p.Many, lambda look: look("n2") == {"seen": frozenset(range(50)), "count": 50}),
     Scenario(p.Once, lambda look: look("n2").get("count") == 50, link=Link((0, 5), duplication=1)),
-    Scenario(p.Replaced, seen("n1", "a")),
-    Scenario(p.Cancelled, seen("n1", "end")),
-    Scenario(p.Rearmed, seen("n1", 0, 1, 2, 3, 4)),
+    Scenario(p.Replaced, seen_by_both("a")),
+    Scenario(p.Cancelled, seen_by_both("end")),
+    Scenario(p.Rearmed, seen_by_both(0, 1, 2, 3, 4)),
     Scenario(p.Thousand, lambda look: look("n1").get("count") == 1000, nodes=1),
     Scenario(p.Herself, seen("n1", "first", "me"), nodes=1),
     Scenario(p.Stranger, broken="n1 tried to send Put to 'n9', but its peers are n2"),
