@@ -15,7 +15,14 @@ TEST_ARGS ?=
 SOAK_ARGS ?=
 WORKERS ?= auto
 ON_ALL_CORES := -n $(WORKERS) --dist loadgroup
-STAGE = $(PY) -m pytest -m "$(1)" --durations=15 $(2) $(TEST_ARGS) || failed=1
+# pytest's exit status 5 means that this stage has no test left to run. 2 is an interruption, 4 a wrong option.
+STAGE = $(PY) -m pytest -m "$(1)" --durations=15 $(2) $(TEST_ARGS) || \
+	case $$? in 5) ;; 2 | 4) exit 2 ;; *) failed=1 ;; esac
+# Every stage runs even if an earlier one fails. The browser stage opens the notebooks that the first one
+# executed. Tests that start Ray run one at a time, because they depend on real time.
+STAGES = $(call STAGE,not ray and not browser,$(1) $(ON_ALL_CORES)); \
+	$(call STAGE,browser and not ray,$(1) $(ON_ALL_CORES)); \
+	$(call STAGE,ray,$(1))
 
 export RAY_USAGE_STATS_ENABLED := 0
 # Use this environment's kernel even if the home directory has one with the same name.
@@ -23,7 +30,7 @@ export JUPYTER_PREFER_ENV_PATH := 1
 # PASSED=FILE: record passing tests in FILE, and skip the tests that it already lists.
 export LABKIT_PASSED := $(PASSED)
 
-.PHONY: lab demo hub test hub-test windows-test check-all lint bench soak build clean
+.PHONY: lab demo hub test hub-test windows-test check-all check-lab lint bench soak build clean
 .DELETE_ON_ERROR:
 
 # Open this clone's labs in JupyterLab. LAB_ARGS is passed to JupyterLab.
@@ -51,20 +58,18 @@ hub-test: $(VENV)/dev
 windows-test: $(VENV)/dev
 	.ci/windows
 
-# Run lint and all tests. The labs' long tests are selected by what differs from BASE, and FULL=1 runs
-# them all (docs/contributing.md). Every stage runs even if an earlier one fails. The browser stage opens
-# the notebooks that the first one executed. Tests that start Ray run one at a time, because they depend on
-# real time. Pure simulations do not, so they run beside all stages at low priority.
-check-all: export LABKIT_FULL := $(FULL)
-check-all: export LABKIT_BASE := $(BASE)
-check-all: export LABKIT_BACKGROUND = failed=0; $(call STAGE,background,$(ON_ALL_CORES)); exit $$failed
-check-all: export LABKIT_FOREGROUND = failed=0; $(LINT) || failed=1; \
-	$(call STAGE,not ray and not browser and not background,$(ON_ALL_CORES)); \
-	$(call STAGE,browser and not ray,$(ON_ALL_CORES)); \
-	$(call STAGE,ray); \
-	exit $$failed
+# Run lint, the tests of `make test`, and one shard of the other tests: SHARD=N, or else the one that
+# .ci/shard names. FULL=1 runs all shards (docs/contributing.md).
+check-all: export SHARD := $(SHARD)
+check-all: export FULL := $(FULL)
 check-all: $(VENV)/dev
-	@$(PY) -m tests.selection; $(PY) .ci/in_background.py "$$LABKIT_BACKGROUND" "$$LABKIT_FOREGROUND"
+	$(if $(BASE),@echo "BASE no longer has an effect. Use SHARD=N or FULL=1 to choose the slow tests.")
+	@shard=$$($(PY) -m tests.shards) || exit 2; echo "Shard: $$shard"; \
+	failed=0; $(LINT) || failed=1; $(call STAGES,--shard=$$shard); exit $$failed
+
+# Run all tests of one lab, from every shard: make check-lab LAB=25
+check-lab: $(VENV)/dev
+	@failed=0; $(call STAGES,--lab="$(LAB)"); exit $$failed
 
 lint: $(VENV)/dev
 	$(LINT)

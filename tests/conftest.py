@@ -1,8 +1,4 @@
-"""Shared test settings: fixed Hypothesis examples, and skipping of tests that need a missing tool.
-
-With ``make test PASSED=FILE``, passing tests are recorded in FILE, and tests already listed there are not
-run.
-"""
+"""Shared test settings: fixed Hypothesis examples, and skipping of tests that need a missing tool."""
 
 from __future__ import annotations
 
@@ -11,14 +7,12 @@ import importlib.util
 import os
 import shutil
 from collections.abc import Iterator
-from pathlib import Path
 
 import hypothesis
 import pytest
 from packaging.markers import default_environment
 
 from tests.network_namespace import loopback_only
-from tests.selection import selection
 
 hypothesis.settings.register_profile(
     "labkit",
@@ -32,19 +26,9 @@ os.environ["LABKIT_DATABASES"] = "recorded"  # only tests/labs/test_lab22_databa
 # Fill the `packaging` library's platform cache now, before any test mocks another operating system.
 default_environment()
 
-GROUP = "@ray"
-"""The suffix that pytest-xdist adds to the ids of tests that must share one worker."""
-PASSED = Path(os.environ.get("LABKIT_PASSED") or os.devnull)
-SIMULATED = (
-    "tests/grading/classroom/test_agreement.py::test_return_none",
-    "tests/grading/questions/test_question_keys.py",
-    "tests/labkit/runs/test_bugs.py",
-    "tests/labs/test_hidden_checks.py",
-    "tests/labs/test_labs.py",
-    "tests/labs/test_projects.py",
-    "tests/labs/test_wrong_answers.py",
-)
-"""The id prefixes of long tests that use no real timeouts, and are therefore reliable on a busy machine."""
+pytest_plugins = ["tests.subsets"]
+UNAVOIDABLE_SKIPS = {"needs writable v1 cgroups"}
+"""The reasons for skipping that ``--no-skips`` allows, because no installation can remove them."""
 
 
 @pytest.fixture
@@ -72,34 +56,32 @@ def _missing(marker: str) -> str | None:
     return None
 
 
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
-    """Record the tests that passed and had no errors in setup or teardown."""
-    if hasattr(config, "workerinput"):
-        return  # a pytest-xdist worker, which reports to the main process
-    stats = terminalreporter.stats
-    failed = {report.nodeid for kind in ("failed", "error") for report in stats.get(kind, ())}
-    passed = [report.nodeid for report in stats.get("passed", ()) if report.nodeid not in failed]
-    with PASSED.open("a", encoding="utf-8") as file:
-        file.writelines(f"{id.removesuffix(GROUP)}\n" for id in passed)
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--no-skips", action="store_true", help="fail if a test is skipped for lack of a tool")
+
+
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    """With ``--no-skips``, fail a run that skipped tests."""
+    config = session.config
+    if not config.option.no_skips or hasattr(config, "workerinput"):
+        return
+    reporter = config.pluginmanager.get_plugin("terminalreporter")
+    reasons = {report.longrepr[2].removeprefix("Skipped: ") for report in reporter.stats.get("skipped", ())}
+    if unexpected := sorted(reasons - UNAVOIDABLE_SKIPS):
+        reporter.write_line(f"\nERROR: --no-skips is set, but tests were skipped: {'; '.join(unexpected)}")
+        session.exitstatus = pytest.ExitCode.TESTS_FAILED
 
 
 @pytest.hookimpl(tryfirst=True)  # must add the xdist_group markers before pytest-xdist's hook reads them
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Deselect tests that have already passed. Skip tests that are not selected or need a missing tool."""
-    done = set(PASSED.read_text(encoding="utf-8").splitlines()) if PASSED.exists() else set()
-    config.hook.pytest_deselected(items=[item for item in items if item.nodeid in done])
-    items[:] = [item for item in items if item.nodeid not in done]
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Skip tests that need a missing tool, and keep the tests that start Ray on one worker."""
     reasons = {marker: _missing(marker) for marker in ("ray", "browser")}
     for item in items:
         for marker, reason in reasons.items():
             if reason and item.get_closest_marker(marker):
                 item.add_marker(pytest.mark.skip(reason=reason))
-        if item.get_closest_marker("unselected") and not selection().has_changed(item.nodeid.split("::")[0]):
-            item.add_marker(pytest.mark.skip(reason="not selected for this change; FULL=1 runs it"))
         if item.get_closest_marker("ray"):
-            item.add_marker(pytest.mark.xdist_group(GROUP[1:]))  # never run two Ray tests at once
-        elif item.nodeid.startswith(SIMULATED) and not item.get_closest_marker("browser"):
-            item.add_marker(pytest.mark.background)
+            item.add_marker(pytest.mark.xdist_group("ray"))  # never run two Ray tests at once
 
 
 def pytest_collection_finish() -> None:

@@ -1,4 +1,4 @@
-# Checked with actionlint, but not yet run on GitHub. The complete test run is .ci/run.
+# Checked with actionlint, but not yet run on GitHub.
 name: test
 
 on:
@@ -10,17 +10,32 @@ permissions:
   contents: read
 
 jobs:
-  make-test:
+  shard:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6, 7, 8]
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 60
+    container:
+      image: debian:12
+      # The tests of the sandbox, the hub and offline use create namespaces. --init reaps killed nodes.
+      options: --privileged --init --shm-size=2g
     steps:
-      - uses: actions/checkout@v4
+      - name: Install git, so that the checkout is a clone
+        run: apt-get -qq update && apt-get -qq install --yes --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v5
-        with:
-          python-version: "3.11"
-      - run: make test
+      - name: Let root own the clone, and let the hub's test accounts create user namespaces
+        run: |
+          chown -R root: .
+          setting=/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+          if [ -e "$setting" ]; then echo 0 >"$setting"; fi
+      - run: .ci/run
+        env:
+          SHARD: ${{ matrix.shard }}
+          TEST_ARGS: --no-skips
 
   student-path:
     strategy:
@@ -30,10 +45,10 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v6
         with:
           python-version: "3.13"
       - run: python .ci/student_path.py

@@ -13,9 +13,9 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT))
 
+from grading.content.course import all_labs  # noqa: E402
 from grading.untrusted import sandbox  # noqa: E402
 from tests.benchmarks.bench_projects import sandbox_s  # noqa: E402
-from tests.lab_inputs import labs_in  # noqa: E402
 
 
 def main(labs):
@@ -29,4 +29,4 @@ def main(labs):
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:] or [id for id in labs_in(ROOT) if id != "00"])
+    main(sys.argv[1:] or [id for id in all_labs(ROOT) if id != "00"])

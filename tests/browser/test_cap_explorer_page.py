@@ -13,7 +13,7 @@ from tests.browser.acts import evaluate, press
 from tests.browser.harness import chromium, open_notebook
 from tests.browser.installation import install, labkit_lab
 
-pytestmark = pytest.mark.browser
+pytestmark = [pytest.mark.browser, pytest.mark.lab("07")]
 
 NOTEBOOK = "07_cap_trade_offs/07a_stores.ipynb"
 RUN_THROUGH = """async ([wanted, replacement]) => {

@@ -27,7 +27,7 @@ from labkit.figures.vega import EMBEDDED
 from tests.browser.acts import write_notebook
 from tests.browser.drawn import FAULTS, faults, set_theme
 from tests.browser.harness import ROOT, WHOLE, Lab, Notebook, chromium, jupyterlab, open_notebook
-from tests.selection import NOTEBOOKS, long, selection
+from tests.course_files import NOTEBOOKS
 
 pytestmark = [pytest.mark.browser, pytest.mark.usefixtures("offline_module")]
 
@@ -99,11 +99,10 @@ def show_with_widgets(reader: Notebook, notebook: Path) -> None:
 
 
 def complaints(reader: Notebook, notebook: Path) -> Iterator[str]:
-    """What is wrong with a notebook in a usual window, and in rotation in a narrow one or the dark theme."""
+    """Yield the rendering faults of a notebook in a normal window, a narrow one and the dark theme."""
     show_with_widgets(reader, notebook)
     yield from reader.errors()
-    others = {f"{notebook} narrow": (800, LIGHT), f"{notebook} dark": (1280, DARK)}
-    views = [(1280, LIGHT), *(others[look] for look in selection().rotate(others, 1))]
+    views = [(1280, LIGHT), (800, LIGHT), (1280, DARK)]
     current = tuple(reader.page.evaluate("[innerWidth, document.body.dataset.jpThemeName]"))
     for width, theme in sorted(views, key=lambda view: view != current):  # saves a switch
         reader.page.set_viewport_size({"width": width, "height": 1400})
@@ -125,7 +124,8 @@ def executed(name: str, way: str) -> Path:
 
 @REPORTS_RETRIES
 @pytest.mark.parametrize("way", ["solved", "released"])
-@pytest.mark.parametrize("name", [long(name) for name in NOTEBOOKS])
+@pytest.mark.slow
+@pytest.mark.parametrize("name", NOTEBOOKS)
 def test_all_that_a_notebook_shows_is_drawn(reader: Notebook, name: str, way: str) -> None:
     assert list(complaints(reader, executed(name, way))) == []
 

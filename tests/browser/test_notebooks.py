@@ -1,7 +1,6 @@
 """Notebooks that run in a real JupyterLab, with the course's answers and with their clusters on Ray.
 
-Only a few are selected for each run. All of them run in kernels (test_build.py), and
-test_drawn_notebooks.py inspects their outputs.
+They also run in kernels (test_build.py), and test_drawn_notebooks.py inspects those outputs.
 """
 
 from __future__ import annotations
@@ -23,10 +22,9 @@ from grading.content.course import all_labs, open_lab
 from tests.browser.acts import write_notebook
 from tests.browser.course import copy_course
 from tests.browser.harness import Lab, chromium, jupyterlab, open_notebook
-from tests.selection import NOTEBOOKS, ROOT, selection
+from tests.course_files import NOTEBOOKS, ROOT
 
 pytestmark = [pytest.mark.browser, pytest.mark.usefixtures("offline_module")]
-LIVE = selection().live(NOTEBOOKS)
 
 
 @pytest.fixture(scope="module")
@@ -60,9 +58,7 @@ def live(name: str) -> Any:
     """Notebooks that may start real processes run one at a time; the others may share the machine."""
     (path,) = ROOT.glob(f"labs/*/{name}")
     has_cluster = re.search(r"cluster|processes|\bray\b", path.read_text(encoding="utf-8"), re.IGNORECASE)
-    # Not `selected`, which would run all notebooks whenever this file may have changed.
-    skip = pytest.mark.skipif(name not in LIVE, reason="not in this rotation; FULL=1 runs it")
-    return pytest.param(name, marks=[pytest.mark.slow, skip, *([pytest.mark.ray] if has_cluster else [])])
+    return pytest.param(name, marks=[pytest.mark.slow, *([pytest.mark.ray] if has_cluster else [])])
 
 
 @pytest.mark.parametrize("name", list(map(live, NOTEBOOKS)))

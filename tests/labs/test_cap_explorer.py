@@ -15,6 +15,8 @@ from labkit import Client, Node, unwritten
 from labkit.nodes.bundle import Bundle, Section
 from tests.cap_explorer import LAB, load
 
+pytestmark = pytest.mark.lab("07")
+
 explorer, regions, stores = load(), load("regions"), load("stores")
 ROOT = LAB.parents[1]
 

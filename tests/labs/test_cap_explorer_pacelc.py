@@ -6,6 +6,8 @@ import pytest
 
 from tests.cap_explorer import load
 
+pytestmark = pytest.mark.lab("07")
+
 explorer, chart, measure = load(), load("chart"), load("experiment").measure
 
 

@@ -11,6 +11,8 @@ from labkit.notebook.demonstrations import lab_package
 from tests.cap_explorer import load
 from tests.tiny import copy_course
 
+pytestmark = pytest.mark.lab("07", "24", "25", "26")
+
 explorer = load()
 
 

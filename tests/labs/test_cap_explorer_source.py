@@ -13,6 +13,8 @@ from grading.untrusted.judge import judging
 from labkit.nodes.bundle import Section
 from tests.cap_explorer import LAB
 
+pytestmark = pytest.mark.lab("07")
+
 ROOT = LAB.parents[1]
 STORES = (LAB / "explorer" / "stores.py").read_text(encoding="utf-8")
 METHODS = {

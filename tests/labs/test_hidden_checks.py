@@ -42,6 +42,7 @@ def test_only_a_fixed_seed_gives_the_grader_the_notebooks_inputs(fixed_seed):
     assert [verdict.drawn for verdict in verdicts] == [not fixed_seed] * 2
 
 
+@pytest.mark.lab("20")
 def test_no_hidden_call_of_the_load_balancer_is_larger_than_a_public_one():
     def route(loads, requests, seed):
         return Random(seed).choices(range(len(loads)), k=requests)
@@ -53,6 +54,7 @@ def test_no_hidden_call_of_the_load_balancer_is_larger_than_a_public_one():
     assert max(call[1] for call in public.calls + hidden.calls) <= 250
 
 
+@pytest.mark.lab("20")
 def test_hidden_calls_of_the_retry_budget_are_short():
     def decide(events):
         tokens, decisions = 10, []
@@ -72,6 +74,7 @@ def test_hidden_calls_of_the_retry_budget_are_short():
 @pytest.mark.parametrize(
     ("name", "too_wide"), [("forecast_coverage", 3.9), ("coverage_in_held_out_years", 4)]
 )
+@pytest.mark.lab("21")
 def test_the_width_limit_of_a_forecast_is_the_stated_one(name, too_wide):
     def forecaster(width):
         return Stub(lambda _, tables: json.dumps([0, width * 30 * fmean(row[1] for row in tables[0][1])]))
@@ -81,6 +84,7 @@ def test_the_width_limit_of_a_forecast_is_the_stated_one(name, too_wide):
 
 
 @pytest.mark.slow
+@pytest.mark.lab("21")
 def test_a_forecast_that_barely_passes_in_the_notebook_passes_on_other_years():
     def forecast(_, tables):
         totals = list(accumulate(row[1] for row in tables[0][1]))
@@ -93,6 +97,7 @@ def test_a_forecast_that_barely_passes_in_the_notebook_passes_on_other_years():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("misses", "status"), [(4, "passed"), (5, "failed")])
+@pytest.mark.lab("21")
 def test_twelve_access_logs_allow_four_times_the_misses_of_three(misses, status, monkeypatch):
     check = check_of("21", "attacks_in_held_out_logs")
     accesses = check.function.__globals__["check_access_logs"].__globals__["model"]("accesses")
@@ -111,6 +116,7 @@ def test_twelve_access_logs_allow_four_times_the_misses_of_three(misses, status,
     assert run_check(check, Stub(analyse)).status == status
 
 
+@pytest.mark.lab("15")
 def test_every_hidden_speedup_of_backup_tasks_is_also_a_public_case(monkeypatch):
     def cases_of(name):
         function, cases = check_of("15", name).function, set()

@@ -6,7 +6,6 @@ from grading.authoring.bugs import Bug
 from grading.authoring.programs import all_checks, bundle_of, designs, open_project, read_program
 from labkit import Simulation
 from labkit.nodes.program import LocalProgram
-from tests.selection import long
 
 LAB = open_project("24")
 WITHOUT_FENCING = [
@@ -42,11 +41,12 @@ def scorecard(edits):
     return {row["figure"]: row for row in limits.scorecard(LocalProgram(loaded.namespace))}
 
 
-@pytest.mark.parametrize(("id", "done"), [long("24", done) for done in range(4)])
-def test_a_partial_program_passes_every_check_of_its_milestones_and_no_other(id, done):
+@pytest.mark.slow
+@pytest.mark.parametrize("done", range(4))
+def test_a_partial_program_passes_every_check_of_its_milestones_and_no_other(done):
     runner, checks = edited(PARTIAL[done]).runner(LAB), all_checks(LAB)
     passed = [check.name for check in checks if runner.run(check.name, budget="hidden").verdict.passed]
-    assert passed == [check.name for check in checks if check.exercise <= f"{id}.{done}"]
+    assert passed == [check.name for check in checks if check.exercise <= f"24.{done}"]
 
 
 def test_public_and_hidden_checks_together_have_the_points_on_the_page():

@@ -15,7 +15,6 @@ from grading.authoring.soak import matrix, witnesses
 from grading.content.course import all_labs, open_lab
 from grading.untrusted.judge import judging
 from labkit.nodes.bundle import Bundle
-from tests.selection import long
 
 ROOT = Path(__file__).resolve().parents[2]
 LABS = all_labs(ROOT)
@@ -34,7 +33,8 @@ KNOWN_WITNESSES = json.loads((ROOT / "tests" / "data" / "witnesses.json").read_t
 """For checks that no wrong answer names, one that they reject. An outdated entry only costs time."""
 
 
-@pytest.mark.parametrize(("id", "file"), [long(*one) for one in RIGHT])
+@pytest.mark.slow
+@pytest.mark.parametrize(("id", "file"), RIGHT)
 def test_right_answers_written_differently_pass_every_check(id, file):
     lab = open_lab(id)
     tried = list(try_answers(lab, lab.own / file, host="local", budget="small"))
@@ -55,7 +55,8 @@ def test_no_two_checks_of_a_lab_have_one_name(id):
     assert [name for name, count in names.items() if count > 1] == []
 
 
-@pytest.mark.parametrize("id", [long(id) for id in GRADED])
+@pytest.mark.slow
+@pytest.mark.parametrize("id", GRADED)
 def test_every_check_rejects_some_wrong_answer(id):
     lab = open_lab(id)
     rejected = witnesses(lab, "small", try_first=KNOWN_WITNESSES.get(id))
@@ -85,7 +86,8 @@ def test_the_given_files_of_a_lab_agree_about_names(id):
             assert meanings.setdefault(name, meaning) == meaning, f"{name} in {path.name}"
 
 
-@pytest.mark.parametrize("id", [long(id) for id in GRADED])
+@pytest.mark.slow
+@pytest.mark.parametrize("id", GRADED)
 def test_an_exercises_public_checks_pass_before_the_later_exercises_are_written(id):
     lab = open_lab(id)
     solved = list(lab.submitted())

@@ -1,7 +1,7 @@
 """Every project: its checks accept its right programs and reject its planted bugs.
 
 ``make test`` runs the first bug of each milestone; test_agreement.py grades the reference solution there.
-The long tests add every program and a rotating sample of the bugs, or all of them with FULL=1.
+The slow tests add every program and every bug.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ from grading.content.course import ROOT, all_labs
 from labkit.judging.verdict import Verdict
 from labkit.notebook.report import Report
 from tests.counter_project import GOALS, CounterProject
-from tests.selection import long, selection
 
 PROJECTS = [id for id in all_labs() if is_project(open_unbuilt(id))]
 PROGRAMS = [(id, design) for id in PROJECTS for design in designs(open_unbuilt(id))]
-SAMPLED, LINES_MAX, GOALS_MIN = 12, 60, 0.9
+MILESTONES = [milestone for id in PROJECTS for milestone in milestones(open_unbuilt(id))]
+LINES_MAX, GOALS_MIN = 60, 0.9
 project_of = cache(open_project)
 
 
@@ -62,11 +62,6 @@ def problems_of_program(lab, design):
         yield f"{reached} of {tried} goals reached; missed: {[g.name for g in goals if g.reached < g.tried]}"
 
 
-def rotating_sample(lab, count):
-    bugs = {f"{one} {one.place}": one for one in read_bugs(lab)}
-    return [bugs[name] for name in sorted(selection().rotate(bugs, count))]
-
-
 @pytest.mark.parametrize("id", PROJECTS)
 def test_the_first_bug_of_each_milestone_is_rejected(id):
     lab = project_of(id)
@@ -80,12 +75,14 @@ def test_each_bug_is_planted_in_at_least_two_designs(id):
     assert in_one_design(project_of(id)) == []
 
 
-@pytest.mark.parametrize(("id", "design"), [long(*one) for one in PROGRAMS])
+@pytest.mark.slow
+@pytest.mark.parametrize(("id", "design"), PROGRAMS)
 def test_a_right_program_passes_every_check_and_reaches_the_goals(id, design):
     assert list(problems_of_program(project_of(id), design)) == []
 
 
-@pytest.mark.parametrize("id", [long(id) for id in PROJECTS])
+@pytest.mark.slow
+@pytest.mark.parametrize("id", PROJECTS)
 def test_all_edits_apply_and_every_bug_names_a_check(id):
     lab = project_of(id)
     for one in read_bugs(lab):
@@ -93,13 +90,17 @@ def test_all_edits_apply_and_every_bug_names_a_check(id):
         assert one.rejected_by, one.place
 
 
-@pytest.mark.parametrize("id", [long(id) for id in PROJECTS])
-def test_a_rotating_sample_of_the_bugs_is_rejected(id):
-    lab = project_of(id)
-    assert not_rejected(lab, rotating_sample(lab, SAMPLED)) == []
+@pytest.mark.slow
+@pytest.mark.parametrize("milestone", MILESTONES)
+def test_every_bug_of_a_milestone_is_rejected(milestone):
+    lab = project_of(milestone.partition(".")[0])
+    bugs = [one for one in read_bugs(lab) if one.milestone == milestone]
+    assert bugs
+    assert not_rejected(lab, bugs) == []
 
 
-@pytest.mark.parametrize("id", [long(id) for id in PROJECTS])
+@pytest.mark.slow
+@pytest.mark.parametrize("id", PROJECTS)
 def test_the_report_of_a_bug_fits_on_a_screen(id):
     lab = project_of(id)
     first, *_, last = read_bugs(lab)
@@ -111,8 +112,8 @@ def test_the_report_of_a_bug_fits_on_a_screen(id):
         assert len(report.splitlines()) <= LINES_MAX, f"{one}\n{report}"
 
 
-@pytest.mark.skipif(not selection().is_full, reason="it may try every bug; FULL=1 runs it")
-@pytest.mark.parametrize("id", [long(id) for id in PROJECTS])
+@pytest.mark.slow
+@pytest.mark.parametrize("id", PROJECTS)
 def test_every_check_of_a_project_rejects_some_bug(id):
     lab = project_of(id)
     known = json.loads((ROOT / "tests" / "data" / "witnesses.json").read_text(encoding="utf-8"))

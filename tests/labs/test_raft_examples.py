@@ -6,6 +6,10 @@ import json
 import runpy
 from pathlib import Path
 
+import pytest
+
+pytestmark = pytest.mark.lab("09")
+
 RECORD = Path(__file__).resolve().parents[2] / "grading" / "09_raft" / "record.py"
 
 

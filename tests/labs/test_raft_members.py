@@ -8,6 +8,8 @@ from grading.content.course import open_lab
 from labkit import by_hand
 from labkit.nodes.program import LocalProgram
 
+pytestmark = pytest.mark.lab("09")
+
 FIRST, FEWER = ("n1", "n2", "n3", "n4"), ("n1", "n2", "n3")
 
 

@@ -12,6 +12,8 @@ from labkit.nodes.facts import FactBook
 from labkit.nodes.trace import Event
 from labkit.runs.explorer import Experiment, Walk, random_walk
 
+pytestmark = pytest.mark.lab("09")
+
 HALF = """
 @exercise("9.3", into=Raft)
 def on_request_vote_reply(self, source, reply):

@@ -11,6 +11,8 @@ from labkit.nodes.bundle import Bundle
 from labkit.nodes.history import History
 from labkit.notebook.lab import load_lab
 
+pytestmark = pytest.mark.lab("05")
+
 VALUES = (None, "v0", "v1", "v2", "v3")
 """What a read may say: of these values, some are written later, and some never."""
 

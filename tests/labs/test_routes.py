@@ -13,7 +13,7 @@ from grading.content.source import Part
 from labkit.nodes.bundle import Bundle
 from labkit.notebook.answers import earlier_labs
 from labkit.notebook.check import check_bundle
-from tests.selection import NOTEBOOKS
+from tests.course_files import NOTEBOOKS
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGE = (ROOT / "labs" / "README.md").read_text(encoding="utf-8")

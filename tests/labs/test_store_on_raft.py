@@ -2,9 +2,13 @@
 
 from dataclasses import replace
 
+import pytest
+
 from grading.authoring.answers import read_answers
 from grading.content.course import open_lab
 from grading.untrusted.judge import judging
+
+pytestmark = pytest.mark.lab("09", "10")
 
 
 def test_waiting_clients_get_replies_even_if_raft_forgets_them_when_it_installs_a_snapshot() -> None:

@@ -1,6 +1,6 @@
 """Each stored wrong answer fails the check that it names, with a short report, and in grading too.
 
-``make test`` runs the first wrong answer to each exercise, and ``make check-all`` runs the others.
+``make test`` runs the first wrong answer to each exercise, and ``make check-lab`` also runs the others.
 The projects are in test_projects.py.
 """
 
@@ -28,7 +28,6 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.story import SHOWN
 from labkit.notebook.cells import Cell
 from labkit.notebook.report import Report
-from tests.selection import long
 
 LINES_MAX, HEIGHT_MAX = 60, 480
 lab_of = cache(open_lab)
@@ -113,7 +112,8 @@ def test_a_wrong_answer_to_each_exercise_is_rejected(id):
     assert problems(lab_of(id), sample) == []
 
 
-@pytest.mark.parametrize(("id", "file"), [long(*one) for one in FILES])
+@pytest.mark.slow
+@pytest.mark.parametrize(("id", "file"), FILES)
 def test_the_other_wrong_answers_are_rejected(id, file):
     assert problems(lab_of(id), answers_in(id, file)[1]) == []
 

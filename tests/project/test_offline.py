@@ -16,12 +16,8 @@ from pathlib import Path
 import pytest
 
 from tests.network_namespace import loopback_only
-from tests.selection import selected, selection
 
 ROOT = Path(__file__).resolve().parents[2]
-INPUTS = {"pyproject.toml", "constraints.txt", "grading/pyproject.toml", "docs/installing.md"}
-IS_DUE = selection().has_changed(*INPUTS)
-"""The installation takes a minute or two, so it runs when one of its inputs has changed, and with FULL=1."""
 NEEDS_ROOT = "needs root for a network namespace; the notebooks were tested with the network available"
 USE = """
 import altair, jupyterlab, labkit_solutions, vl_convert
@@ -52,12 +48,12 @@ def shell(command: str, folder: Path, environment: dict[str, str]) -> str:
 
 
 @pytest.mark.ray
-@pytest.mark.parametrize("page", [selected(IS_DUE, "docs/installing.md")])
-def test_the_course_installs_and_runs_from_a_folder_of_wheels(page: str, tmp_path: Path) -> None:
+@pytest.mark.slow
+def test_the_course_installs_and_runs_from_a_folder_of_wheels(tmp_path: Path) -> None:
     with loopback_only() as is_offline:
         if not is_offline:
             pytest.skip(NEEDS_ROOT)
-    section = (ROOT / page).read_text(encoding="utf-8").partition("## Without a network")[2]
+    section = (ROOT / "docs/installing.md").read_text(encoding="utf-8").partition("## Without a network")[2]
     collect, install = re.findall(r"```\n(.*?)\n```", section, re.DOTALL)[:2]
     here = os.environ | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
     shell(collect.replace(" wheels ", f" {tmp_path}/wheels "), ROOT, here)

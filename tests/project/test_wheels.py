@@ -14,9 +14,7 @@ import pytest
 
 from labkit.command.machines import MACHINES, RAY
 from tests.pinned_installs import ROOT, install_tool
-from tests.selection import selected, selection
 
-IS_DUE = selection().has_changed("pyproject.toml", "constraints.txt", "labkit/command/machines.py")
 LINUX = ("x86_64-manylinux_2_28", "aarch64-manylinux_2_28")
 PLATFORMS = {
     "Linux": LINUX,
@@ -55,10 +53,9 @@ def resolve(tmp_path_factory):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.xdist_group("wheels")
-@pytest.mark.parametrize(
-    ("platform", "python", "has_ray"), [selected(IS_DUE, *target) for target in sorted(set(targets()))]
-)
+@pytest.mark.parametrize(("platform", "python", "has_ray"), sorted(set(targets())))
 def test_the_dependencies_resolve_to_wheels_with_and_without_the_pins(resolve, platform, python, has_ray):
     for pins in (["--constraint", "constraints.txt"], []):
         packages = resolve("--python-platform", platform, "--python-version", python, *pins)

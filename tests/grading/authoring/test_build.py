@@ -20,7 +20,7 @@ from grading.content.notebook import checksum
 from labkit.cluster.recording import load_recording
 from labkit.notebook import answers
 from labkit.notebook.lab import CourseError, lab_of
-from tests.selection import NOTEBOOKS, long
+from tests.course_files import NOTEBOOKS
 from tests.tiny import COURSE, copy_course
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -41,8 +41,12 @@ def test_what_is_committed_is_what_the_source_gives(id: str) -> None:
     assert stale(open_lab(id, ROOT)) == []
 
 
+def slow_except_lab_00(name):
+    return name if name.startswith("00") else pytest.param(name, marks=pytest.mark.slow)
+
+
 @pytest.mark.usefixtures("offline")
-@pytest.mark.parametrize("name", [long(name, quick=("00",)) for name in NOTEBOOKS])
+@pytest.mark.parametrize("name", list(map(slow_except_lab_00, NOTEBOOKS)))
 def test_each_notebook_runs_solved_and_as_handed_out(name: str) -> None:
     assert list(both_ways(open_lab(name[:2], ROOT), name)) == []
 

@@ -13,7 +13,6 @@ from grading.classroom.submissions import find_submissions
 from grading.content.course import all_labs, open_lab
 from tests.grading.classroom.test_grade import FULL, grade, lab, points  # noqa: F401
 from tests.sample_class import save, with_answers
-from tests.selection import long
 from tests.tiny import ADD, DOUBLE, hand_in
 
 TWICE = "def twice(x):\n    return x + x\n"
@@ -105,7 +104,8 @@ def returning_none(cell):
     return "\n".join("    return None" if "raise NotImplementedError" in line else line for line in lines)
 
 
-@pytest.mark.parametrize("id", [long(id) for id in LABS])
+@pytest.mark.slow
+@pytest.mark.parametrize("id", LABS)
 def test_return_none_everywhere_scores_zero(id, tmp_path):
     record = graded(id, tmp_path, returning_none, "local")
     assert not record.get("failed")

@@ -20,9 +20,7 @@ from grading.hub.install import copy_configuration
 from labkit.command.singleuser import shorten_runtime_folder
 from labkit.notebook.lab import CourseError
 from tests.pinned_installs import ROOT, install_tool
-from tests.selection import selected, selection
 
-CONFIG = "grading/hub/jupyterhub_config.py"
 LOAD = """
 import asyncio, grp, os, pwd
 from types import SimpleNamespace
@@ -52,13 +50,11 @@ asyncio.run(main())
 """
 
 
-@pytest.mark.parametrize(
-    "page", [selected(selection().has_changed(CONFIG, "constraints.txt"), "docs/hub.md")]
-)
-def test_the_documented_settings_load_and_only_group_members_get_a_server(page, tmp_path):
+@pytest.mark.slow
+def test_the_documented_settings_load_and_only_group_members_get_a_server(tmp_path):
     copy_configuration(tmp_path)
     (tmp_path / "local_config.py").write_text(
-        re.findall(r"(?s)```python\n(.*?)```", (ROOT / page).read_text())[0]
+        re.findall(r"(?s)```python\n(.*?)```", (ROOT / "docs/hub.md").read_text())[0]
     )
     options = {"url": "http://127.0.0.1:8000/", "ssl_cert": "", "ssl_key": "", "proxy": "false"}
     options |= {"group": "no-such-group", "launcher": "either", "idle_minutes": 60}

@@ -101,6 +101,7 @@ def test_files_that_do_not_fit_are_refused_with_the_reason(failed, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.lab("23")
 def test_a_graders_timed_failure_is_minimized_even_if_a_message_class_has_changed(tmp_path):
     lab = open_lab("23")
     answers = (answer for path in lab.files("wrong") for answer in read_answers(lab, path))

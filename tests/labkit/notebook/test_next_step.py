@@ -10,7 +10,7 @@ from labkit.notebook import answers
 from labkit.notebook.help import _places, _progress_in
 from labkit.notebook.next_step import LabProgress, suggested_labs
 from labkit.notebook.prerequisites import read_listing
-from tests.lab_inputs import ROOT
+from tests.course_files import ROOT
 
 LISTINGS = {path.name[:2]: read_listing(path) for path in sorted(ROOT.glob("labs/[0-9][0-9]_*"))}
 

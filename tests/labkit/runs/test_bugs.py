@@ -13,10 +13,9 @@ from labkit.judging import portfolio
 from labkit.judging.verdict import Check, Trial, run_check, run_trial
 from labkit.runs.frozen import NotComparable
 from labkit.runs.search import search
-from tests.selection import selection
 
-SEEDS = int(os.environ.get("LABKIT_BASE_SEEDS") or (6 if selection().has_engine_changed() else 1))
-"""Base seeds for each bug in make check-all; each more takes about 30 CPU-seconds."""
+SEEDS = int(os.environ.get("LABKIT_BASE_SEEDS") or 6)
+"""The number of base seeds for each bug in the slow tests. Each seed adds about 30 CPU seconds."""
 
 QUICK = [
     (RAFT, "votes_twice"),

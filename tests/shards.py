@@ -1,0 +1,68 @@
+"""Divide the tests that ``make test`` leaves out into shards, so that one CI run takes under 30 minutes.
+
+``python -m tests.shards`` prints the shard that the variables SHARD and FULL choose. It needs only the
+standard library, so that ``.ci/run`` can reject a wrong value before it installs anything.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from collections.abc import Mapping
+from hashlib import sha256
+
+from tests.course_files import NOTEBOOKS, ROOT
+
+COUNT = 8
+"""The number of shards. The matrix in ``.github/workflows/test.yml`` lists them all."""
+SHARDS = range(1, COUNT + 1)
+SHARD_FILE = ROOT / ".ci" / "shard"
+PINNED: dict[str, int] = {}
+"""The groups that are moved to another shard than their hash gives, to balance the shards' run times."""
+
+NOTEBOOK = re.compile(r"\b\d\d[a-z]?_\w+\.ipynb")
+FOR_ONE_LAB = re.compile(r"\[\d\d[.\]-]")
+
+
+def group_of(test_id: str) -> str:
+    """Return the name of the group of tests that always share a shard with this one.
+
+    - The tests of one notebook are a group, because the browser tests open the executed copy.
+    - A test whose first parameter is a lab or a milestone is a group by itself, because such tests are long.
+    - The other tests of a file are a group, because they share fixtures, such as a browser.
+    """
+    if (notebook := NOTEBOOK.search(test_id)) and notebook[0] in NOTEBOOKS:
+        return notebook[0]
+    return test_id if FOR_ONE_LAB.search(test_id) else test_id.partition("::")[0]
+
+
+def shard_of(test_id: str) -> int:
+    """Return a test's shard. It depends only on the test's id, so adding a test moves no other."""
+    group = group_of(test_id)
+    return PINNED.get(group) or SHARDS[int.from_bytes(sha256(group.encode()).digest()) % COUNT]
+
+
+def chosen_shard(variables: Mapping[str, str]) -> int | None:
+    """Return the shard that SHARD names, or else the one in ``.ci/shard``. Return None if FULL is set.
+
+    Raises ValueError if there is no such shard.
+    """
+    if variables.get("FULL", "") not in ("", "0"):
+        return None
+    source = "SHARD" if variables.get("SHARD") else ".ci/shard"
+    text = (variables.get("SHARD") or SHARD_FILE.read_text(encoding="utf-8-sig")).strip()
+    if not text.isdecimal() or int(text) not in SHARDS:
+        raise ValueError(f"{source} must be a number from 1 to {COUNT}, not {text!r}.")
+    return int(text)
+
+
+def main() -> None:
+    try:
+        print(chosen_shard(os.environ) or "all")
+    except ValueError as error:
+        sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    main()
