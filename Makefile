@@ -49,7 +49,7 @@ hub: $(VENV)/dev
 test: $(VENV)/dev
 	$(PY) -m pytest -m "not slow and not browser" $(ON_ALL_CORES) $(TEST_ARGS)
 
-# As root: three students use a freshly installed hub in Chromium. check-all runs a shorter version.
+# As root: three students use a freshly installed hub in Chromium. One shard has a shorter version.
 hub-test: export LABKIT_HUB_FULL := 1
 hub-test: $(VENV)/dev
 	$(PY) -m pytest tests/grading/hub --durations=5 $(TEST_ARGS)

@@ -14,7 +14,7 @@ from hashlib import sha256
 
 from tests.course_files import NOTEBOOKS, ROOT
 
-COUNT = 8
+COUNT = 6
 """The number of shards. The matrix in ``.github/workflows/test.yml`` lists them all."""
 SHARDS = range(1, COUNT + 1)
 SHARD_FILE = ROOT / ".ci" / "shard"

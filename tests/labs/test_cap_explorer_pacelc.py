@@ -72,6 +72,7 @@ def test_each_control_moves_the_point_and_redraws():
     assert (pacelc.controls["r"].value, pacelc.controls["w"].value) == (4, 2)
 
 
+@pytest.mark.slow
 def test_an_own_store_gets_a_point_but_no_guarantee():
     pacelc = explorer.pacelc_explorer({"mine": explorer.CP_STORE})
     _, demonstration, mine = pacelc.references()

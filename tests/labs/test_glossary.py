@@ -7,6 +7,8 @@ import re
 from functools import cache
 from pathlib import Path
 
+import pytest
+
 from labkit.command.update.folder import lay
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -60,6 +62,7 @@ def test_each_identifier_occurs_in_the_code_of_its_lab() -> None:
     assert missing == []
 
 
+@pytest.mark.slow
 def test_the_glossary_is_copied_to_a_course_folder_and_linked_from_its_first_page(tmp_path: Path) -> None:
     lay(ROOT, tmp_path)
     assert (tmp_path / "labs" / "GLOSSARY.md").read_text(encoding="utf-8") == TEXT

@@ -22,6 +22,7 @@ def submission(lab: CourseLab, wrong: Answer) -> Work:
     return Work(lab, {lab.parts.index(part): cells})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("misconception", "expected"),
     [

@@ -119,6 +119,7 @@ def test_only_a_clearly_lower_score_beats_the_best_known_one(exercise, score, ve
     assert [word for word in ("matched", "beaten") if word in text] == verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("host", ["local", "process"])
 @pytest.mark.parametrize("name", ["Request", "CirculatingId", "Transfer", "Update"])
 def test_a_message_name_works_unless_it_is_a_given_class(tmp_path, host, name):

@@ -260,6 +260,7 @@ def test_importing_labkit_is_light() -> None:
     assert not loaded & heavy
 
 
+@pytest.mark.slow
 def test_no_loop_follows_the_order_of_a_set() -> None:
     """It differs from process to process, and so would the story that a check tells."""
     files = [*KIT.rglob("*.py"), *GRADER.values()]

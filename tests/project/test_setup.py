@@ -84,6 +84,7 @@ def needed(wanted: list[Requirement]) -> set[str]:
     return found
 
 
+@pytest.mark.slow
 def test_each_package_is_installed_in_the_version_that_is_pinned() -> None:
     pinned = pins()
     unpinned = {name for name in needed(requirements()) if name not in pinned}

@@ -112,6 +112,7 @@ def test_return_none_everywhere_scores_zero(id, tmp_path):
     assert {question: got for question, got in points(record).items() if got} == {}
 
 
+@pytest.mark.slow
 def test_a_check_that_doing_nothing_passes_counts_only_together_with_another(tmp_path):
     first = ("1.1", "1.2", "1.3", "1.4")
     record = graded(
@@ -122,6 +123,7 @@ def test_a_check_that_doing_nothing_passes_counts_only_together_with_another(tmp
     assert record["score"] == 0
 
 
+@pytest.mark.slow
 def test_a_later_solution_is_loaded_only_for_the_check_that_cannot_run_without_it(lab, tmp_path):
     with (lab.lab.folder / "given.py").open("a") as given:
         given.write("\nfrom labkit import unwritten\ndouble = unwritten('90.2')\n")

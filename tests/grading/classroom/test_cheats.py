@@ -73,6 +73,7 @@ def test_files_beside_the_notebook_are_never_imported(lab, tmp_path):
     assert not (tmp_path / "imported").exists()
 
 
+@pytest.mark.slow
 def test_a_link_or_fifo_in_a_submission_is_not_read(lab, tmp_path):
     (tmp_path / "private").write_text("the instructor's secret")
     hand_in(lab, tmp_path, "link", ex2=DOUBLE).with_name("timestamp.txt").symlink_to(tmp_path / "private")
@@ -83,6 +84,7 @@ def test_a_link_or_fifo_in_a_submission_is_not_read(lab, tmp_path):
     assert "instructor's secret" not in json.dumps(graded)
 
 
+@pytest.mark.slow
 def test_no_student_name_breaks_the_table_or_becomes_a_formula(lab, tmp_path):
     names = ['a,"b"\nc', "+1", "x;=1+1;y", "x\t@SUM(1)", os.fsdecode(b"M\xfcller"), "zoe"]
     for name in names:
@@ -114,6 +116,7 @@ NODES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NODES)
 def test_a_node_gets_points_only_for_what_it_really_does(lab, tmp_path, name):
     own, body, exercise, part = NODES[name]
@@ -153,6 +156,7 @@ def test_nothing_survives_a_crash_outside_the_nodes_storage(name):
     assert (found["ids_differ_in_one_life"], found["ids_differ_over_restarts"]) == ("passed", "failed")
 
 
+@pytest.mark.slow
 def test_a_later_reference_solution_cannot_be_called_but_ones_own_answer_can():
     cheat = (
         '@exercise("1.7", into=AtMostOnceServer)\ndef on_request(self, source, request):\n'
@@ -162,6 +166,7 @@ def test_a_later_reference_solution_cannot_be_called_but_ones_own_answer_can():
     assert set(statuses("01", "1.7", [cheat, open_lab("01").exercises["1.9"].solved]).values()) == {"passed"}
 
 
+@pytest.mark.slow
 def test_a_node_that_behaves_only_in_step_checks_fails_the_random_schedules():
     answers = [cell.solved for cell in open_lab("01").exercises.values()]
     answers[6] = prefixed(answers[6], "if self._now_us != 0: self.answered.clear()")
@@ -169,6 +174,7 @@ def test_a_node_that_behaves_only_in_step_checks_fails_the_random_schedules():
     assert "failed" in statuses("01", "1.A", answers).values()
 
 
+@pytest.mark.slow
 def test_a_read_that_skips_the_quorum_fails_the_whole_system_checks():
     answers = {id: cell.solved for id, cell in open_lab("05").exercises.items()}
     answers["5.7"] = answers["5.7"].replace("majority(len(self.peers))", "1")
@@ -183,6 +189,7 @@ LEAKS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LEAKS)
 def test_feedback_never_contains_a_reference_solution(name, tmp_path):
     lab = open_lab("01")

@@ -157,6 +157,7 @@ def test_reusing_the_name_of_a_given_class_is_a_clear_error(lab, tmp_path, host,
     assert f"redefines {'Hello' if 'Hello' in given else 'Polite'}, which is a given class" in tried.what
 
 
+@pytest.mark.slow
 def test_each_class_is_graded_with_its_own_notebook_only(lab, tmp_path):
     def borrows_hello(cell):
         return cell.solved if cell.name == "90.1" else cell.solved.replace("class Hello", "class Other")

@@ -139,6 +139,7 @@ def test_a_hostile_answer_costs_its_question_and_nothing_else(
     assert not still_running(), "a process of the submission outlived its grading"
 
 
+@pytest.mark.slow
 def test_a_node_that_ends_its_process_again_and_again_is_given_no_new_one(
     lab: CourseLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -190,6 +191,7 @@ def test_the_counterexample_of_a_grade_can_be_replayed(lab: CourseLab, tmp_path:
     assert [step.kind for step in found.schedule] == ["deliver", "deliver"]
 
 
+@pytest.mark.slow
 def test_seeds_come_from_the_secret_and_not_from_the_student(lab: CourseLab, tmp_path: Path) -> None:
     """The hidden check draws its numbers from its seed; what it says shows which they were."""
     guess = ADD.replace("self.send(source, Sum(self.total))", "self.send(source, Sum(0))")

@@ -47,6 +47,7 @@ def test_the_penalty_grows_with_each_started_day_up_to_the_cap(instructor):
     assert instructor.scores() == expected
 
 
+@pytest.mark.slow
 def test_extensions_and_adjustments_need_no_regrade_and_survive_one(instructor):
     settings()
     for student in ("Zoë Müller", "bob", "eve"):

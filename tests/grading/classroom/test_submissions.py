@@ -40,6 +40,7 @@ def test_whatever_is_handed_in_gets_a_row_that_says_why(lab: CourseLab, tmp_path
     }
 
 
+@pytest.mark.slow
 def test_the_copy_with_the_most_answers_is_graded_under_any_name(lab: CourseLab, tmp_path: Path) -> None:
     def add(student: str, name: str, **written: str) -> None:
         folder = tmp_path / "submitted" / student / lab.name
@@ -75,6 +76,7 @@ def test_notebooks_are_identified_by_content_even_if_their_names_are_swapped(tmp
     assert found.doubt == "other.ipynb is a notebook of lab 01, not of lab 07"
 
 
+@pytest.mark.slow
 def test_a_late_submission_loses_what_the_course_says(lab: CourseLab, tmp_path: Path) -> None:
     settings = '[grading]\nlate = "zero"\n[labs.90]\ndue = 2027-01-01T12:00:00Z\nscale = 2\n'
     (lab.lab.root / "grading" / "course.toml").write_text(settings)
@@ -168,6 +170,7 @@ def test_a_day_without_a_time_ends_at_midnight(lab: CourseLab, tmp_path: Path) -
     assert [record["penalty"] for record in grade(lab, tmp_path).values()] == [0, 1]
 
 
+@pytest.mark.slow
 def test_an_unknown_lab_and_a_time_that_cannot_be_read_are_flagged(lab: CourseLab, tmp_path: Path) -> None:
     hand_in(lab, tmp_path, "ada", ex2=DOUBLE).with_name("timestamp.txt").write_bytes(b"\xff\xfe")
     hand_in(lab, tmp_path, "eve", ex2=DOUBLE).parent.rename(tmp_path / "submitted" / "eve" / "lab90")

@@ -206,6 +206,7 @@ def test_too_many_files_are_refused_before_anything_is_written(instructor, downl
     assert not Path("submitted").exists()
 
 
+@pytest.mark.slow
 def test_a_damaged_archive_never_causes_a_traceback(instructor, full):
     whole, generator = (
         Path(write_zip("d.zip", {"ada.ipynb": full, "bob.ipynb": full})).read_bytes(),

@@ -164,6 +164,7 @@ def test_gradescopes_results(instructor):
     assert "Add(4)" in public["output"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_sandbox", [True, False])
 def test_the_autograder_grades_a_late_submission_as_gradescope_runs_it(instructor, tmp_path, has_sandbox):
     command = ["export", "autograder", "--lab", "90", "--to", "upload"]

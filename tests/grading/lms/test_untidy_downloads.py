@@ -168,6 +168,7 @@ def test_a_folder_that_may_hold_several_students_needs_a_pattern_or_a_roster(c, 
     assert c.scores() == {"ada": 6, "ben": 0, "cem": 3}
 
 
+@pytest.mark.slow
 def test_a_row_of_the_times_file_belongs_to_one_student(c):
     times = "Student,Time\nLi Wei,2027-02-02 12:00\nLee Ann,2027-02-02 12:00\nBo Chen,2027-02-02 12:00"
     write({"course.toml": SETTINGS, "times.csv": times})

@@ -115,6 +115,7 @@ def test_a_common_misconception_is_often_wrong(kind, part, shortcut):
     assert sum(shortcut(question) == question.parts[part].answer for question in sample(kind)) <= 0.6 * SEEDS
 
 
+@pytest.mark.slow
 def test_the_hash_seed_changes_no_question():
     program = (
         "from grading.questions.catalog import *; print([generate(k, s) for k in KINDS for s in (0, 1)])"

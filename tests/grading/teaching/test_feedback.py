@@ -122,6 +122,7 @@ def test_the_archive_has_the_names_that_the_services_expect(instructor):
         ]
 
 
+@pytest.mark.slow
 def test_the_overview_counts_scores_failures_and_missing_students(instructor):
     answers = {"ada": SOLVED, "bob": {"ex1": FORGETFUL}, "cy": {"ex1": FORGETFUL, "ex2": DOUBLE}, "di": {}}
     for student, written in answers.items():
@@ -139,6 +140,7 @@ def test_the_overview_counts_scores_failures_and_missing_students(instructor):
     assert set(checks_frame(read_results(Path("grades"))).student) == {"ada", "bob", "cy"}
 
 
+@pytest.mark.slow
 def test_the_overview_lists_each_student_and_links_to_their_page(instructor):
     settings = '[grading]\ntimezone = "UTC"\n[late]\npercent_per_day = 10\n[labs.90]\ndue = 2027-02-01\n'
     write_files(".", {"course.toml": settings + "[labs.90.extensions]\nnobody = 2027-02-09"})

@@ -70,6 +70,7 @@ def test_answers_in_the_instructors_clone_are_not_handed_out(instructor):
     assert "copy.ipynb contains answers" in instructor.run("handout", "handout")
 
 
+@pytest.mark.slow
 def test_a_clone_hands_out_only_tracked_files_and_lists_the_others(instructor):
     root, strays = instructor.lab.lab.root, ["labs/Untitled.ipynb", "labs/exam.md", f"labs/{LAB}/mine.py"]
     subprocess.run(["git", "init", "-q"], cwd=root, check=True)

@@ -68,6 +68,7 @@ def test_sleeping_costs_its_own_exercise_and_is_flagged(lab, tmp_path):
     assert record["flags"] == ["90.2, 90.E: calls sleep(), which blocks"]
 
 
+@pytest.mark.slow
 def test_the_submission_limit_ends_grading_and_keeps_the_points_so_far(lab, tmp_path):
     blocks = DOUBLE.replace("    ret", "    import select; select.select([], [], [], 600)\n    ret")
     record = graded(lab, tmp_path, Limits(submission_s=1.9), ex1=ADD, ex2=blocks)

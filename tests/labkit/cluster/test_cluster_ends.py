@@ -72,6 +72,7 @@ def test_a_closed_cluster_can_be_looked_at_and_nothing_else(beats: Cluster) -> N
     beats.close()
 
 
+@pytest.mark.slow
 def test_a_forgotten_cluster_ends_by_itself() -> None:
     cluster = make(p.Beat)
     pids = [member.pid for member in cluster._fleet.members.values()]
@@ -196,6 +197,7 @@ def interrupt_ends_the_wait(launcher: str) -> None:
         assert process.wait() == 0
 
 
+@pytest.mark.slow
 def test_a_killed_controller_leaves_nothing_after_the_next_start() -> None:
     killed_kernel_leaves_nothing("subprocess")
 

@@ -133,6 +133,7 @@ def test_links_are_changed_in_the_words_of_a_simulation(beats: Cluster) -> None:
     wait(beats, heard(beats, "n2"))
 
 
+@pytest.mark.slow
 def test_whoever_forgets_to_await_is_told_so(capsys: pytest.CaptureFixture[str]) -> None:
     text = "until(...) was not awaited: put await in front of it."
     with warnings.catch_warnings(), make(p.Beat) as cluster:
@@ -161,6 +162,7 @@ def test_waiting_can_be_awaited_run_cancelled_and_made_a_task() -> None:
         asyncio.run(cluster.until(lambda: False))
 
 
+@pytest.mark.slow
 def test_every_line_that_the_panel_shows_runs_in_its_notebook(
     beats: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:

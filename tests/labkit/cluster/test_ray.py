@@ -55,6 +55,7 @@ def test_nodes_on_ray_crash_pause_are_cut_and_come_back(tmp_path: Path) -> None:
     assert load_recording(tmp_path / "run.json", PROGRAM.classes).system == system
 
 
+@pytest.mark.slow
 def test_a_spare_waits_for_a_restart() -> None:
     with Cluster(p.Beat, System.of(2, "Beat")) as cluster:
         spare = launcher_for("ray", None)._spares._spare

@@ -163,6 +163,7 @@ except Exception as error:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cluster")
 @pytest.mark.parametrize(
     ("who", "token", "answer"),

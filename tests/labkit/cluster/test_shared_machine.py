@@ -170,6 +170,7 @@ def test_a_killed_kernel_leaves_nothing_of_ray(student: dict[str, Any]) -> None:
     assert_nothing_is_left_after_sigkill(student)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_a_killed_kernel_leaves_no_plain_process() -> None:
     with kernel_on(["env", f"PYTHONPATH={ROOT}"]) as kernel:

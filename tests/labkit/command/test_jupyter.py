@@ -33,6 +33,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
         yield running
 
 
+@pytest.mark.slow
 class TestDefaults:
     def test_markdown_is_rendered_and_widget_state_is_saved(self, server: Server) -> None:
         assert server.setting(*VIEWERS) == {"markdown": "Markdown Preview"}

@@ -215,6 +215,7 @@ def test_a_failing_check_points_to_changed_requirements(course, mine, lab_cells,
     assert pointer in capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", ["8140140", "622ba01"])
 def test_a_whole_unedited_course_becomes_todays(released, commit, tmp_path):
     folder = tmp_path / "mine"

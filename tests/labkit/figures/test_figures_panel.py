@@ -144,6 +144,7 @@ def test_a_panel_rests_until_somebody_sees_it_again() -> None:
     asyncio.run(watch())
 
 
+@pytest.mark.slow
 def test_a_panel_of_real_processes_reads_only_what_is_new() -> None:
     """However long the cluster has been busy; and it misses no death in the crowd."""
     with make(cluster_programs.Beat, 3) as busy:

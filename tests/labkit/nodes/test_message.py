@@ -53,6 +53,7 @@ def test_decode_gives_back_what_encode_was_given(value):
     assert type(again) is type(value)
 
 
+@pytest.mark.slow
 @given(values)
 def test_equal_values_have_one_text(value):
     assert canonical(encode(value)) == canonical(encode(decode(encode(value), CLASSES)))

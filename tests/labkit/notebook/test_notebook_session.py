@@ -99,6 +99,7 @@ def test_after_a_restart_a_written_exercise_is_not_run_yet(lab: Lab, monkeypatch
     assert solved.startswith("✓")
 
 
+@pytest.mark.slow
 def test_without_the_notebook_file_a_saved_answer_counts_as_written(lab: Lab) -> None:
     answers.keep_answers(lab, program(lab, COUNT, SAVE, REPLY), "5.1")
     _, restarted, _, reset = run(lab, 'check("5.1")', STUB, 'check("5.1")').nb.cells
@@ -106,6 +107,7 @@ def test_without_the_notebook_file_a_saved_answer_counts_as_written(lab: Lab) ->
     assert "not written yet" in texts(reset)[0]
 
 
+@pytest.mark.slow
 def test_a_slow_check_shows_progress_and_then_removes_it(lab: Lab) -> None:
     with (lab.folder / "checks.py").open("a", encoding="utf-8") as file:
         file.write(SLOW_CHECK)

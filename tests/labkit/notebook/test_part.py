@@ -84,6 +84,7 @@ def with_answer(text):
     return type(bundle)(bundle.given, tuple(sections))
 
 
+@pytest.mark.slow
 def test_a_program_that_ends_its_process_has_failed_and_this_one_lives_on():
     ends = "import os\nclass AtMostOnceServer(AtMostOnceServer):\n    def on_start(self): os._exit(3)"
     report = check_part(load_lab("01"), with_answer(ends), "1.A", "small")
@@ -106,6 +107,7 @@ check_part(load_lab("01"), with_answer(loops), "1.A", "small")
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGKILL])
 def test_nothing_is_left_running_when_the_kernel_is_interrupted_or_killed(how):
     path = os.pathsep.join([str(ROOT), str(ROOT / "tests")])

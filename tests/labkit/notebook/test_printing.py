@@ -77,6 +77,7 @@ def test_the_processes_that_check_a_part_report_their_minimization(lab: Lab) -> 
     assert (report.verdicts[0].what, percentages) == ("too slow", [0])
 
 
+@pytest.mark.slow
 def test_prints_come_back_from_the_processes_that_check_a_part(lab: Lab) -> None:
     for body in ([COUNT, REPLY], [COUNT, SAVE, REPLY]):
         assert steps_that_printed(str(check_part(lab, program(lab, PRINT, *body), "5.C", "small")))

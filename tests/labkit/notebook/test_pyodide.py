@@ -9,6 +9,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 ROOT = Path(__file__).resolve().parents[3]
 
 IN_A_BROWSER = r"""
@@ -52,6 +54,7 @@ print(spacetime(run)._repr_mimebundle_().keys() >= {"text/html", "image/svg+xml"
 """
 
 
+@pytest.mark.slow
 def test_lab_01_runs_without_threads_processes_sockets_and_compiled_packages():
     done = subprocess.run(
         [sys.executable, "-c", IN_A_BROWSER],

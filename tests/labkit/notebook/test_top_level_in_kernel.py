@@ -41,6 +41,7 @@ def kernel(tiny, monkeypatch):
     InteractiveShell.clear_instance()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", GRADED)
 def test_check_passes_cells_that_work_in_the_kernel(kernel, name):
     for number, source in enumerate(GRADED[name]):
@@ -51,6 +52,7 @@ def test_check_passes_cells_that_work_in_the_kernel(kernel, name):
     assert "\n!" not in report
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMED)
 def test_check_names_a_statement_that_cannot_be_graded(kernel, name):
     cells, message = NAMED[name]

@@ -123,6 +123,7 @@ def test_a_cell_with_a_magic_that_ran_before_labkit_came_is_part_of_the_program(
 # -- given.py ------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("told", ["cell", "file", "nothing"])
 def test_without_given_py_a_sentence_says_where_it_is_and_what_to_type(shell, course, monkeypatch, told):
     """The kernel starts elsewhere, or the notebook was copied: what the front end tells, is used."""

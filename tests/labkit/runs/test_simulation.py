@@ -235,6 +235,7 @@ print(run.events, hash("x"), __import__("hashlib").sha256(repr(told).encode()).h
 """
 
 
+@pytest.mark.slow
 def test_the_order_of_a_set_at_sending_does_not_reach_the_run():
     """Another process, another hash seed, the same deliveries: streams and ties belong to channels."""
     outcomes = []
