@@ -18,7 +18,13 @@ COUNT = 6
 """The number of shards. The matrix in ``.github/workflows/test.yml`` lists them all."""
 SHARDS = range(1, COUNT + 1)
 SHARD_FILE = ROOT / ".ci" / "shard"
-PINNED: dict[str, int] = {}
+PINNED = {
+    "03b_membership.ipynb": 5,
+    "21a_system_health.ipynb": 5,
+    "tests/grading/hub/test_hub_class.py": 2,
+    "tests/labkit/cluster/test_ray.py": 4,
+    "tests/project/test_shards.py": 2,
+}
 """The groups that are moved to another shard than their hash gives, to balance the shards' run times."""
 
 NOTEBOOK = re.compile(r"\b\d\d[a-z]?_\w+\.ipynb")
