@@ -16,13 +16,14 @@ SOAK_ARGS ?=
 WORKERS ?= auto
 ON_ALL_CORES := -n $(WORKERS) --dist loadgroup
 # pytest's exit status 5 means that this stage has no test left to run. 2 is an interruption, 4 a wrong option.
-STAGE = $(PY) -m pytest -m "$(1)" --durations=15 $(2) $(TEST_ARGS) || \
-	case $$? in 5) ;; 2 | 4) exit 2 ;; *) failed=1 ;; esac
+STAGE = $(PY) -m pytest -m "$(1)" --durations=15 $(2) $(TEST_ARGS) && ran=1 || \
+	case $$? in 5) ;; 2 | 4) exit 2 ;; *) ran=1 failed=1 ;; esac
 # Every stage runs even if an earlier one fails. The browser stage opens the notebooks that the first one
 # executed. Tests that start Ray run one at a time, because they depend on real time.
-STAGES = $(call STAGE,not ray and not browser,$(1) $(ON_ALL_CORES)); \
+STAGES = ran=; $(call STAGE,not ray and not browser,$(1) $(ON_ALL_CORES)); \
 	$(call STAGE,browser and not ray,$(1) $(ON_ALL_CORES)); \
-	$(call STAGE,ray,$(1))
+	$(call STAGE,ray,$(1)); \
+	[ -n "$${ran}$(PASSED)" ] || { echo "No test was selected." >&2; failed=1; }
 
 export RAY_USAGE_STATS_ENABLED := 0
 # Use this environment's kernel even if the home directory has one with the same name.

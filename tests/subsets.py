@@ -10,6 +10,7 @@ import os
 import re
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -18,6 +19,7 @@ from tests.shards import COUNT, SHARDS, shard_of
 
 PASSED = Path(os.environ.get("LABKIT_PASSED") or os.devnull)
 SUMMARY = pytest.StashKey[str]()
+CRASHED = pytest.StashKey[bool]()
 LAB_NAME = re.compile(r"(\d\d)(?:\.\w+|[a-z]?(?:_\w+(?:\.ipynb)?)?)")
 """Matches a parameter that names a lab or a part of one: "25", "25.3", "07a" or "07a_stores.ipynb"."""
 
@@ -78,6 +80,18 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         keep(lambda item: lab in labs_of(item))
     passed = set(PASSED.read_text(encoding="utf-8").splitlines()) if PASSED.exists() else set()
     keep(lambda item: plain_id(item.nodeid) not in passed)
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_testnodedown(node: Any, error: object) -> None:
+    if error:
+        node.config.stash[CRASHED] = True
+
+
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    """Fail if workers crashed during collection. pytest reports "no tests" then, which make accepts."""
+    if CRASHED in session.config.stash and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        session.exitstatus = pytest.ExitCode.TESTS_FAILED
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:

@@ -17,6 +17,7 @@ from tests.course_files import NOTEBOOKS, ROOT
 from tests.shards import COUNT, PINNED, SHARDS, chosen_shard, group_of, shard_of
 
 INHERITED = ("SHARD", "FULL", "BASE", "PASSED", "LAB", "TEST_ARGS", "MAKEFLAGS", "LABKIT_PASSED")
+INHERITED += ("PYTEST_XDIST_WORKER",)
 """The settings of the test run itself, which must not reach the runs that these tests start."""
 MARKERS = ("", "ray", "slow", "slow ray", "browser", "browser ray", "slow browser", "slow browser ray")
 SUPPORT = ("conftest", "course_files", "network_namespace", "shards", "subsets")
@@ -117,6 +118,21 @@ def test_a_failure_fails_the_run_but_the_later_stages_still_run(project):
     assert done.returncode != 0
     assert f"Shard 2 of {COUNT}" in done.stdout
     assert "test_ray 01" in ran
+
+
+@pytest.mark.slow
+def test_a_worker_that_crashes_during_collection_fails_the_run(project):
+    crash = "import os\nif os.environ.get('PYTEST_XDIST_WORKER'): os._exit(1)\n"
+    (project.folder / "tests/test_crash.py").write_text(crash)
+    done, ran = project.make("check-all", "WORKERS=1", "TEST_ARGS=--max-worker-restart=0")
+    assert done.returncode != 0
+    assert "test_ray 01" in ran
+
+
+@pytest.mark.slow
+def test_a_run_that_selects_no_test_fails(project):
+    done, _ = project.make("check-lab", "LAB=01", "TEST_ARGS=-k misspelled")
+    assert (done.returncode, "No test was selected" in done.stderr) == (2, True)
 
 
 @pytest.mark.slow
