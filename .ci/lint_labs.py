@@ -6,10 +6,13 @@ check them in one run. Labs 00 to 13 were released without these checks and are 
 
 from __future__ import annotations
 
+import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
+
+from labkit.released_paths import current_path
 
 FIRST_TYPED_LAB = "14"
 
@@ -34,11 +37,16 @@ def problems_of(lab: Path) -> str:
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     for name, path in modules.items():
-        shutil.copy(path, folder / name)
+        (folder / name).write_text(_with_current_imports(path.read_text(encoding="utf-8")), encoding="utf-8")
     report = _failure("mypy", str(folder))
     for name, path in modules.items():
         report = report.replace(str(folder / name), str(path))
     return report + _failure("ruff", "format", "--check", *map(str, modules.values()))
+
+
+def _with_current_imports(source: str) -> str:
+    """Replace the kit's old import paths, which work at run time but are unknown to mypy."""
+    return re.sub(r"(?<=from )labkit[\w.]+(?= import )", lambda found: current_path(found[0]), source)
 
 
 def _failure(*command: str) -> str:

@@ -33,9 +33,9 @@ from grading.teaching import command as teaching
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import HOSTS
 from labkit.judging.verdict import BUDGETS
-from labkit.notebook.changes import CHANGED, RELAXED, REWORDED, Change
-from labkit.notebook.console import print_anything
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.changes import CHANGED, RELAXED, REWORDED, Change
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.display.console import print_anything
 
 HOST_HELP = "run answers in a sandbox, in separate processes (the default), or locally in this process"
 

@@ -9,15 +9,23 @@ from types import ModuleType
 
 _KEPT_THEIR_NAME = {
     "content": "cell_ids course lint notebook source titles",
-    "untrusted": "channel host judge launch programs remains remote sandbox wire",
+    "untrusted": "channel host judge launch programs remote sandbox wire",
     "authoring": "answers attempt build claims execute misleading mutants new reference soak",
-    "classroom": "grade nbval_leg report settings submissions",
+    "classroom": "grade report settings submissions",
 }
 MOVED = {
     f"grading.{module}": f"grading.{package}.{module}"
     for package, modules in _KEPT_THEIR_NAME.items()
     for module in modules.split()
-} | {"grading.nbval_plugin": "grading.nbval.plugin", "grading.pytest_entry": "grading.nbval.entry"}
+} | {
+    "grading.classroom.nbval_leg": "grading.classroom.nbval_cross_check",
+    "grading.nbval_leg": "grading.classroom.nbval_cross_check",
+    "grading.nbval_plugin": "grading.nbval.plugin",
+    "grading.pytest_entry": "grading.nbval.entry",
+    "grading.remains": "grading.untrusted.leftover_state",
+    "grading.untrusted.remains": "grading.untrusted.leftover_state",
+    "grading.untrusted.served": "grading.untrusted.request_loop",
+}
 
 
 class _Aliases:

@@ -3,12 +3,13 @@
 A notebook starts with ``from labkit import Node, message, simulate, check``. Names are imported on
 first use, so importing the package is cheap.
 
-There are nine subpackages, and each imports only from those below it::
+There are ten subpackages, and each imports only from those below it::
 
     command                             the command line
     notebook                            the notebook API
     judging   debugger                  checks and their verdicts; the debugger
     cluster                             real processes
+    loading                             a learner's program, from source text
     runs      consistency    figures    simulation and model checking; history checkers; diagrams
     nodes                               the programming model, traces and histories
 """
@@ -17,9 +18,10 @@ from __future__ import annotations
 
 import sys
 from importlib import import_module
-from importlib.machinery import ModuleSpec
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
+
+from labkit import released_paths
 
 if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.cluster import Cluster as Cluster
@@ -32,16 +34,21 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.figures import history_figure as history_figure
     from labkit.figures import panel as panel
     from labkit.figures import spacetime as spacetime
-    from labkit.judging.by_hand import by_hand as by_hand
     from labkit.judging.goals import reach as reach
-    from labkit.judging.orders import all_orders as all_orders
-    from labkit.judging.portfolio import scenarios as scenarios
-    from labkit.judging.portfolio import walks as walks
-    from labkit.judging.questions import questions as questions
+    from labkit.judging.model_based_testing import model_based_test as model_based_test
+    from labkit.judging.model_based_testing import questions as questions
+    from labkit.judging.model_checking import all_orders as all_orders
+    from labkit.judging.model_checking import model_check as model_check
+    from labkit.judging.node_harness import by_hand as by_hand
+    from labkit.judging.node_harness import node_harness as node_harness
+    from labkit.judging.randomized_testing import scenarios as scenarios
+    from labkit.judging.randomized_testing import walks as walks
     from labkit.judging.rules import linearizable as linearizable
+    from labkit.judging.verdict import CheckViolation as CheckViolation
     from labkit.judging.verdict import checks as checks
     from labkit.judging.verdict import dice as dice
     from labkit.judging.verdict import expect as expect
+    from labkit.judging.verdict import seeded_random as seeded_random
     from labkit.nodes.facts import Violation as Violation
     from labkit.nodes.history import History as History
     from labkit.nodes.history import Operation as Operation
@@ -50,28 +57,28 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.nodes.node import Client as Client
     from labkit.nodes.node import Node as Node
     from labkit.nodes.system import System as System
-    from labkit.notebook.check import CheckFailed as CheckFailed
-    from labkit.notebook.check import check as check
-    from labkit.notebook.check import replay as replay
+    from labkit.notebook.checking.check import CheckFailed as CheckFailed
+    from labkit.notebook.checking.check import check as check
+    from labkit.notebook.checking.check import replay as replay
+    from labkit.notebook.checking.debugging import debug as debug
+    from labkit.notebook.checking.milestones import check_project as check_project
+    from labkit.notebook.checking.milestones import load_project as load_project
+    from labkit.notebook.checking.verify import verify as verify
+    from labkit.notebook.course.lab import load_lab as load_lab
     from labkit.notebook.datasets import dataset as dataset
-    from labkit.notebook.debugging import debug as debug
-    from labkit.notebook.earlier import earlier_lab as earlier_lab
-    from labkit.notebook.earlier import use_answers as use_answers
-    from labkit.notebook.exercise import exercise as exercise
-    from labkit.notebook.exercise import show_source as show_source
-    from labkit.notebook.exercise import unwritten as unwritten
-    from labkit.notebook.help import hint as hint
-    from labkit.notebook.help import progress as progress
-    from labkit.notebook.help import solution as solution
-    from labkit.notebook.lab import load_lab as load_lab
-    from labkit.notebook.milestones import check_project as check_project
-    from labkit.notebook.milestones import load_project as load_project
-    from labkit.notebook.practice import practice as practice
-    from labkit.notebook.predictions import predict as predict
-    from labkit.notebook.predictions import reveal as reveal
+    from labkit.notebook.program.earlier import earlier_lab as earlier_lab
+    from labkit.notebook.program.earlier import use_answers as use_answers
+    from labkit.notebook.program.exercise import exercise as exercise
+    from labkit.notebook.program.exercise import show_source as show_source
+    from labkit.notebook.program.exercise import unwritten as unwritten
     from labkit.notebook.simulate import simulate as simulate
     from labkit.notebook.start_cluster import start_cluster as start_cluster
-    from labkit.notebook.verify import verify as verify
+    from labkit.notebook.study.help import hint as hint
+    from labkit.notebook.study.help import progress as progress
+    from labkit.notebook.study.help import solution as solution
+    from labkit.notebook.study.practice import practice as practice
+    from labkit.notebook.study.predictions import predict as predict
+    from labkit.notebook.study.predictions import reveal as reveal
     from labkit.runs.explorer import Walk as Walk
     from labkit.runs.network import Link as Link
     from labkit.runs.search import Bounds as Bounds
@@ -80,7 +87,8 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
 
 _HOME = {
     "Bounds": "runs.search",
-    "CheckFailed": "notebook.check",
+    "CheckFailed": "notebook.checking.check",
+    "CheckViolation": "judging.verdict",
     "Client": "nodes.node",
     "Cluster": "cluster",
     "History": "nodes.history",
@@ -96,91 +104,54 @@ _HOME = {
     "System": "nodes.system",
     "Violation": "nodes.facts",
     "Walk": "runs.explorer",
-    "all_orders": "judging.orders",
-    "by_hand": "judging.by_hand",
-    "check": "notebook.check",
+    "all_orders": "judging.model_checking",
+    "by_hand": "judging.node_harness",
+    "check": "notebook.checking.check",
     "check_isolation": "consistency.isolation",
     "check_linearizable": "consistency.linearizability",
-    "check_project": "notebook.milestones",
+    "check_project": "notebook.checking.milestones",
     "checks": "judging.verdict",
     "dataset": "notebook.datasets",
-    "debug": "notebook.debugging",
+    "debug": "notebook.checking.debugging",
     "dice": "judging.verdict",
-    "earlier_lab": "notebook.earlier",
-    "exercise": "notebook.exercise",
+    "earlier_lab": "notebook.program.earlier",
+    "exercise": "notebook.program.exercise",
     "expect": "judging.verdict",
     "hand_in": "command.hand_in",
-    "hint": "notebook.help",
+    "hint": "notebook.study.help",
     "history_figure": "figures",
     "linearizable": "judging.rules",
-    "load_lab": "notebook.lab",
-    "load_project": "notebook.milestones",
+    "load_lab": "notebook.course.lab",
+    "load_project": "notebook.checking.milestones",
     "message": "nodes.message",
+    "model_based_test": "judging.model_based_testing",
+    "model_check": "judging.model_checking",
+    "node_harness": "judging.node_harness",
     "panel": "figures",
-    "practice": "notebook.practice",
-    "predict": "notebook.predictions",
-    "progress": "notebook.help",
-    "questions": "judging.questions",
+    "practice": "notebook.study.practice",
+    "predict": "notebook.study.predictions",
+    "progress": "notebook.study.help",
+    "questions": "judging.model_based_testing",
     "reach": "judging.goals",
-    "replay": "notebook.check",
-    "reveal": "notebook.predictions",
-    "scenarios": "judging.portfolio",
-    "show_source": "notebook.exercise",
+    "replay": "notebook.checking.check",
+    "reveal": "notebook.study.predictions",
+    "scenarios": "judging.randomized_testing",
+    "seeded_random": "judging.verdict",
+    "show_source": "notebook.program.exercise",
     "simulate": "notebook.simulate",
-    "solution": "notebook.help",
+    "solution": "notebook.study.help",
     "spacetime": "figures",
     "start_cluster": "notebook.start_cluster",
-    "unwritten": "notebook.exercise",
-    "use_answers": "notebook.earlier",
-    "verify": "notebook.verify",
-    "walks": "judging.portfolio",
+    "unwritten": "notebook.program.exercise",
+    "use_answers": "notebook.program.earlier",
+    "verify": "notebook.checking.verify",
+    "walks": "judging.randomized_testing",
 }
 """The module that defines each public name, relative to ``labkit``. ``__getattr__`` imports it lazily."""
 
 __all__ = sorted(_HOME)
 
-_MOVED = {
-    "nodes": "bundle counterexample facts handle history lint message node plain program system trace",
-    "runs": "actor byzantine disk explorer frozen nemesis network runtime search shrink simulation states"
-    " workload world",
-    "cluster": "host",
-    "consistency": "linearizability models",
-    "judging": "by_hand parallel portfolio verdict",
-    "notebook": "answers cells check datasets demo earlier exercise help lab simulate start_cluster",
-}
-"""Maps each subpackage to the modules that were moved into it, such as the former ``labkit.network``.
-
-The import paths of the first release still work, and return the same module objects as the new paths.
-"""
-
-
-class _Moved:
-    """An import hook (finder and loader) that redirects the old paths in ``_MOVED`` to the new ones."""
-
-    def __init__(self) -> None:
-        self._new_paths = {
-            old: f"labkit.{package}.{old}" for package, names in _MOVED.items() for old in names.split()
-        }
-        self._new_paths["history_formats"] = "labkit.consistency.formats"
-
-    def find_spec(self, name: str, _path: Any = None, _target: Any = None) -> ModuleSpec | None:
-        package, _, rest = name.partition(".")
-        loader: Any = self  # duck-typed, because importing importlib.abc is slow
-        return (
-            ModuleSpec(name, loader)
-            if package == "labkit" and rest.split(".")[0] in self._new_paths
-            else None
-        )
-
-    def create_module(self, _spec: ModuleSpec) -> None:
-        """Use default module creation. ``exec_module`` replaces the entry in ``sys.modules`` anyway."""
-
-    def exec_module(self, module: ModuleType) -> None:
-        old, _, inner = module.__name__.removeprefix("labkit.").partition(".")
-        sys.modules[module.__name__] = import_module(".".join(filter(None, [self._new_paths[old], inner])))
-
-
-sys.meta_path.insert(0, _Moved())
+released_paths.install()
 
 
 class _Package(ModuleType):
@@ -202,7 +173,7 @@ def __getattr__(name: str) -> Any:
     if home is None:
         raise AttributeError(f"labkit has no {name!r}; it has {', '.join(__all__)}")
     if name in ("exercise", "check", "use_answers", "check_project", "load_project"):
-        import_module("labkit.notebook.exercise").record_cells()
+        import_module("labkit.notebook.program.exercise").record_cells()
     value = getattr(import_module(f"labkit.{home}"), name)
     globals()[name] = value
     return value

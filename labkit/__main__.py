@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from importlib import import_module
 from pathlib import Path
 
-from labkit.notebook.console import print_anything
-from labkit.notebook.lab import CourseError, course_around, renamed_course
+from labkit.notebook.course.lab import CourseError, course_around, renamed_course
+from labkit.notebook.display.console import print_anything
 
 OF_THEIR_OWN = {"lab": "labkit.command.open", "check-history": "labkit.command.history"}
 """The subcommands that have their own argument parsers, as a map from command name to module."""
@@ -38,7 +38,7 @@ def _run(arguments: argparse.Namespace) -> int:
 
         return write_and_check(arguments.what, arguments.to, arguments.budget)
     if arguments.command == "progress":
-        from labkit.notebook.help import progress
+        from labkit.notebook.study.help import progress
 
         if course_around(Path.cwd()) is None:
             renamed_course(Path.cwd())  # raises if this folder holds several copies of the course

@@ -7,8 +7,8 @@ from pathlib import Path
 from grading.authoring.build import build
 from grading.authoring.new import write_skeleton
 from grading.content.course import open_lab
-from labkit.nodes.bundle import Bundle, Section
-from labkit.notebook.lab import Lab
+from labkit.loading.bundle import Bundle, Section
+from labkit.notebook.course.lab import Lab
 
 SETUP = "from labkit import check, exercise, hint\nfrom given import *"
 COUNT = "self.guests += 1"
@@ -25,14 +25,14 @@ def owners(event):
 @checks("5.M", "another system is correct")
 def one_door(program):
     system = System.of(1, "Counter", client="Once", workload={"c1": [("enter",)]})
-    all_orders(program, system, Bounds(states_max=50), "one client", derive=[owners])
+    model_check(program, system, Bounds(states_max=50), "one client", derive=[owners])
 
 
 @checks("5.M", "numbers are unique in every order")
 def two_doors(program):
     system = System.of(1, "Counter", client="Once", workload={"c1": [("enter",)], "c2": [("enter",)]})
     bounds = Bounds(restarts=1, cuts=True, within=lambda id, view: view.get("guests", 0) <= 2)
-    all_orders(program, system, bounds, "two clients", derive=[owners])
+    model_check(program, system, bounds, "two clients", derive=[owners])
 
 
 @checks("5.F", "numbers are unique across a crash")
@@ -53,7 +53,7 @@ def make_lab(root: Path) -> Lab:
     lab = open_lab("05", root)
     build(lab)
     with (lab.lab.folder / "checks.py").open("a", encoding="utf-8") as file:
-        file.write(f"from labkit import all_orders\nfrom labkit.runs.search import Bounds\n{MODEL_CHECK}")
+        file.write(f"from labkit import model_check\nfrom labkit.runs.search import Bounds\n{MODEL_CHECK}")
     # Add a client that ignores replies, because the model checker may deliver a reply twice.
     with (lab.lab.folder / "given.py").open("a", encoding="utf-8") as file:
         file.write("\n\nclass Once(Door):\n    def on_message(self, source, message):\n        pass\n")

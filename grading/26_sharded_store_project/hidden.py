@@ -15,13 +15,13 @@ from checks_milestone2_static import (
     operations_under_faults,
 )
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 
 @checks("26.1", "the controller with other commands and under other faults", points=3)
 def other_commands(program: Program) -> None:
-    for groups in 3, dice().randint(5, 10), 12:
+    for groups in 3, seeded_random().randint(5, 10), 12:
         drive(program, partial(random_commands, count=50, groups=groups), groups=())
     drive(program, late_commands, groups=(), controller=3)
     drive(program, partial(lost_replies, event="restart"), groups=())

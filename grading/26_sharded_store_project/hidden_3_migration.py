@@ -23,13 +23,13 @@ from checks_milestone4_availability import busy_during_changes, partial_migratio
 from checks_milestone4_cleanup import deletion_after_messages, deletion_after_outage, deletion_after_steps
 from given import CONTROLLER
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 
 @checks("26.3", "migration with other groups and other changes", points=2)
 def other_migrations(program: Program) -> None:
-    random = dice()
+    random = seeded_random()
     drive(program, join_and_leave, groups=[random.choice((1, 3)) for _ in range(4)])
     drive(
         program, partial(burst_of_changes, changes=random.randint(20, 30)), groups=(1,) * 5, clients="c1 c2"
@@ -44,7 +44,7 @@ def other_migrations(program: Program) -> None:
 
 @checks("26.3", "migration under other faults", points=2)
 def other_migration_faults(program: Program) -> None:
-    random = dice()
+    random = seeded_random()
     drive(
         program, partial(message_sweep, fate=random.choice((overtaken, late)), by_leave=True), clients=CLIENTS
     )
@@ -62,7 +62,7 @@ def other_migration_faults(program: Program) -> None:
 
 @checks("26.4", "availability and clean-up with other groups and faults", points=2)
 def other_stuck_migrations(program: Program) -> None:
-    random = dice()
+    random = seeded_random()
     groups = "g1", "g2", "g3", "g4"
     for members, change in (groups[:2], ("join", groups[2:])), (groups, ("leave", groups[1:3])):
         for down in random.sample(groups, 2):

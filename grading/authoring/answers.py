@@ -27,8 +27,8 @@ from typing import TypeVar
 from grading.authoring.edits import EditError, apply_edits, is_edit_list, without_docstrings
 from grading.content.course import CourseLab
 from grading.content.source import exercise_functions
-from labkit.nodes.bundle import Bundle, Section
-from labkit.notebook.cells import Definition, parameters
+from labkit.loading.bundle import Bundle, Section
+from labkit.notebook.course.cells import Definition, parameters
 
 F = TypeVar("F", bound=Callable[..., object])
 

@@ -23,9 +23,9 @@ from grading.content.titles import TITLES_FILE, titles_text
 from labkit.command.update.history import HISTORY_FILE, history_text
 from labkit.command.update.revisions import REVISIONS_FILE
 from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
-from labkit.notebook.changes import Change
-from labkit.notebook.lab import CourseError
-from labkit.notebook.project import PROJECT_FILE
+from labkit.notebook.course.changes import Change
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.program.project import PROJECT_FILE
 
 SILENT = (NOT_WRITTEN, WAITS_FOR)
 """Phrases that a check cell prints instead of a verdict while an exercise is unanswered."""

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
 
-from labkit.notebook.cells import Definition
+from labkit.notebook.course.cells import Definition
 
 
 class EditError(ValueError):

@@ -20,9 +20,9 @@ from grading.authoring.batch_kernel import run_notebook
 from grading.authoring.claims import kernel_code
 from grading.content.course import CourseLab, open_lab
 from grading.content.source import Claim
-from labkit.notebook.answers import earlier_labs
-from labkit.notebook.cells import OUTCOME_SUFFIX
-from labkit.notebook.lab import SOLUTIONS
+from labkit.notebook.course.cells import OUTCOME_SUFFIX
+from labkit.notebook.course.lab import SOLUTIONS
+from labkit.notebook.program.answers import earlier_labs
 
 CELL_TIMEOUT_S = 300
 UNWANTED = shutil.ignore_patterns(".ipynb_checkpoints", "__pycache__", ".labkit", "answers.json")

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 
 from grading.content.course import CourseLab
 from grading.untrusted.judge import judging
-from labkit.nodes.bundle import Section
+from labkit.loading.bundle import Section
 
 NEIGHBOURS: dict[type[ast.cmpop], type[ast.cmpop]] = {
     ast.Lt: ast.LtE, ast.LtE: ast.Lt, ast.Gt: ast.GtE, ast.GtE: ast.Gt, ast.Eq: ast.NotEq,

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from labkit.notebook.lab import CourseError
-from labkit.notebook.prerequisites import LISTING_FILE
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.course.prerequisites import LISTING_FILE
 
 SKELETON = Path(__file__).parents[1] / "skeleton"
 IN_LABS = ("given", "checks", "lab")

@@ -17,10 +17,10 @@ from pathlib import Path
 from grading.authoring.answers import AnswersError, parse_file
 from grading.content.course import ROOT, CourseLab, sources_of
 from labkit.judging.verdict import Check, Trial, Verdict, run_trial
-from labkit.nodes.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.program import LocalProgram
-from labkit.notebook.lab import CourseError, load_lab
-from labkit.notebook.project import ProjectError, program_bundle
+from labkit.notebook.course.lab import CourseError, load_lab
+from labkit.notebook.program.project import ProjectError, program_bundle
 
 REFERENCE = "reference"
 """The design that is the reference solution."""

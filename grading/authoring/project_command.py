@@ -30,8 +30,8 @@ from grading.authoring.programs import (
 from grading.content.course import CourseLab
 from labkit.judging.verdict import BUDGETS, Check
 from labkit.nodes.plain import counted
-from labkit.notebook.lab import CourseError
-from labkit.notebook.report import Report
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.display.report import Report
 
 SUMMARY_MAX = 200
 """The maximum length, in characters, of the one-line summary of a check's result."""

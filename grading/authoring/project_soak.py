@@ -21,8 +21,8 @@ from pathlib import Path
 from grading.authoring.programs import REFERENCE, Runner, all_checks, designs, open_project, read_program
 from grading.authoring.soak_inputs import inputs_digest
 from grading.content.course import CourseLab
-from labkit.nodes.bundle import Section
-from labkit.notebook.lab import CourseError
+from labkit.loading.bundle import Section
+from labkit.notebook.course.lab import CourseError
 
 SEEDS, OTHERS_DIVISOR = 50, 5
 """The default number of seeds for the reference solution. Every other program gets a fifth as many."""

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any, Protocol
 
 import labkit
-from labkit.judging.by_hand import ByHand
+from labkit.judging.node_harness import NodeHarness
 
 GROUPS = {
     "Write a node": ("message", "Node", "Client"),
@@ -26,8 +26,10 @@ GROUPS = {
     ),
     "Test your own protocol": ("verify", "Violation", "Bounds", "Stage"),
     "Write a lab": (
-        "unwritten", "earlier_lab", "load_lab", "System", "checks", "expect", "by_hand", "questions",
-        "walks", "Walk", "scenarios", "reach", "all_orders", "linearizable", "dice", "CheckFailed",
+        "unwritten", "earlier_lab", "load_lab", "System", "checks", "expect", "node_harness",
+        "model_based_test",
+        "walks", "Walk", "scenarios", "reach", "model_check", "linearizable",
+        "seeded_random", "CheckViolation", "CheckFailed",
     ),
 }  # fmt: skip
 """Maps each page heading to the ``labkit`` exports listed under it. The alias ``NodeId`` is omitted."""
@@ -46,8 +48,6 @@ HELPERS = {
     "judging.verdict": {
         "trial": "Return the state of the running check, such as its `seed` and `budget`. "
         "`trial().count(n)` scales a number of runs to the budget.",
-        "Broken": "The exception that fails a check. `what` is the message, and `look_at` replaces the "
-        "check's own advice.",
     },
     "nodes.plain": {
         "differences": "Describe the missing and extra items of a collection, for a failure message.",
@@ -77,10 +77,10 @@ HELPERS = {
     "runs.search": {
         "search": "Model-check an `Experiment`: explore every state within `bounds`.",
     },
-    "nodes.bundle": {
+    "loading.bundle": {
         "Bundle": "A program as source text. `LocalProgram(bundle.load().namespace)` makes it runnable.",
     },
-    "notebook.exercise": {
+    "notebook.program.exercise": {
         "current_bundle": "Return the learner's program, from the executed cells or a project's file.",
     },
     "notebook.demonstrations": {
@@ -167,7 +167,7 @@ def _group(title: str, names: tuple[str, ...]) -> Iterator[str]:
         if not isinstance(thing, type) or name in CONSTRUCTED:
             yield f"```python\n{name}{_parameters(thing)}\n```\n"
         yield _prose(thing) + "\n"
-        cls = ByHand if name == "by_hand" else thing  # list the methods of by_hand's return value
+        cls = NodeHarness if name == "node_harness" else thing  # list the methods of its return value
         if isinstance(cls, type) and (calls := list(_method_rows(cls))):
             yield "\n".join(["| | |", "|---|---|", *calls, ""])
 

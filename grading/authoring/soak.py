@@ -21,7 +21,7 @@ from grading.authoring.soak_inputs import inputs_digest
 from grading.authoring.stored import answers_in
 from grading.content.course import CourseLab
 from labkit.judging.verdict import Check, Trial, Verdict, run_check, run_trial
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram
 
 

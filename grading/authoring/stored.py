@@ -9,7 +9,7 @@ from grading.authoring.answers import Answer, read_answers
 from grading.authoring.bugs import Bug, bugs_in, declares_bugs
 from grading.authoring.programs import bundle_of, is_project, milestones, read_program
 from grading.content.course import CourseLab
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,8 +15,8 @@ from typing import NamedTuple
 from grading.content.course import CourseLab
 from grading.content.source import exercise_functions
 from labkit.command.update.cells import cell_digest
-from labkit.nodes.statements import answers_within, first_line, marked_exercise, parsed, statements, uses
-from labkit.notebook.cells import (
+from labkit.loading.statements import answers_within, first_line, marked_exercise, parsed, statements, uses
+from labkit.notebook.course.cells import (
     OWN,
     PROGRAM_KINDS,
     Cell,
@@ -27,7 +27,7 @@ from labkit.notebook.cells import (
     kind_of,
     parameters,
 )
-from labkit.notebook.project_file import is_embedded
+from labkit.notebook.program.project_file import is_embedded
 
 SOURCE_CHARS_MAX = 300_000
 """The maximum number of characters of code in a notebook. Solved notebooks contain under a tenth as many."""

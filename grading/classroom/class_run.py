@@ -26,7 +26,7 @@ from grading.classroom.store import Key, Store
 from grading.classroom.submissions import Location, missing_submission
 from grading.classroom.workers import Worker, WorkerLost, in_processes
 from grading.content.course import open_lab
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 BAR = "{n} of {total} |{bar}| {elapsed} elapsed, {remaining} left"
 PERSONAL = ("name", "email", "id", "service", "known_as")

@@ -20,7 +20,7 @@ from grading.untrusted import sandbox
 from grading.untrusted.judge import HOSTS
 from labkit.judging.verdict import BUDGETS
 from labkit.nodes.plain import counted
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 JOBS_MAX = 256
 

@@ -15,8 +15,8 @@ from grading.classroom.work import Work, do_nothing, reference_work
 from grading.content.course import CourseLab
 from grading.untrusted.judge import LabJudge, Seed, judging
 from labkit.judging.verdict import Check, Verdict
-from labkit.nodes.bundle import Bundle
-from labkit.notebook.run_order import without_scratch_code
+from labkit.loading.bundle import Bundle
+from labkit.notebook.program.run_order import without_scratch_code
 
 NO_CREDIT = "passed, but earns no points: an answer that does nothing passes the same checks"
 

@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from grading.classroom.leaks import WithheldVerdict
 from grading.untrusted.limits import ENDED, NOT_LOADED, TIME_LIMIT
 from labkit.judging.verdict import Verdict
+from labkit.loading.cell_loading import OMISSION
 from labkit.nodes.blocking import BLOCKED_CALL
-from labkit.nodes.cell_loading import OMISSION
 
 REVIEW = ("not exercised", "unknown")
 """Statuses that are neither a pass nor a proven failure."""

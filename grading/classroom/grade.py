@@ -20,7 +20,7 @@ from pathlib import Path
 from grading.classroom.examiner import NO_CREDIT, Examiner
 from grading.classroom.flags import REVIEW, flags_for
 from grading.classroom.leaks import LeakFilter, WithheldVerdict
-from grading.classroom.nbval_leg import run_nbval
+from grading.classroom.nbval_cross_check import run_nbval
 from grading.classroom.record import CheckResult, CodeCell, QuestionResult, Record, checks_of
 from grading.classroom.settings import Settings
 from grading.classroom.submissions import Submission
@@ -32,8 +32,8 @@ from labkit.command.update.cells import cell_digest
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
-from labkit.notebook.cells import answered_in, exercise_of, kind_of
-from labkit.notebook.project_file import embedded_in
+from labkit.notebook.course.cells import answered_in, exercise_of, kind_of
+from labkit.notebook.program.project_file import embedded_in
 
 __all__ = ["REVIEW", "Grading", "Record", "answers_digest", "save_counterexamples"]
 

@@ -16,9 +16,9 @@ from functools import cached_property
 from grading.content.course import CourseLab
 from grading.untrusted.pruning import pruned
 from labkit.judging.verdict import Verdict
-from labkit.nodes.bundle import REFERENCE, Bundle, Section
+from labkit.loading.bundle import REFERENCE, Bundle, Section
+from labkit.loading.statements import parsed
 from labkit.nodes.message import canonical
-from labkit.nodes.statements import parsed
 
 MODULES = frozenset({"ctypes", "dis", "gc", "inspect", "linecache", "marshal"})
 ATTRIBUTES = frozenset({"__code__", "__globals__", "__closure__", "_getframe", "f_back", "tb_frame"})

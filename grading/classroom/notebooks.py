@@ -20,8 +20,8 @@ from grading.classroom.answer_cells import Repaired, repaired
 from grading.classroom.project_files import copy_python_files, python_files, with_project_file
 from grading.content.course import CourseLab
 from labkit.command.update.cells import cell_digest, cells_of, was_released_as
-from labkit.notebook.cells import Cell, exercise_of, kind_of, lab_in, read_notebook
-from labkit.notebook.hand_in_file import notebooks_in
+from labkit.notebook.course.cells import Cell, exercise_of, kind_of, lab_in, read_notebook
+from labkit.notebook.program.hand_in_file import notebooks_in
 
 NOTEBOOKS_MAX = 50
 """The maximum number of files read from one submission."""

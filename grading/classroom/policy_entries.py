@@ -14,7 +14,7 @@ from typing import Any
 from grading.classroom.identity import Directory, keys
 from grading.classroom.record import Record, lab_of
 from grading.classroom.settings import Adjustment, Settings
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 PER_STUDENT = EXTENSIONS, ADJUSTMENTS = "extensions", "adjustments"
 SIMILARITY_MIN = 0.7

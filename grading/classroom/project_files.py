@@ -13,9 +13,9 @@ from dataclasses import replace
 from pathlib import Path
 
 from grading.classroom.answer_cells import Repaired
-from labkit.notebook.cells import is_in_program
-from labkit.notebook.project import Project
-from labkit.notebook.project_file import (
+from labkit.notebook.course.cells import is_in_program
+from labkit.notebook.program.project import Project
+from labkit.notebook.program.project_file import (
     CANDIDATES_MAX,
     FILE_BYTES_MAX,
     embedded_cell,

@@ -21,7 +21,7 @@ from grading.content.course import ROOT
 from grading.untrusted import sandbox
 from labkit.cluster.launchers import launcher_for
 from labkit.cluster.process import ClusterError
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 
 @dataclass(frozen=True)

@@ -22,7 +22,7 @@ from grading.classroom.record import Record, checks_of, earned_score, final_scor
 from grading.classroom.settings import Settings
 from labkit.nodes.atomic_file import open_atomic
 from labkit.nodes.plain import counted
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 NBGRADER = (
     "assignment", "duedate", "timestamp", "student_id", "last_name", "first_name", "email",

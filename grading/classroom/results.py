@@ -13,7 +13,7 @@ from grading.classroom.identity import Directory, Origin, identifiers
 from grading.classroom.record import Record, lab_of
 from grading.classroom.report import STORE, label, printable, replacing
 from grading.classroom.staleness import CAUSES
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 LAST_RUN = ".last_run.json"
 DETAILS = ".last_run_details.json"

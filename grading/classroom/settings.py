@@ -26,7 +26,7 @@ from grading.classroom.lateness import LatePolicy
 from grading.classroom.record import Override
 from grading.content.course import all_labs, open_lab, sources_of
 from grading.untrusted.limits import Limits
-from labkit.notebook.lab import PACKED, CourseError
+from labkit.notebook.course.lab import PACKED, CourseError
 
 NO_SECRET = b"this course has no secret"
 LATE = ("none", "zero")

@@ -16,7 +16,7 @@ from pathlib import Path
 from grading.classroom.identity import Origin, identifiers
 from grading.classroom.record import Record
 from grading.classroom.report import STORE, append
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 Key = tuple[str, str]
 """A student and an assignment."""

@@ -16,8 +16,8 @@ from grading.classroom.notebooks import Notebook, choose, lab_of_folder
 from grading.classroom.timestamps import SUMMER_HOURS, submission_time
 from grading.classroom.unread_files import unread_flag
 from grading.content.course import CourseLab
-from labkit.notebook.cells import Cell
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.cells import Cell
+from labkit.notebook.course.lab import CourseError
 
 __all__ = ["SUMMER_HOURS", "Location", "Submission", "find_submissions", "locate", "read_submission"]
 

@@ -28,12 +28,12 @@ from grading.classroom.answer_cells import answers_in
 from grading.content.course import CourseLab
 from grading.content.roles import roles_in
 from grading.content.source import SourceCell, exercise_functions
-from labkit.nodes.bundle import Bundle, Section
-from labkit.nodes.selection import closure
-from labkit.nodes.statements import IMPORTS, parsed, rewritten, uses
-from labkit.notebook.cells import Cell, answered_in, program_cells
-from labkit.notebook.project_file import embedded_in
-from labkit.notebook.run_order import RunOrder
+from labkit.loading.bundle import Bundle, Section
+from labkit.loading.selection import closure
+from labkit.loading.statements import IMPORTS, parsed, rewritten, uses
+from labkit.notebook.course.cells import Cell, answered_in, program_cells
+from labkit.notebook.program.project_file import embedded_in
+from labkit.notebook.program.run_order import RunOrder
 
 IDLE_NODE = "def on_message(self, *_): pass\ndef on_invoke(self, *_): pass"
 

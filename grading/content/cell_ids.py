@@ -17,7 +17,7 @@ from pathlib import Path
 from grading.content.source import SourceCell
 from labkit.command.update.cells import cell_digest
 from labkit.command.update.history import CellHistory, combined, read_history
-from labkit.notebook.cells import OUTCOME_SUFFIX, Cell, exercise_of, kind_of, read_notebook
+from labkit.notebook.course.cells import OUTCOME_SUFFIX, Cell, exercise_of, kind_of, read_notebook
 
 KINDS = {"markdown": "text", "exercise": "ex", "hints": "hint"}
 SIMILARITY_MIN = 0.5

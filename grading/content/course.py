@@ -23,12 +23,12 @@ from grading.content.source import Claim, Part, SourceCell, exercise_functions
 from grading.content.titles import first_titles
 from labkit.command.update.history import CellHistory
 from labkit.judging.verdict import Check
-from labkit.nodes.bundle import REFERENCE, Bundle, Section
-from labkit.notebook.answers import earlier_labs
-from labkit.notebook.cells import Cell, kind_of, program_cells
-from labkit.notebook.course_folder import is_course
-from labkit.notebook.lab import PACKED, CourseError, Lab, checks_in, files_of, load_lab, load_modules
-from labkit.notebook.project import Project
+from labkit.loading.bundle import REFERENCE, Bundle, Section
+from labkit.notebook.course.cells import Cell, kind_of, program_cells
+from labkit.notebook.course.folder import is_course
+from labkit.notebook.course.lab import PACKED, CourseError, Lab, checks_in, files_of, load_lab, load_modules
+from labkit.notebook.program.answers import earlier_labs
+from labkit.notebook.program.project import Project
 
 GRADING = Path(__file__).resolve().parents[1]
 ROOT = GRADING.parent if is_course(GRADING.parent) else PACKED

@@ -5,7 +5,7 @@ from __future__ import annotations
 from importlib import metadata
 
 from grading.content.course import ROOT
-from labkit.notebook.lab import PACKED, CourseError
+from labkit.notebook.course.lab import PACKED, CourseError
 
 
 def require_matching_kit() -> None:

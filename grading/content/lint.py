@@ -9,9 +9,9 @@ from functools import lru_cache
 from pathlib import Path
 
 from grading.content.source import BEGIN, END, HEADS, Claim, Part, SourceCell, is_mark, read_source
-from labkit.notebook.answers import REFERENCE_PROGRAM
-from labkit.notebook.cells import Definition, answered_in, is_stub
-from labkit.notebook.project import Project
+from labkit.notebook.course.cells import Definition, answered_in, is_stub
+from labkit.notebook.program.answers import REFERENCE_PROGRAM
+from labkit.notebook.program.project import Project
 
 MARKERS = re.compile(r"(BEGIN|END) (SOLUTION|HIDDEN TESTS|MARK SCHEME)|AUTOTEST")
 EXERCISE_ID = re.compile(r"\d{1,2}\.\d{1,2}")

@@ -17,8 +17,8 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from labkit.notebook.answers import REFERENCE_PROGRAM
-from labkit.notebook.cells import Definition
+from labkit.notebook.course.cells import Definition
+from labkit.notebook.program.answers import REFERENCE_PROGRAM
 
 BEGIN, END, STUB = "# BEGIN SOLUTION", "# END SOLUTION", "# STUB:"
 DEFAULT_STUB_MESSAGE = "write it here"

@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labkit.judging.verdict import Check
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 TITLES_FILE = "check_titles.json"
 

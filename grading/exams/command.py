@@ -18,7 +18,7 @@ from grading.exams.paper import draw, duration_for, plan
 from grading.exams.printing import pages
 from grading.teaching.handout import selected_labs
 from labkit.nodes.plain import counted
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 DEFAULT_TITLE = "Distributed Systems Exam"
 MAX_VERSIONS, MAX_MINUTES, MAX_TITLE_LENGTH, MAX_NAME_LENGTH = 26, 600, 120, 60

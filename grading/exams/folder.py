@@ -9,8 +9,8 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from grading.classroom.report import replacing
-from labkit.notebook.course_folder import HANDOUT, is_course
-from labkit.notebook.lab import PACKED, CourseError
+from labkit.notebook.course.folder import HANDOUT, is_course
+from labkit.notebook.course.lab import PACKED, CourseError
 
 RECORD = "used-questions.json"
 """The file that lists question fingerprints (hashes that identify a question) in each exam's folder.

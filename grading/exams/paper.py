@@ -11,8 +11,8 @@ from string import ascii_uppercase
 
 from grading.questions.catalog import KINDS, generate, kinds_of
 from grading.questions.practice_files import practice_fingerprints
-from labkit.notebook.lab import CourseError
-from labkit.notebook.question_format import Question
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.study.question_format import Question
 
 WORKING_PERCENT = 90
 """The percentage of exam time available for questions. The rest is for review and reading instructions."""

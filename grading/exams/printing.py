@@ -10,7 +10,7 @@ import jinja2
 
 from grading.exams.paper import Version
 from labkit.nodes.plain import counted
-from labkit.notebook.question_format import Part
+from labkit.notebook.study.question_format import Part
 
 MIN_OPTIONS_FOR_PARTIAL_CREDIT = 4
 """With fewer options, at least half of all guesses would be within one mistake of the answer."""

@@ -21,7 +21,7 @@ from grading.content.course import ROOT
 from grading.hub import cgroups
 from grading.teaching.handout import FIRST_LAB, hand_out
 from grading.teaching.withheld_hints import stored_policy
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 PREFIX = Path("/srv/labkit")
 INTERNAL_PORTS = (8001, 8081)

@@ -16,7 +16,7 @@ from grading.content.course import GRADING, ROOT
 from grading.hub.accounts import students_can
 from grading.hub.namespaces import PRIVATE_FOLDERS
 from grading.hub.wheel import write_wheel
-from labkit.notebook.lab import PACKED, CourseError
+from labkit.notebook.course.lab import PACKED, CourseError
 
 HERE = Path(__file__).parent
 PACKAGES = ("jupyterhub", "jupyterhub-idle-culler")

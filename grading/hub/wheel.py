@@ -12,7 +12,7 @@ import zipfile
 from importlib import metadata
 from pathlib import Path
 
-from labkit.notebook.lab import PACKED, CourseError
+from labkit.notebook.course.lab import PACKED, CourseError
 
 WHEEL = b"Wheel-Version: 1.0\nGenerator: labkit-grader\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
 

@@ -26,7 +26,7 @@ from grading.lms.gradescope import write_results
 from grading.lms.layouts import Upload
 from grading.untrusted import sandbox
 from labkit.command.update.folder import learners_files
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 PACKAGES = ("altair", "cryptography", "msgpack", "nbformat", "pandas", "pyyaml", "tzdata")
 SETUP = """\

@@ -26,7 +26,7 @@ from grading.lms.student_folders import StudentFolders
 from grading.lms.times import TIME_COLUMNS, Listed, contradict, look_up
 from grading.lms.uploads import Upload, joined, listed
 from labkit.nodes.plain import counted
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 __all__ = ["TIME_COLUMNS", "Collection"]
 

@@ -28,8 +28,8 @@ from grading.lms.roster import Roster
 from grading.lms.student_folders import StudentFolders
 from grading.lms.times import read_times
 from labkit.nodes.plain import counted
-from labkit.notebook.cells import NOTEBOOK_BYTES_MAX
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.cells import NOTEBOOK_BYTES_MAX
+from labkit.notebook.course.lab import CourseError
 
 
 def add_to(commands: Any) -> None:

@@ -17,7 +17,7 @@ from grading.lms.gradescope import write_results
 from grading.lms.roster import Roster
 from grading.lms.tables import write_table
 from labkit.judging.verdict import BUDGETS
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 
 def add_to(commands: Any) -> None:

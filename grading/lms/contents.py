@@ -21,10 +21,10 @@ from typing import Any
 from grading.lms import download
 from grading.lms.download import in_archive
 from grading.lms.files import Content, Download, File, member, refuse, require_size
-from labkit.notebook.cells import NOTEBOOK_BYTES_MAX, answered_in, exercise_of, lab_in, read_notebook
-from labkit.notebook.hand_in_file import MANIFEST
-from labkit.notebook.lab import CourseError
-from labkit.notebook.project_file import FILE_BYTES_MAX, may_be_program
+from labkit.notebook.course.cells import NOTEBOOK_BYTES_MAX, answered_in, exercise_of, lab_in, read_notebook
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.program.hand_in_file import MANIFEST
+from labkit.notebook.program.project_file import FILE_BYTES_MAX, may_be_program
 
 ARCHIVE_BYTES_MAX = 200_000_000
 ARCHIVE_FILES_MAX = 5_000

@@ -19,9 +19,9 @@ from pathlib import Path
 
 from grading.classroom.project_files import python_files
 from grading.lms.files import Download, File, is_ignored, member, normal, refuse, require_size, split
-from labkit.notebook.cells import NOTEBOOK_BYTES_MAX
-from labkit.notebook.lab import CourseError
-from labkit.notebook.project import PROJECT_FILE
+from labkit.notebook.course.cells import NOTEBOOK_BYTES_MAX
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.program.project import PROJECT_FILE
 
 FILES_MAX = 20_000
 TOTAL_BYTES_MAX = 2_000_000_000

@@ -11,7 +11,7 @@ from grading.classroom.report import NBGRADER, comments, nbgrader_row, policy_no
 from grading.lms.export import Export
 from grading.lms.roster import Roster
 from grading.lms.tables import Table, Verbatim, heading_key, number, points_text
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 SPLIT_NAME = ("LastName", "FirstName")
 """The headings that replace "Student" if Canvas exports names in two columns (lib/gradebook_importer.rb)."""

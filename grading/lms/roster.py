@@ -9,7 +9,7 @@ from pathlib import Path
 from grading.classroom.identity import Directory, Origin
 from grading.classroom.matching import Match, Person, match
 from grading.lms.tables import Table, heading_key, read_table
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 NAMES = (
     "Student",

@@ -19,7 +19,7 @@ from grading.lms.contents import ARCHIVE_SUFFIX
 from grading.lms.files import File
 from grading.lms.folder_names import DATE, is_class_folder, may_identify
 from grading.lms.uploads import Upload
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 CANVAS = re.compile(
     r"(?:(?:LATE_)?anon_(?P<anonymous>[^\W_]+)|(?P<name>[^\s.-]*?)_(?:LATE_)?(?P<id>\d+))"

@@ -23,9 +23,9 @@ from grading.lms.ledger import Fate, Ledger
 from grading.lms.student_folders import safe_name
 from grading.lms.times import moment
 from grading.lms.uploads import Upload, has_copies, listed
-from labkit.notebook.hand_in_file import MANIFEST
-from labkit.notebook.project import Project
-from labkit.notebook.project_file import read_file
+from labkit.notebook.program.hand_in_file import MANIFEST
+from labkit.notebook.program.project import Project
+from labkit.notebook.program.project_file import read_file
 
 
 @dataclass

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from grading.classroom.report import as_text, replacing
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 BYTES_MAX = 20_000_000
 SEPARATORS = ",;\t"

@@ -14,7 +14,7 @@ from grading.classroom.identity import Origin
 from grading.classroom.timestamps import parse_time
 from grading.lms.roster import Roster
 from grading.lms.tables import BYTES_MAX, Table
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 TIME_COLUMNS = (
     "Last modified (submission)",

@@ -14,9 +14,9 @@ from grading.classroom.notebooks import Notebook, read
 from grading.classroom.work import Work
 from grading.content.course import CourseLab, open_lab
 from labkit.command.nbval_notebook import CourseCell, CourseCheck, CourseNotebook, UnreadableNotebook
-from labkit.notebook.cells import PROGRAM_KINDS, Cell, is_in_program, kind_of, lab_in, read_notebook
-from labkit.notebook.lab import CourseError
-from labkit.notebook.project_file import embedded_in
+from labkit.notebook.course.cells import PROGRAM_KINDS, Cell, is_in_program, kind_of, lab_in, read_notebook
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.program.project_file import embedded_in
 
 
 class LabCell(CourseCell):
@@ -104,7 +104,7 @@ def _recording_of_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
     if work.code is None or work.code.file_text or work.code.unwritten:
         return ""
     program = [cell.source for cell in work.order(milestone).as_checked(milestone) if is_in_program(cell)]
-    recorder = '__import__("importlib").import_module("labkit.notebook.exercise").recorder'
+    recorder = '__import__("importlib").import_module("labkit.notebook.program.exercise").recorder'
     # Omit the last cell, which is not student code: labkit appends it to mark the classes as answers.
     return "".join(f"{recorder}.note({source!r}, None)\n" for source in program[:-1])
 

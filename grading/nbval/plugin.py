@@ -26,7 +26,7 @@ from grading.nbval.notebook import CheckCell, LabCell, LabNotebook, collector
 from labkit.command.nbval_notebook import Unreadable
 from labkit.command.nbval_plugin import CELL_TIMEOUT_S, NBVAL_TIMEOUT_S
 from labkit.judging.verdict import BUDGETS
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 __all__ = ["CELL_TIMEOUT_S", "NBVAL_TIMEOUT_S", "CheckCell", "LabCell", "LabNotebook", "Unreadable"]
 

@@ -21,7 +21,7 @@ from grading.questions import (
     streams,
 )
 from grading.questions.drafting import Draft, Draw
-from labkit.notebook.question_format import Question
+from labkit.notebook.study.question_format import Question
 
 
 @dataclass(frozen=True)

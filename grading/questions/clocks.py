@@ -12,7 +12,7 @@ from typing import Any
 
 from grading.questions import figures
 from grading.questions.drafting import Draft, Draw, integer, listing, subset, table, vector
-from labkit.notebook.question_format import Figure
+from labkit.notebook.study.question_format import Figure
 
 EVENTS = "abcdefghijk"
 

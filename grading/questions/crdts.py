@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from grading.questions.drafting import Draft, Draw, integer, listing, numbered, subset, vector
-from labkit.notebook.question_format import Part
+from labkit.notebook.study.question_format import Part
 
 REPLICAS = ["A", "B", "C"]
 ELEMENTS = ["eggs", "milk", "rice", "tea"]

@@ -7,7 +7,7 @@ import random
 from collections.abc import Container, Iterable
 from typing import Any, NamedTuple, TypeVar
 
-from labkit.notebook.question_format import Figure, Part, Table
+from labkit.notebook.study.question_format import Figure, Part, Table
 
 T = TypeVar("T")
 

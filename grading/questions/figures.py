@@ -6,7 +6,7 @@ import math
 from html import escape
 from typing import Any
 
-from labkit.notebook.question_format import Figure
+from labkit.notebook.study.question_format import Figure
 
 
 def _figure(width: int, height: int, shapes: list[str], description: str) -> Figure:

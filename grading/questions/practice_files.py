@@ -7,7 +7,7 @@ from itertools import count
 from pathlib import Path
 
 from grading.questions.catalog import generate, kinds_of
-from labkit.notebook.question_format import PRACTICE_FILE, Question, practice_text
+from labkit.notebook.study.question_format import PRACTICE_FILE, Question, practice_text
 
 QUESTIONS_PER_KIND = 20
 

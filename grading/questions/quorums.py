@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from grading.questions.drafting import Draft, Draw, integer, listing, numbered, subset, table, vector
-from labkit.notebook.question_format import Part
+from labkit.notebook.study.question_format import Part
 
 REPLICAS = ["n1", "n2", "n3", "n4", "n5"]
 

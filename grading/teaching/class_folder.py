@@ -9,7 +9,7 @@ from pathlib import Path
 
 from grading.classroom.settings import named_secret
 from grading.content.course import GRADING
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 
 def initialise(root: Path, file: Path) -> Iterator[str]:

@@ -18,11 +18,11 @@ from grading.lms.export import match_class
 from grading.lms.roster import Roster
 from grading.teaching.pages import data_url, render
 from labkit.figures import spacetime
+from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.handle import origin
 from labkit.nodes.plain import counted
-from labkit.nodes.story import SHOWN
-from labkit.notebook.lab import CourseError
-from labkit.notebook.report import name_of
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.display.report import name_of
 
 STEPS_MAX = 60
 """The maximum number of counterexample steps shown on a feedback page.

@@ -17,9 +17,9 @@ from grading.classroom.notebooks import notebook_files, read
 from grading.content.course import CourseLab, all_labs, open_lab
 from grading.teaching import withheld_hints
 from labkit.command.update.folder import installed_version, learners_files, update
-from labkit.notebook.answers import earlier_labs
-from labkit.notebook.course_folder import HANDOUT, lab_folders
-from labkit.notebook.lab import CourseError, files_of
+from labkit.notebook.course.folder import HANDOUT, lab_folders
+from labkit.notebook.course.lab import CourseError, files_of
+from labkit.notebook.program.answers import earlier_labs
 
 FIRST_LAB = "00"
 """The lab that every handout includes. It has no exercises and comes first on the start page."""

@@ -15,7 +15,7 @@ from grading.authoring.stored import wrong_answers
 from grading.content.course import CourseLab
 from grading.lms.tables import write_table
 from grading.teaching.class_folder import initialise
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 DUE = datetime(2027, 2, 1, 23, 59)
 STUDENTS = range(6, 1001)

@@ -16,8 +16,8 @@ from typing import Any
 from grading.classroom.hint_policy import LEVELS, SETTING, HintPolicy
 from grading.content.course import CourseLab
 from labkit.command.update import files
-from labkit.notebook.course_folder import lab_folders
-from labkit.notebook.lab import HINTS_FILE, WITHHELD_KEY, CourseError
+from labkit.notebook.course.folder import lab_folders
+from labkit.notebook.course.lab import HINTS_FILE, WITHHELD_KEY, CourseError
 
 POLICY_FILE = Path(".labkit", "hint_policy.json")
 PLACEHOLDER = "Your instructor has withheld this hint."

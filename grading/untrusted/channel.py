@@ -24,7 +24,7 @@ from grading.untrusted.launch import (
     processes_allowed,
 )
 from grading.untrusted.limits import ASLEEP, NOT_LOADED, SAMPLE_S, Meter, usage_of
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.program import ProgramError
 
 CALL_S = 10.0

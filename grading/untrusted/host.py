@@ -26,11 +26,11 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT)]  # make `grading` importable: Python runs with -s -P, which restrict sys.path
 
 from grading.untrusted import seccomp, wire  # noqa: E402
-from grading.untrusted.served import CPU_S, PROCESS_CPU_S, ServedNode, TooLong, run, serve  # noqa: E402
-from labkit.nodes.bundle import Bundle, Loaded, Section, precompiled  # noqa: E402
+from grading.untrusted.request_loop import CPU_S, PROCESS_CPU_S, ServedNode, TooLong, run, serve  # noqa: E402
+from labkit.loading.bundle import Bundle, Loaded, Section, precompiled  # noqa: E402
+from labkit.loading.statements import uses  # noqa: E402
 from labkit.nodes.handle import is_given  # noqa: E402
 from labkit.nodes.message import classes_of  # noqa: E402
-from labkit.nodes.statements import uses  # noqa: E402
 
 __all__ = ["CPU_S", "PROCESS_CPU_S", "ServedNode", "TooLong", "serve"]
 

@@ -19,7 +19,7 @@ from grading.untrusted.pruning import pruned
 from grading.untrusted.remote import RemoteProgram
 from grading.untrusted.sandbox import require
 from labkit.judging.verdict import Check, Verdict, run_check
-from labkit.nodes.bundle import Bundle, is_in_file
+from labkit.loading.bundle import Bundle, is_in_file
 from labkit.nodes.program import Program, ProgramError
 
 HOSTS = ("sandbox", "process", "local")
@@ -67,8 +67,8 @@ class LabJudge:
     def _verdict(self, program: RemoteProgram, check: Check, seed: str, budget: str) -> Verdict:
         """Run one check within the time limits, and return its verdict.
 
-        Some checks drive a node step by step (``by_hand``). If such a check fails, it is run again, so that
-        the counterexample can show the node's state after each step.
+        Some checks drive a node step by step (``node_harness``). If such a check fails, it is run again, so
+        that the counterexample can show the node's state after each step.
         """
         if self._meter.is_exhausted:
             return self._not_graded(check)

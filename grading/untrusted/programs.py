@@ -11,7 +11,7 @@ import types
 from grading.untrusted.channel import Template
 from grading.untrusted.limits import Meter
 from grading.untrusted.remote import RemoteProgram
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.message import classes_of
 from labkit.nodes.program import LocalProgram
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 import ast
 from collections.abc import Collection, Mapping
 
-from labkit.nodes.bundle import Bundle, Section, own_sources
-from labkit.nodes.mutations import ANSWER, Mutations
-from labkit.nodes.selection import Choice, closure, defined_answers, select
-from labkit.nodes.statements import ASSIGNMENTS, IMPORTS, Uses, parsed, rewritten
+from labkit.loading.bundle import Bundle, Section, own_sources
+from labkit.loading.mutations import ANSWER, Mutations
+from labkit.loading.selection import Choice, closure, defined_answers, select
+from labkit.loading.statements import ASSIGNMENTS, IMPORTS, Uses, parsed, rewritten
 
 DYNAMIC_LOOKUPS = frozenset({"globals", "eval", "exec"})
 

@@ -19,7 +19,7 @@ from grading.untrusted import wire
 from grading.untrusted.channel import HostFailed, Pipe, ProcessGone, Template, Zygote
 from grading.untrusted.codec import CACHE_BYTES_MAX, Codec
 from grading.untrusted.limits import ENDED, NOT_LOADED, LimitExceeded, Meter
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.handle import hashed
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -46,7 +46,7 @@ class RemoteProgram:
     ) -> None:
         self._host, self._bundle, self.meter = host, bundle, meter or Meter()
         self.records_state = True
-        """Whether step-by-step checks (``by_hand``) record a node's attributes for counterexamples."""
+        """Whether step-by-step checks (``node_harness``) record a node's attributes for counterexamples."""
         self._zygote = Zygote(host, bundle)
         self._open: dict[RemoteNode, None] = {}
         self._idle: deque[RemoteNode] = deque()

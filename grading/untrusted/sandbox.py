@@ -21,7 +21,7 @@ from typing import IO
 import labkit
 from grading.untrusted.sandbox_advice import advice, read_system
 from grading.untrusted.seccomp import FORBIDDEN, MACHINES, filter_for
-from labkit.notebook.lab import SOLUTIONS, CourseError
+from labkit.notebook.course.lab import SOLUTIONS, CourseError
 
 __all__ = ["FORBIDDEN", "MACHINES"]
 

@@ -24,7 +24,7 @@ from labkit.cluster.process import ClusterError
 from labkit.cluster.recording import ENDS, Decoder, Recording, history_of, lag_ms, load_recording
 from labkit.cluster.waiting import text_of, waiting
 from labkit.cluster.watch import Watch
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId

@@ -22,8 +22,8 @@ from labkit.cluster.launchers import hold, launcher_for
 from labkit.cluster.members import LiveMember
 from labkit.cluster.process import ClusterError, Launcher, Process, answers, clock_offset
 from labkit.cluster.session import session
-from labkit.nodes.bundle import Bundle, Section
-from labkit.nodes.cell_loading import refuse_while_loading
+from labkit.loading.bundle import Bundle, Section
+from labkit.nodes.loading_guard import refuse_while_loading
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram, ProgramError

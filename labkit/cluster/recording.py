@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from labkit.cluster.host.record import Row, unpack
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId, decode, encode

@@ -12,7 +12,7 @@ from typing import Any
 
 from labkit.cluster.launchers import hold, launcher_for
 from labkit.cluster.process import ClusterError
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram
 
 TOLD = 20

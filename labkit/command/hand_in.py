@@ -16,19 +16,19 @@ from pathlib import Path
 from labkit.command.hand_in_notebooks import Copy, LabNotebooks
 from labkit.command.saved import SavedNotebook, asked_in
 from labkit.command.update.files import write
+from labkit.loading.selection import select
+from labkit.loading.statements import parsed, rewritten
 from labkit.nodes.plain import counted
-from labkit.nodes.selection import select
-from labkit.nodes.statements import parsed, rewritten
-from labkit.notebook import answers
-from labkit.notebook.cells import Cell, answered_in, is_in_program, lab_in, read_notebook, written_in
-from labkit.notebook.doubts import LOCAL_MODULE, Ran, local_imports, unsaved
-from labkit.notebook.earlier import used_answers, with_earlier
-from labkit.notebook.exercise import current_code, recorder
-from labkit.notebook.hand_in_file import ARCHIVE_BYTES_MAX, Member, packed
-from labkit.notebook.lab import CourseError, Lab, course_root, is_strict, load_lab
-from labkit.notebook.project import project_of
-from labkit.notebook.report import Report
-from labkit.notebook.shell import notebook_file, notebook_shell
+from labkit.notebook.course.cells import Cell, answered_in, is_in_program, lab_in, read_notebook, written_in
+from labkit.notebook.course.lab import CourseError, Lab, course_root, is_strict, load_lab
+from labkit.notebook.display.report import Report
+from labkit.notebook.display.shell import notebook_file, notebook_shell
+from labkit.notebook.program import answers
+from labkit.notebook.program.earlier import used_answers, with_earlier
+from labkit.notebook.program.exercise import current_code, recorder
+from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, Member, packed
+from labkit.notebook.program.project import project_of
+from labkit.notebook.program.warnings import LOCAL_MODULE, Ran, local_imports, unsaved
 
 Argument = str | int | os.PathLike[str]
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from labkit.command.update.cells import cell_digest
 from labkit.command.update.history import read_history
-from labkit.notebook.cells import (
+from labkit.notebook.course.cells import (
     OWN,
     Cell,
     exercise_of,
@@ -20,9 +20,9 @@ from labkit.notebook.cells import (
     read_notebook,
     written_in,
 )
-from labkit.notebook.lab import CourseError, Lab
-from labkit.notebook.project import Code, project_of
-from labkit.notebook.project_file import saved_code, with_embedded
+from labkit.notebook.course.lab import CourseError, Lab
+from labkit.notebook.program.project import Code, project_of
+from labkit.notebook.program.project_file import saved_code, with_embedded
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,7 @@ import pytest
 from nbval.kernel import CURRENT_ENV_KERNEL_NAME, RunningKernel
 from nbval.plugin import IPyNbCell, IPyNbFile, find_comment_markers, find_metadata_tags
 
-from labkit.notebook.cells import OWN, Cell, exercise_of, kind_of
+from labkit.notebook.course.cells import OWN, Cell, exercise_of, kind_of
 
 STRICT = '__import__("os").environ.update(LABKIT_STRICT="1")\nfrom labkit import check\n'
 """Code prepended to each check cell, in case an earlier cell disabled strict mode or redefined ``check``."""

@@ -10,9 +10,9 @@ import pytest
 from nbval.plugin import IPyNbFile
 
 from labkit.command.nbval_notebook import CourseNotebook
-from labkit.notebook.cells import Cell, answered_in, kind_of, lab_in, read_notebook
-from labkit.notebook.lab import PACKED
-from labkit.notebook.project_file import embedded_in
+from labkit.notebook.course.cells import Cell, answered_in, kind_of, lab_in, read_notebook
+from labkit.notebook.course.lab import PACKED
+from labkit.notebook.program.project_file import embedded_in
 
 CELL_TIMEOUT_S = 120
 NBVAL_TIMEOUT_S = 2000

@@ -11,8 +11,8 @@ from labkit.command.server import ENVIRONMENT, FIRST_PAGE, arguments
 from labkit.command.server import start as _open
 from labkit.command.update.folder import BACKUPS, installed_version, learners_files, renew, update
 from labkit.command.update.notices import Notice
-from labkit.notebook.course_folder import has_record, is_course, lab_folders, uses_labkit
-from labkit.notebook.lab import COURSE, PACKED, CourseError, course_around, renamed_course
+from labkit.notebook.course.folder import has_record, is_course, lab_folders, uses_labkit
+from labkit.notebook.course.lab import COURSE, PACKED, CourseError, course_around, renamed_course
 
 __all__ = ["ENVIRONMENT", "FIRST_PAGE", "arguments", "main"]
 

@@ -8,17 +8,17 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from labkit.nodes.bundle import Bundle
-from labkit.notebook.answers import bases
-from labkit.notebook.cells import Cell, program_cells, read_notebook
-from labkit.notebook.check import check_bundle
-from labkit.notebook.doubts import LOCAL_MODULE, local_imports
-from labkit.notebook.earlier import with_earlier
-from labkit.notebook.lab import CourseError, Lab, course_root, load_lab
-from labkit.notebook.project import Code, project_of
-from labkit.notebook.project_file import saved_code
-from labkit.notebook.report import Report
-from labkit.notebook.run_order import RunOrder, without_scratch_code
+from labkit.loading.bundle import Bundle
+from labkit.notebook.checking.check import check_bundle
+from labkit.notebook.course.cells import Cell, program_cells, read_notebook
+from labkit.notebook.course.lab import CourseError, Lab, course_root, load_lab
+from labkit.notebook.display.report import Report
+from labkit.notebook.program.answers import bases
+from labkit.notebook.program.earlier import with_earlier
+from labkit.notebook.program.project import Code, project_of
+from labkit.notebook.program.project_file import saved_code
+from labkit.notebook.program.run_order import RunOrder, without_scratch_code
+from labkit.notebook.program.warnings import LOCAL_MODULE, local_imports
 
 ASKED = re.compile(r"""(?m)^[^#\n]*\b(?:check|exercise)\(["'](\d{1,2}\.\w+)["'](.*should="fail")?""")
 

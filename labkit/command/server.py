@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryFile
 
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 ENVIRONMENT = {
     "PYTHONHASHSEED": "0",  # the same set iteration order in every kernel, so runs can be replayed

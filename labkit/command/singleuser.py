@@ -20,8 +20,8 @@ from labkit.command.open import checked_update, course_source
 from labkit.command.server import ENVIRONMENT, FIRST_PAGE, SETTINGS
 from labkit.command.update import files
 from labkit.command.update.notices import Notice
-from labkit.notebook.course_folder import has_record
-from labkit.notebook.lab import COURSE, CourseError
+from labkit.notebook.course.folder import has_record
+from labkit.notebook.course.lab import COURSE, CourseError
 
 UPDATES_PAGE = "course-updates.md"
 RUNTIME_BYTES_MAX = 107 - len("/kernel-00000000-0000-0000-0000-000000000000-ipc-10")

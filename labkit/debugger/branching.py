@@ -13,8 +13,8 @@ from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError, NodeState, Step
 from labkit.debugger.timeline import Timeline
 from labkit.debugger.values import text
+from labkit.nodes.formatting import brief
 from labkit.nodes.message import NodeId
-from labkit.nodes.telling import brief
 from labkit.nodes.trace import Event
 from labkit.runs.disk import Damage
 

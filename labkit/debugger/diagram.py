@@ -10,7 +10,7 @@ from labkit.debugger.timeline import Timeline
 from labkit.figures.picture import TOP, WIDTH, Picture
 from labkit.figures.scene import Arrow, Moment, Scene, Span
 from labkit.figures.svg import rect, text_at
-from labkit.nodes.telling import brief
+from labkit.nodes.formatting import brief
 from labkit.nodes.trace import Event
 
 COLUMNS, MAX_LANES = 12, 9

@@ -15,10 +15,10 @@ from labkit.debugger.stepper import Setup, Stepper
 from labkit.debugger.steps import DebuggerError
 from labkit.debugger.timeline import Timeline
 from labkit.debugger.values import text
+from labkit.nodes.formatting import cut
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
-from labkit.nodes.telling import cut
 from labkit.runs.disk import Damage
 
 Reload = Callable[[Setup, tuple[type[Node], ...]], tuple[Setup, str]]

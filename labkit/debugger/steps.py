@@ -12,10 +12,10 @@ from functools import cached_property
 from typing import Any, NamedTuple
 
 from labkit.debugger.values import Change, differences, text
+from labkit.nodes.formatting import brief
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
 from labkit.nodes.system import Call
-from labkit.nodes.telling import brief
 from labkit.nodes.trace import HANDLERS, Event, Trace
 
 FAULTS = ("crash", "pause", "resume", "net")

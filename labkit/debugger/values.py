@@ -10,10 +10,10 @@ from operator import is_
 from random import Random
 from typing import Any, NamedTuple
 
+from labkit.nodes.formatting import cut
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Node, Storage
 from labkit.nodes.plain import is_message, words
-from labkit.nodes.telling import cut
 
 Path = tuple[Any, ...]
 """A field name, followed by keys or indexes into its value."""

@@ -19,9 +19,9 @@ from labkit.debugger.steps import Step
 from labkit.debugger.values import Path, entries, subscript, text
 from labkit.figures.display import image
 from labkit.figures.theme import clean
+from labkit.nodes.formatting import cut
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
-from labkit.nodes.telling import cut
 
 LISTED_STEPS, MAX_NODES, MAX_ENTRIES, MAX_LINES, MAX_OPTIONS = 11, 10, 100, 60, 80
 VALUE_LENGTH, DETAIL_LENGTH = 110, 600

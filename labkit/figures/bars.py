@@ -8,8 +8,8 @@ from typing import Any
 
 from labkit.figures.svg import circle, heading, line, picture, rect, tag, text_at
 from labkit.figures.theme import BAND, DIM, FAINT, INK, NODE_COLOURS, VIOLATION, clean, clip, stacked
+from labkit.nodes.formatting import cut
 from labkit.nodes.history import Operation
-from labkit.nodes.telling import cut
 
 WIDTH, LEFT, ROW, BAR = 760, 76.0, 40, 24
 BESIDE_MAX = 5

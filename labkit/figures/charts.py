@@ -15,9 +15,9 @@ from labkit.figures.display import nothing_yet
 from labkit.figures.history import faults_of
 from labkit.figures.theme import BAND, INK, NODE_COLOURS, stacked
 from labkit.figures.vega import HEIGHT, LINES, WIDTH, Record, chart_of, enable, finished, tooltip
+from labkit.nodes.formatting import cut
 from labkit.nodes.history import History, Operation
 from labkit.nodes.message import canonical, encode
-from labkit.nodes.telling import cut
 
 Sides = Mapping[str, str] | None
 Views = Mapping[str, Mapping[str, Any]]

@@ -9,7 +9,7 @@ from typing import Any
 from labkit.figures.display import Figure
 from labkit.figures.svg import HALO, arrow_head, circle, heading, line, path, picture, text_at
 from labkit.figures.theme import DASHES, FAINT, INK, NODE_COLOURS, PAPER, VIOLATION, clip
-from labkit.nodes.telling import cut
+from labkit.nodes.formatting import cut
 
 WIDTH, RADIUS, DISC = 600, 120, 17
 NODES_MAX = 14

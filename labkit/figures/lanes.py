@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from labkit.figures.scene import Arrow, Moment, Scene
 from labkit.figures.theme import clip
-from labkit.nodes.telling import as_words, cut
+from labkit.nodes.formatting import as_words, cut
 
 ROWS_MAX = 80
 SIGNS = dict(zip("CREVsdtioxu", "✗▲!‼▪◆⧖▽✓✗?", strict=True))

@@ -177,7 +177,7 @@ class PracticeView(Linked):
 
 
 def practice_form(session: Any, static: dict[str, str]) -> dict[str, Any]:
-    """Return the MIME bundle of a ``labkit.notebook.practice.Practice``, with `static` as its fallback."""
+    """Return the MIME bundle of a ``Practice`` session, with `static` as its fallback."""
     widget = PracticeView(state=session.look())
 
     def answer(_widget: Any, command: dict[str, Any], _buffers: Any) -> None:

@@ -34,7 +34,7 @@ from labkit.figures.svg import (
     text_at,
 )
 from labkit.figures.theme import BAND, DASHES, FAINT, INK, PAPER, clip, node_colours
-from labkit.nodes.telling import as_words, cut
+from labkit.nodes.formatting import as_words, cut
 
 WIDTH, TOP = 760, 50
 LABELS_MAX, SIGNS_MAX = 44, 150

@@ -1,4 +1,4 @@
-"""Split the steps of a ``by_hand`` unit test into test cases, so that a failure shows only the last case.
+"""Split the steps of a single-node unit test into test cases, so that a failure shows only the last case.
 
 A new case begins when the check creates a node with an id that the current case already uses.
 """
@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
-from labkit.nodes.counterexample import Step, Told
+from labkit.nodes.counterexample import FormattedStep, Step
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 
@@ -34,18 +34,18 @@ class HandStep(NamedTuple):
 
 
 class Taken(NamedTuple):
-    """A recorded handler call. ``node`` is the ``ByHand`` test harness that made the call.
+    """A recorded handler call. ``node`` is the ``NodeHarness`` test harness that made the call.
 
     ``is_first`` marks the step that created the node. ``tell`` builds the step's description on demand.
     """
 
     node: Any
     is_first: bool
-    tell: Callable[[], Told]
+    tell: Callable[[], FormattedStep]
     record: HandStep
 
 
-def last_case(taken: Sequence[Taken]) -> list[Told]:
+def last_case(taken: Sequence[Taken]) -> list[FormattedStep]:
     """Describe the steps of the last case. Omit a node's first boot if its storage was empty."""
     told = [step.tell() for step in taken[_case_start(taken) :][-STEPS_MAX:]]
     return [one for one in told if one.step.kind != "start" or one.step.data != ()]

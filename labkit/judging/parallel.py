@@ -14,7 +14,7 @@ from contextvars import copy_context
 from dataclasses import replace
 from typing import Any
 
-from labkit.judging.portfolio import Share, share
+from labkit.judging.randomized_testing import Share, share
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.counterexample import Counterexample
 

@@ -21,7 +21,7 @@ from labkit.runs.duplicates import saved_duplicates
 from labkit.runs.explorer import Experiment, schedule_of
 from labkit.runs.runtime import Runtime
 from labkit.runs.scripted import ScriptedSimulation, link_of
-from labkit.runs.times import Pace
+from labkit.runs.timing_feasibility import Pace
 
 
 class NotReproducible(ValueError):
@@ -115,7 +115,7 @@ def _from_file(program: Program, example: Counterexample) -> Replayed:
 
 
 def _step_check(steps: Sequence[HandStep], verdict: Verdict) -> FailingRun:
-    """Build a trace and a history from the recorded steps of a ``by_hand`` unit test."""
+    """Build a trace and a history from the recorded steps of a ``node_harness`` unit test."""
     trace = Trace(dict.fromkeys(id for one in steps for id in one.system))
     history, rows, focus = History(), trace.rows, 0
     in_flight: dict[tuple[str, int], int] = {}

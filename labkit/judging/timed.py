@@ -18,7 +18,7 @@ from typing import Any, NamedTuple, NoReturn
 from labkit.judging.goals import GoalMissed
 from labkit.judging.minimize import EVENTS, Minimizer, Outcome
 from labkit.judging.replayed import Replayed
-from labkit.judging.verdict import Broken, NotExercised, Trial
+from labkit.judging.verdict import CheckViolation, NotExercised, Trial
 from labkit.nodes import printing, stops
 from labkit.nodes.counterexample import Counterexample, Step
 from labkit.nodes.facts import STORM, Violation
@@ -34,10 +34,10 @@ from labkit.runs.network import Link
 from labkit.runs.scripted import FAULTS, OPERATIONS, Omission, ScriptedSimulation, group_of
 from labkit.runs.shrink import STEPS_MAX, counterexample
 from labkit.runs.simulation import Simulation
+from labkit.runs.step_recorder import Watched, steps_of
 from labkit.runs.subjects import Subjects
-from labkit.runs.summary import progress_line, state_lines, told_step
-from labkit.runs.times import pace_of
-from labkit.runs.watched import Watched, steps_of
+from labkit.runs.summary import formatted_step, progress_line, state_lines
+from labkit.runs.timing_feasibility import pace_of
 
 Play = Callable[[Simulation], None]
 """A scenario: a function that advances a simulation, injects faults, and makes assertions with ``expect``."""
@@ -104,9 +104,9 @@ class _Scenario:
             if not (found and (run.violation or found.safety)):
                 return None, None
         except Exception as error:  # an earlier invariant violation takes precedence over this error
-            if run.violation is None and not isinstance(error, Broken):
+            if run.violation is None and not isinstance(error, CheckViolation):
                 raise
-            if run.violation is None and isinstance(error, Broken):
+            if run.violation is None and isinstance(error, CheckViolation):
                 frames = traceback.walk_tb(error.__traceback__)
                 lines = [(frame.f_code, line) for frame, line in frames if not _is_simulator(frame)]
                 title = self.current.check.title
@@ -176,7 +176,7 @@ def _shrink_and_fail(scenario: _Scenario, run: Simulation, violation: Violation,
         current, replace(experiment, gaps=gaps, pace=pace, duplicates=duplicates), violation, schedule
     )
     if found.setup["kind"] != "run" or violation.rule == STORM or isinstance(experiment.program, type):
-        raise Broken(found.what, found)
+        raise CheckViolation(found.what, found)
     outcome = Outcome(run, violation, cause, ())  # type: ignore[arg-type]
     is_done = current.replaying is not None and "omitted" in current.replaying.setup
     events = EVENTS[current.budget] if current.minimizes and _is_local(scenario) else 0
@@ -195,7 +195,7 @@ def _is_local(scenario: _Scenario) -> bool:
 
 
 def _record_and_fail(scenario: _Scenario, found: Counterexample, outcome: Outcome) -> NoReturn:
-    """Repeat the run to record the node states, and raise Broken with the resulting counterexample."""
+    """Repeat the run to record the node states, and raise CheckViolation with the counterexample."""
     current, program = scenario.current, scenario.experiment.program
     limit = WATCHED_MAX if current.budget == "public" and _is_local(scenario) else STEPS_MAX
     watched = Watched(program, with_states=outcome.run.events <= limit)  # type: ignore[arg-type]
@@ -203,12 +203,12 @@ def _record_and_fail(scenario: _Scenario, found: Counterexample, outcome: Outcom
     violation = again.violation
     # If the failure does not recur, the program is nondeterministic.
     if violation is None or again.cause != outcome.cause or not watched.calls:
-        raise Broken(found.what, found)
+        raise CheckViolation(found.what, found)
     if current.replaying:
         _keep_replayed(scenario, again)
     with suppress(Exception):  # a value that cannot be formatted must not change the verdict
         found = _described(scenario, found, again, violation, watched)
-    raise Broken(found.what, found)
+    raise CheckViolation(found.what, found)
 
 
 def _described(
@@ -233,7 +233,7 @@ def _described(
     if not is_wrapped and run.calls <= CALLS_MAX:
         with suppress(NotPlainData):
             setup["script"] = run.script()
-    steps = tuple(told_step(step, excerpt) for step in excerpt.steps)
+    steps = tuple(formatted_step(step, excerpt) for step in excerpt.steps)
     return replace(
         found, rule=violation.rule, what=violation.what, steps=steps, events=run.events, setup=setup
     )
@@ -251,7 +251,7 @@ def _reduction(original: dict[str, int], run: ScriptedSimulation) -> str:
 def fail(current: Trial, experiment: Experiment, violation: Violation, schedule: Sequence[Step]) -> None:
     """Fail the check with the shortest schedule found."""
     found = _shrunk(current, experiment, violation, schedule)
-    raise Broken(found.what, found)
+    raise CheckViolation(found.what, found)
 
 
 def _shrunk(
@@ -260,7 +260,7 @@ def _shrunk(
     if violation.is_unwritten:
         raise Unwritten(violation.what)
     if not current.explains:
-        raise Broken(violation.what)
+        raise CheckViolation(violation.what)
     found = counterexample(
         experiment, schedule, violation, check=current.check.exercise, seed=experiment.seed
     )

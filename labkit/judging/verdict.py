@@ -1,8 +1,8 @@
 """Checks and verdicts: define a check, run it on a program, and classify the result.
 
 A check is a function of a program, and never accesses the learner's classes directly. It passes by returning,
-and fails when ``expect`` or a test method such as ``walks`` raises ``Broken``. A ``Trial`` holds the state of
-one execution. "Unwritten" and "unknown" are separate verdicts, and neither counts as a pass.
+and fails when ``expect`` or a test method such as ``walks`` raises ``CheckViolation``. A ``Trial`` holds the
+state of one execution. "Unwritten" and "unknown" are separate verdicts, and neither counts as a pass.
 """
 
 from __future__ import annotations
@@ -16,16 +16,16 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
 from labkit.judging.cases import Taken, last_case
-from labkit.judging.fault import ODD_FORM, odd_form, own_fault
+from labkit.judging.error_attribution import ODD_FORM, odd_form, own_fault
 from labkit.judging.goals import goals_line
 from labkit.judging.replayed import Replayed, base_seed_of
 from labkit.judging.shared import nothing_shared
 from labkit.judging.watchdog import watched
 from labkit.nodes import printing, stops
 from labkit.nodes.counterexample import Counterexample
+from labkit.nodes.counterexample_summary import condensed
 from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.nodes.program import Program, ProgramError, Unwritten
-from labkit.nodes.story import condensed
 
 Status = Literal["passed", "failed", "unwritten", "waits", "not exercised", "unknown"]
 
@@ -43,7 +43,7 @@ EVIDENCE_MAX = 6
 """The maximum number of items in ``Verdict.evidence``. It is enough for one call of ``portfolio``."""
 
 
-class Broken(AssertionError):
+class CheckViolation(AssertionError):
     """Raised when a check fails, with the failure message `what` and an optional counterexample.
 
     `look_at` overrides the check's own advice on where to look for the bug.
@@ -64,7 +64,7 @@ class Undecided(Exception):
     """A checker ran out of its budget before it reached a verdict."""
 
 
-class NoLongerBroken(Exception):
+class NoLongerFails(Exception):
     """The replayed schedule no longer violates the invariant."""
 
 
@@ -125,7 +125,8 @@ class Verdict:
 class Trial:
     """The state of one execution of a check: its seed, its budget and the tests run so far.
 
-    ``taken`` logs ``by_hand`` steps. ``replaying`` is a counterexample to replay; ``replayed`` is the result.
+    ``taken`` logs ``node_harness`` steps. ``replaying`` is a counterexample to replay; ``replayed`` is the
+    result.
     """
 
     check: Check
@@ -190,7 +191,7 @@ def expect(
     `safety` declares that the condition must hold regardless of which faults and operations are omitted.
     """
     if not condition:
-        broken = Broken(what, look_at=look_at)
+        broken = CheckViolation(what, look_at=look_at)
         broken.about, broken.safety = tuple(about), safety
         raise broken
 
@@ -200,7 +201,7 @@ def trial() -> Trial:
     return _trial.get(None) or Trial(Check("", "by hand", expect))  # type: ignore[arg-type]
 
 
-def dice(*names: object) -> random.Random:
+def seeded_random(*names: object) -> random.Random:
     """Return a reproducible random number generator for the running check. Grading uses a different seed."""
     current = trial()
     return random.Random("/".join([current.seed, current.check.name, *map(str, names)]))
@@ -238,26 +239,26 @@ def _verdict(trial: Trial, program: Program) -> Verdict:
         try:
             with nothing_shared(program), watched():
                 check.function(program)
-        except Broken as broken:
+        except CheckViolation as broken:
             led = replace(check, look_at=broken.look_at or check.look_at)
             return Verdict(led, "failed", broken.what, counterexample=_counterexample(trial, broken))
         except Unwritten as unwritten:
             return _unwritten(check, str(unwritten))
         except ProgramError as error:
             return Verdict(
-                check, "failed", str(error), counterexample=_counterexample(trial, Broken(str(error)))
+                check, "failed", str(error), counterexample=_counterexample(trial, CheckViolation(str(error)))
             )
         except NotExercised as missing:
             return Verdict(check, "not exercised", str(missing))
         except (Undecided, OSError) as undecided:  # OSError: real processes failed or timed out
             return Verdict(check, "unknown", str(undecided))
-        except NoLongerBroken:
+        except NoLongerFails:
             return Verdict(check, "passed", evidence=NO_LONGER_FAILS)
         except Exception as error:
             if broke := own_fault(error):
                 return Verdict(check, "unknown", broke)
             what = odd_form(error)  # a result of an unexpected form also fails the check
-            return Verdict(check, "failed", what, counterexample=_counterexample(trial, Broken(what)))
+            return Verdict(check, "failed", what, counterexample=_counterexample(trial, CheckViolation(what)))
     evidence = [text if n == 1 else f"{text} (in {n} setups)" for text, n in Counter(trial.evidence).items()]
     evidence[EVIDENCE_MAX:] = [goals_line(trial.goals)] if trial.goals else []
     return Verdict(check, "passed", evidence="; ".join(evidence), drawn=trial.drawn and not check.fixed_seed)
@@ -275,7 +276,7 @@ def _activated(trial: Trial) -> Iterator[Trial]:
         random.setstate(dice)
 
 
-def _counterexample(trial: Trial, broken: Broken) -> Counterexample | None:
+def _counterexample(trial: Trial, broken: CheckViolation) -> Counterexample | None:
     if broken.counterexample is not None:
         setup = {"name": trial.check.name, **broken.counterexample.setup}  # lets replay find the check
         return replace(broken.counterexample, check=trial.check.exercise, setup=setup)
@@ -298,3 +299,8 @@ def _unwritten(check: Check, text: str) -> Verdict:
     if awaited and awaited != check.exercise:
         return Verdict(check, "waits", f"{WAITS_FOR} {awaited}", awaits=awaited)
     return Verdict(check, "unwritten", NOT_WRITTEN)
+
+
+# Released names.
+Broken = CheckViolation
+dice = seeded_random

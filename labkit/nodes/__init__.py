@@ -1,1 +1,1 @@
-"""The programming model (nodes and messages), program loading, traces, histories and counterexamples."""
+"""The programming model (nodes and messages), traces, histories and counterexamples."""

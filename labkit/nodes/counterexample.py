@@ -19,10 +19,19 @@ from typing import Any
 
 from labkit.nodes.atomic_file import open_atomic
 from labkit.nodes.fast_init import fast_init
+from labkit.nodes.formatting import (
+    VALUE_MAX,
+    Change,
+    as_words,
+    brief,
+    cut,
+    difference,
+    is_long,
+    short_form_of,
+)
 from labkit.nodes.message import NodeId, canonical, decode, encode
 from labkit.nodes.phrases import FAULTS, FINAL_STATE, LAST_PROGRESS, MINIMIZED
 from labkit.nodes.plain import counted
-from labkit.nodes.telling import VALUE_MAX, Change, as_words, brief, cut, difference, is_long, short_form_of
 
 LINE_MAX, DETAILS_MAX = 100, 3
 """The maximum line width, and the maximum number of lines for the results of one step."""
@@ -65,7 +74,7 @@ class Step:
 
 
 @dataclass(frozen=True, slots=True)
-class Told:
+class FormattedStep:
     """A step annotated for a report: its state changes, sent messages, a note and, if known, its time."""
 
     step: Step
@@ -118,7 +127,7 @@ class Counterexample:
     check: str
     rule: str
     what: str
-    steps: tuple[Told, ...]
+    steps: tuple[FormattedStep, ...]
     events: int
     seed: str
     setup: Mapping[str, Any]
@@ -151,7 +160,7 @@ class Counterexample:
         """Rebuild a counterexample from the output of ``encoded``. Raise ValueError if `raw` is malformed."""
         try:
             steps = tuple(
-                Told(Step(kind, node, source, decode(data, classes), effects),
+                FormattedStep(Step(kind, node, source, decode(data, classes), effects),
                      tuple((a, b, c) for a, b, c in changes), tuple(sent), note,
                      when[0] if when else None, number=when[1] if len(when) > 1 else None)
                 for kind, node, source, data, effects, changes, sent, note, *when in raw["steps"]
@@ -221,7 +230,7 @@ class Counterexample:
         ]
         return [(label, str(text)) for label, text in rows if text]
 
-    def numbered(self, last: int | None = None) -> list[tuple[int, Told]]:
+    def numbered(self, last: int | None = None) -> list[tuple[int, FormattedStep]]:
         """Return (number, step) pairs for all steps, or for only the final `last` steps."""
         return list(enumerate(self.steps, 1))[-(last or 0) :]
 
@@ -234,7 +243,7 @@ class Counterexample:
         return f"{heading}, showing the last {last}" if last and last < len(self.steps) else heading
 
 
-def _lines(head: str, told: Told, width: int, details: int) -> list[str]:
+def _lines(head: str, told: FormattedStep, width: int, details: int) -> list[str]:
     """Format a step on one line if it fits; otherwise wrap its results onto up to `details` more lines."""
     joined = "; ".join(told.details)
     if len(head) <= width + 7 and len(joined) + width <= LINE_MAX:
@@ -247,3 +256,7 @@ def _lines(head: str, told: Told, width: int, details: int) -> list[str]:
             max_lines=details, placeholder=" …",
         ),
     ]  # fmt: skip
+
+
+# Released names.
+Told = FormattedStep

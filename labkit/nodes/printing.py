@@ -12,10 +12,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from labkit.nodes.counterexample import Step
+from labkit.nodes.formatting import cut
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
-from labkit.nodes.telling import cut
 
 STEP_LINES_MAX, SAMPLE_STEPS_MAX, LINE_MAX = 5, 20, 200
 

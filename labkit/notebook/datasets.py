@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from labkit.notebook.lab import CourseError, course_root
+from labkit.notebook.course.lab import CourseError, course_root
 
 
 def dataset(name: str) -> Any:

@@ -8,10 +8,10 @@ from typing import Any
 
 from labkit.cluster import Cluster
 from labkit.figures import spacetime
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.system import System
-from labkit.notebook.check import check_bundle
-from labkit.notebook.lab import load_lab
+from labkit.notebook.checking.check import check_bundle
+from labkit.notebook.course.lab import load_lab
 from labkit.runs.network import Link
 
 

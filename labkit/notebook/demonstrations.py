@@ -14,8 +14,8 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.nodes.program import Unwritten
 from labkit.nodes.trace import Trace
-from labkit.notebook.lab import CourseError, load_lab
-from labkit.notebook.predictions import NotAnOption, reveal
+from labkit.notebook.course.lab import CourseError, load_lab
+from labkit.notebook.study.predictions import NotAnOption, reveal
 
 Outcome = tuple[str, str]
 """A demonstration's result: the key of the matching multiple-choice option, and a sentence of evidence."""

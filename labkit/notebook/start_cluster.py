@@ -14,12 +14,12 @@ from pathlib import Path
 from typing import Any
 
 from labkit.cluster.waiting import waiting
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.node import Client, Node
 from labkit.nodes.system import System
-from labkit.notebook.exercise import current_bundle
-from labkit.notebook.lab import CourseError, course_root, load_lab
-from labkit.notebook.project import ProjectError
+from labkit.notebook.course.lab import CourseError, course_root, load_lab
+from labkit.notebook.program.exercise import current_bundle
+from labkit.notebook.program.project import ProjectError
 from labkit.runs.network import Link, Network
 
 

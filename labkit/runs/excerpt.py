@@ -15,12 +15,12 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, islice, zip_longest
 
+from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.history import Operation
-from labkit.nodes.story import SHOWN
 from labkit.nodes.trace import ENDS
 from labkit.runs.scripted import FAULTS, MESSAGE_FAULTS, Injected, ScriptedSimulation
+from labkit.runs.step_recorder import RunStep
 from labkit.runs.subjects import NOTHING, Subjects
-from labkit.runs.watched import RunStep
 
 NODES_MAX = 7
 """The maximum number of nodes in an excerpt. A space-time diagram with more nodes is unreadable."""

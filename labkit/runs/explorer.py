@@ -26,7 +26,7 @@ from labkit.nodes.trace import HANDLERS, Trace
 from labkit.runs.duplicates import Duplicates
 from labkit.runs.network import Stream
 from labkit.runs.runtime import Derive, Runtime
-from labkit.runs.times import Pace
+from labkit.runs.timing_feasibility import Pace
 from labkit.runs.world import Option, World
 
 COPY_RATE, RESTART_RATE, CUT_RATE, CUT_EFFECTS_MAX = 0.1, 0.07, 0.1, 4

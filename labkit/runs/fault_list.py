@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 from itertools import islice
 
-from labkit.nodes.telling import brief, cut
+from labkit.nodes.formatting import brief, cut
 from labkit.runs.excerpt import Excerpt
 from labkit.runs.fault_names import fault_counts
 from labkit.runs.interception import INTERCEPTION, LIFTED

@@ -12,11 +12,11 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from labkit.nodes import stops
-from labkit.nodes.cell_loading import refuse_while_loading
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
 from labkit.nodes.garbage_collection import without_collection as without_collection  # a public re-export
 from labkit.nodes.handle import Handle
 from labkit.nodes.history import History
+from labkit.nodes.loading_guard import refuse_while_loading
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect, Node
 from labkit.nodes.program import LocalProgram, Program

@@ -15,16 +15,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from labkit.nodes.counterexample import Counterexample, Step, Told
+from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
 from labkit.nodes.facts import STORM, Violation
+from labkit.nodes.formatting import changes, sendings
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import Handle, origin
 from labkit.nodes.node import NO_TIME
 from labkit.nodes.printing import bounded
-from labkit.nodes.telling import changes, sendings
 from labkit.runs.duplicates import duplicates_of
 from labkit.runs.explorer import Experiment
-from labkit.runs.times import fits
+from labkit.runs.timing_feasibility import fits
 from labkit.runs.world import World
 
 REPLAYS_MAX = 3_000
@@ -214,7 +214,9 @@ def _past(before: list[list[int]], place: int) -> set[int]:
     return past
 
 
-def retell(experiment: Experiment, schedule: Sequence[Step]) -> tuple[list[Told], Violation | None]:
+def replay_steps(
+    experiment: Experiment, schedule: Sequence[Step]
+) -> tuple[list[FormattedStep], Violation | None]:
     """Replay `schedule`, and annotate each step with its state changes, messages and output."""
     world = experiment.world()
     told = []
@@ -243,9 +245,12 @@ def counterexample(
     short = shrink(experiment, schedule, violation.rule, origin(violation.what))
     if short is None:
         is_storm = violation.rule == STORM  # a message storm never ends, so show how it starts
-        told, again = [Told(step) for step in (schedule[:TAIL] if is_storm else schedule[-TAIL:])], None
+        told, again = (
+            [FormattedStep(step) for step in (schedule[:TAIL] if is_storm else schedule[-TAIL:])],
+            None,
+        )
     else:
-        told, again = retell(experiment, short)
+        told, again = replay_steps(experiment, short)
     return Counterexample(
         check=check,
         rule=violation.rule,
@@ -260,7 +265,7 @@ def counterexample(
     )
 
 
-def _told(world: World, step: Step, before: dict[str, object], mark: int, handle: Handle) -> Told:
+def _told(world: World, step: Step, before: dict[str, object], mark: int, handle: Handle) -> FormattedStep:
     events = [world.trace[index] for index in range(mark, len(world.trace))]
     sent = sendings((e.peer or "", e.data) for e in events if e.kind == "send")
     notes = [str(e).strip() for e in events if e.kind in ("ok", "fail", "info", "fact", "error")]
@@ -268,4 +273,8 @@ def _told(world: World, step: Step, before: dict[str, object], mark: int, handle
     if step.node in world.system.client_ids:  # hide a client's counters and cleared fields
         news = tuple(change for change in news if not change[2].isdigit() and change[2] != "None")
     printed = bounded(e.data for e in events if e.kind == "print")
-    return Told(step, news, sent, "; ".join(notes), printed=printed)
+    return FormattedStep(step, news, sent, "; ".join(notes), printed=printed)
+
+
+# Released names.
+retell = replay_steps

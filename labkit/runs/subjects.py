@@ -11,10 +11,10 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from labkit.nodes.counterexample_summary import names_in, naming
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import is_message
-from labkit.nodes.story import names_in, naming
 from labkit.runs.runtime import Runtime
 
 NOTHING: frozenset[Any] = frozenset()

@@ -10,22 +10,22 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from labkit.nodes.counterexample import Step, Told
+from labkit.nodes.counterexample import FormattedStep, Step
+from labkit.nodes.formatting import as_map, brief, changes, cut, sendings
 from labkit.nodes.handle import view
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 from labkit.nodes.printing import printed_by
-from labkit.nodes.telling import as_map, brief, changes, cut, sendings
 from labkit.nodes.trace import Event
 from labkit.runs.excerpt import Excerpt
 from labkit.runs.fault_list import milliseconds
 from labkit.runs.scripted import ScriptedSimulation
-from labkit.runs.watched import RunStep, State
+from labkit.runs.step_recorder import RunStep, State
 
 SENDS_SHOWN, NODES_SHOWN, STATE_MAX = 2, 3, 150
 
 
-def told_step(step: RunStep, excerpt: Excerpt) -> Told:
+def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
     """Describe one step for the report: its state changes, its effects, and the faults that hit it."""
     event = step.event
     gone = [(brief(value), "", f"is gone from {step.node}") for value in excerpt.dropped_by(step)]
@@ -35,7 +35,7 @@ def told_step(step: RunStep, excerpt: Excerpt) -> Told:
     holders = excerpt.subjects.held_in(step.before) | excerpt.subjects.held_in(step.after)
     news = tuple(sorted(news, key=lambda change: change[0].partition("[")[0] not in holders))
     data = () if event.kind == "start" and not step.is_restart else event.data
-    return Told(
+    return FormattedStep(
         Step(event.kind, step.node, event.peer, data, step.cut),
         (*gone, *news),
         tuple(_results(step)),

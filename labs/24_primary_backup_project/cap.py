@@ -9,9 +9,9 @@ from failover import can_start
 from given import ImpatientClient, ViewService, roles
 
 from labkit import load_lab, load_project
-from labkit.nodes.bundle import loading
+from labkit.loading.bundle import loading
 from labkit.notebook.demonstrations import lab_package
-from labkit.notebook.exercise import current_bundle
+from labkit.notebook.program.exercise import current_bundle
 
 
 def store_explorer(on: str = "simulator") -> Any:

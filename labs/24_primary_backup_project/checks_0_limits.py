@@ -13,7 +13,7 @@ from checks_0_driver import RECOVERY_MS, WRITERS, Driver, system_of
 from given import VIEW_SERVICE, Ping
 
 from labkit import Operation, Simulation, expect
-from labkit.judging.verdict import Broken
+from labkit.judging.verdict import CheckViolation
 from labkit.nodes.program import Program
 
 BUSY_CLIENTS = WRITERS[:3]
@@ -170,7 +170,7 @@ def scorecard(program: Program, seed: int = 0) -> list[dict[str, str | float | N
     """
     figures: Figures = {}
     for measure in busy_figures, idle_figures, memory_figures, failover_figures:
-        with closing(Simulation(program, system_of(2), seed=seed)) as run, suppress(Broken):
+        with closing(Simulation(program, system_of(2), seed=seed)) as run, suppress(CheckViolation):
             driver = Driver(run, milestone=4)
             driver.recover()
             measured = measure(driver)

@@ -14,10 +14,10 @@ from given import VIEW_SERVICE, StoreClient, StoreModel, View, roles
 
 from labkit import Cluster, Node, check_linearizable, simulate, start_cluster
 from labkit.cluster import Recording, load_recording
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.message import classes_of
 from labkit.nodes.trace import Trace
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 RECORDING = Path(__file__).with_name("recorded") / "failover.json"
 CLIENTS = ("c1", "c2", "c3")

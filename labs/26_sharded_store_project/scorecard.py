@@ -20,7 +20,7 @@ from given import Aborted, StoreClient, is_log_message
 
 from labkit import Link, Simulation
 from labkit.figures.charts import instead, sweep
-from labkit.judging.verdict import Broken
+from labkit.judging.verdict import CheckViolation
 from labkit.judging.watchdog import watched
 from labkit.nodes.instrumentation import elapsed_ms, reference_figures, scorecard_table
 from labkit.nodes.program import LocalProgram
@@ -82,7 +82,7 @@ def _measure(
             with watched():
                 for row, figure in part(Driver(run, Monitor(run))):
                     card.yours[row] = round(figure, 1)
-        except Broken as failure:
+        except CheckViolation as failure:
             card.problems.append((run.violation.what if run.violation else str(failure)).splitlines()[0])
     card.reference = reference_figures(STORED / f"{name}.json", card.yours)
     return card

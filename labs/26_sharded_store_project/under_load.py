@@ -18,7 +18,7 @@ from traces import configurations, in_transit, installed, is_report, latest_lead
 from labkit import Link, Simulation, System, check_isolation, start_cluster
 from labkit.cluster.recording import Recording, load_recording
 from labkit.judging.watchdog import watched
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.trace import ENDS, Trace
 

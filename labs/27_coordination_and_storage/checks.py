@@ -7,7 +7,7 @@ from typing import Any
 
 from given_a_api import ZOOKEEPER, SessionExpired, WatchEvent, ZkPacket
 
-from labkit import Operation, by_hand, expect
+from labkit import Operation, expect, node_harness
 from labkit.nodes.program import Program
 
 RECIPES = "Hunt et al., ZooKeeper (2010), sections 2.2 to 2.4"
@@ -30,9 +30,9 @@ class Schedule:
     """ZooKeeper and its clients. A subclass checks each result in `returned`."""
 
     def __init__(self, program: Program, role: str, ids: tuple[str, ...]) -> None:
-        self.server = by_hand(program, "ZooKeeper", ZOOKEEPER, clients=ids)
+        self.server = node_harness(program, "ZooKeeper", ZOOKEEPER, clients=ids)
         self.clients = {
-            id: by_hand(program, role, id, peers=(ZOOKEEPER,), clients=[c for c in ids if c != id])
+            id: node_harness(program, role, id, peers=(ZOOKEEPER,), clients=[c for c in ids if c != id])
             for id in ids
         }
         self.calls: dict[str, Operation] = {}

@@ -10,7 +10,7 @@ from typing import Any
 from checks import DELIVERED, LOSSES, POSITIONS_MAX, RANDOM_FATES, RECIPES, REPLY_LOST, REQUEST_LOST, Schedule
 from given_a_api import COUNTER_PATHS, ZOOKEEPER, GetData, SetData
 
-from labkit import Operation, checks, dice
+from labkit import Operation, checks, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -65,7 +65,7 @@ class Counters(Schedule):
 
 
 def random_increments(program: Program, runs: int) -> None:
-    draw = dice()
+    draw = seeded_random()
     for number in range(trial().count(runs)):
         ids = ("c1", "c11", "c2", "c3")[: draw.randint(2, 4)]
         run = Counters(program, ids)

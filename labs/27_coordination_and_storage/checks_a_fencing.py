@@ -8,7 +8,7 @@ from typing import Any
 
 from given_a_files import FILE_STORE, FencedRead, FencedReply, FencedWrite
 
-from labkit import by_hand, checks, expect, questions
+from labkit import checks, expect, model_based_test, node_harness
 from labkit.nodes.program import Program
 
 SEQUENCERS = "Burrows, The Chubby lock service (2006), section 2.4"
@@ -21,7 +21,7 @@ class Files:
     """A storage server, and a model of its files. Each token belongs to one of three workers."""
 
     def __init__(self, program: Program) -> None:
-        self.node = by_hand(program, "FencedStore", FILE_STORE, clients=WORKERS)
+        self.node = node_harness(program, "FencedStore", FILE_STORE, clients=WORKERS)
         self.highest: dict[str, int] = {}
         self.lines: dict[str, tuple[str, ...]] = {}
         self.numbers: dict[tuple[str, int], int] = {}
@@ -194,4 +194,4 @@ def store_fences_across_crashes(program: Program) -> None:
 
 @checks("27.3", "the store is correct for random requests and restarts", points=1, source=SEQUENCERS)
 def store_fences_random_requests(program: Program) -> None:
-    questions(program, RandomFiles, nodes=8, longest=80)
+    model_based_test(program, RandomFiles, nodes=8, longest=80)

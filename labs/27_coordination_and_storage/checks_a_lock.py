@@ -8,7 +8,7 @@ from typing import Any
 from checks import DELIVERED, LOSSES, POSITIONS_MAX, RANDOM_FATES, RECIPES, REPLY_LOST, REQUEST_LOST, Schedule
 from given_a_api import LOCK_PATHS
 
-from labkit import Operation, checks, dice
+from labkit import Operation, checks, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -73,7 +73,7 @@ class Locks(Schedule):
             if call.key not in self.holders and not self.crashed_sessions:
                 paths = [path for path, _ in self.server.observe()["znodes"]]
                 left = ", ".join(path for path in paths if path.startswith(f"{call.key}/")) or "none"
-                # Quoting the path keeps the last release in the counterexample (see labkit.nodes.story).
+                # Quoting the path keeps the last release in the summary of the counterexample.
                 self.require(
                     False, f"{id} waits forever for {call.key!r}, which nobody holds; znodes: {left}"
                 )
@@ -106,7 +106,7 @@ class Locks(Schedule):
 
 
 def random_locking(program: Program, runs: int) -> None:
-    draw = dice()
+    draw = seeded_random()
     for number in range(trial().count(runs)):
         run = Locks(program, draw.randint(2, 5))
         for id in draw.choices(list(run.clients), k=120):

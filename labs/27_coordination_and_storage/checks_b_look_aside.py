@@ -17,7 +17,7 @@ from given_b_look_aside import (
     CacheWait,
 )
 
-from labkit import by_hand, checks, expect, questions
+from labkit import checks, expect, model_based_test, node_harness
 from labkit.nodes.program import Program
 
 MEMCACHE_LEASES = "Nishtala et al. 2013, section 3.2.1"
@@ -39,7 +39,7 @@ class CacheTest:
     """Acts as the clients of one cache server, and checks every response against the requirements."""
 
     def __init__(self, program: Program) -> None:
-        self.node = by_hand(program, "Memcache", CACHE_SERVER, clients=("c1", "c2", "c3"))
+        self.node = node_harness(program, "Memcache", CACHE_SERVER, clients=("c1", "c2", "c3"))
         self.fills: list[Fill] = []
         self.cached: set[str] = set()
         self.ids = {"c1": 0, "c2": 0, "c3": 0}
@@ -239,4 +239,4 @@ def cache_stops_thundering_herds(program: Program) -> None:
 
 @checks("27.4", "the requirements hold for random requests", points=1, source=MEMCACHE_LEASES)
 def cache_handles_random_requests(program: Program) -> None:
-    questions(program, RandomCacheRequests, nodes=30, longest=50)
+    model_based_test(program, RandomCacheRequests, nodes=30, longest=50)

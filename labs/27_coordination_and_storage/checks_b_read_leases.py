@@ -9,7 +9,7 @@ from checks_b_lease_model import expired_holder, many_leases, random_operations
 from given_b_database import DATABASE, DbRead
 from given_b_read_leases import Invalidate, InvalidateAck, LeasedValue
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 READ_LEASES = "Gray & Cheriton 1989"
@@ -339,4 +339,4 @@ def read_leases_survive_restarts(program: Program) -> None:
     for terms in (0.8, 0.808, 0.816):
         run_case(program, write_near_expiry, terms, True, term_ms=1_000, fast=DATABASE)
     run_case(program, expired_holder, True)
-    run_case(program, random_operations, dice().getrandbits(32))
+    run_case(program, random_operations, seeded_random().getrandbits(32))

@@ -7,7 +7,7 @@ from checks_b_lease_driver import LINEARIZABLE, MAX_DRIFT_PPM, READERS
 from given_b_database import DATABASE
 from given_b_look_aside import CACHE_SERVER
 
-from labkit import Link, Simulation, System, Violation, checks, dice, expect, scenarios
+from labkit import Link, Simulation, System, Violation, checks, expect, scenarios, seeded_random
 from labkit.nodes.program import Program
 from labkit.runs.network import Stream
 from labkit.runs.runtime import Runtime
@@ -25,7 +25,7 @@ def no_stale_reads(run: Runtime) -> Violation | None:
 
 def random_system(servers: dict[str, str], client: str) -> System:
     """Return a system with two readers, a client that also writes, and one that mostly writes."""
-    random = dice("workload")
+    random = seeded_random("workload")
     workload = {
         id: [
             ("put", key, 100 * number + index) if random.random() < writes else ("get", key)

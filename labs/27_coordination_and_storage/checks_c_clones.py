@@ -8,7 +8,7 @@ from itertools import permutations, product
 from given_c_api import GFS_MASTER, Clone
 from given_c_probes import CallPlanClones
 
-from labkit import by_hand, checks, dice, expect
+from labkit import checks, expect, node_harness, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -20,7 +20,7 @@ class CloneTest:
     """Asks one master for plans."""
 
     def __init__(self, program: Program) -> None:
-        self.node = by_hand(program, "ClonePlanProbe", GFS_MASTER, peers=("check",))
+        self.node = node_harness(program, "ClonePlanProbe", GFS_MASTER, peers=("check",))
 
     def plan(self, layout: str, chunks: str, goal: int = 3, limit: int = 4) -> None:
         """Check one plan. A digit is a server; a word is a rack in `layout`, and a chunk in `chunks`."""
@@ -72,7 +72,7 @@ def clone_problem(clone: Clone, holders: list[str], racks: dict[str, str], goal:
 
 
 def try_random_plans(program: Program, count: int) -> None:
-    random, test = dice(), CloneTest(program)
+    random, test = seeded_random(), CloneTest(program)
     for _ in range(trial().count(count)):
         live = random.sample("123456789", random.randint(4, 9))
         for index in random.sample(range(1, len(live)), random.randint(0, 3)):  # racks of uneven sizes

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from labkit.judging.by_hand import ByHand
+from labkit.judging.node_harness import NodeHarness
 
 
-def deliver(node: ByHand, source: str, message: Any, crash_after: int = 0) -> list[tuple[str, Any]]:
+def deliver(node: NodeHarness, source: str, message: Any, crash_after: int = 0) -> list[tuple[str, Any]]:
     """Deliver a message, and return the (receiver, message) pairs that the node sends.
 
     With `crash_after`, the node restarts, and loses whatever it did after sending that many messages.

@@ -21,7 +21,7 @@ from given_c_api import (
     write_at,
 )
 
-from labkit import by_hand, expect
+from labkit import expect, node_harness
 from labkit.nodes.program import Program
 
 PRIMARY, OTHERS = "cs1", ("cs2", "cs3", "cs4")
@@ -50,7 +50,7 @@ class AppendTest:
     def __init__(self, program: Program, secondaries: int = 2, used: int = 0) -> None:
         self.initial = b"." * used
         disk = {"replicas": tuple((one, ChunkReplica(1, self.initial)) for one in (CHUNK, OTHER))}
-        self.node = by_hand(
+        self.node = node_harness(
             program, "Chunkserver", PRIMARY, peers=(GFS_MASTER, *OTHERS), clients=("c1", "c2"), storage=disk
         )
         self.data = {(server, one): self.initial for server in OTHERS for one in (CHUNK, OTHER)}

@@ -15,7 +15,7 @@ from given_c_api import (
     WriteChunk,
 )
 
-from labkit import checks, dice, expect
+from labkit import checks, expect, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -23,7 +23,7 @@ SOURCE = "Ghemawat et al. 2003, sections 3.1 and 3.3"
 
 
 def try_random_appends(program: Program, count: int) -> None:
-    random = dice()
+    random = seeded_random()
     for _ in range(trial().count(count)):
         test = AppendTest(program, random.randint(0, 3), random.randint(0, 45)).lease().lease(OTHER)
         for _ in range(25):

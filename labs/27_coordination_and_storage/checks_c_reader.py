@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from given_c_api import RECORD_HEADER_SIZE, RECORD_MAGIC, encode_record, write_at
 
-from labkit import checks, dice, expect
+from labkit import checks, expect, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -24,7 +24,7 @@ def expect_payloads(program: Program, case: str, chunks: Sequence[bytes], *wante
 
 
 def try_random_files(program: Program, count: int) -> None:
-    random = dice()
+    random = seeded_random()
     for _ in range(trial().count(count)):
         payloads = {
             one: bytes(random.choices(b"ab\0\xfe", k=random.randint(0, 5))) + b"z"

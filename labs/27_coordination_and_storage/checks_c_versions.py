@@ -10,7 +10,7 @@ from checks_c_crashes import deliver
 from given_c_api import GFS_MASTER, SetVersion, VersionRecorded
 from given_c_probes import CalledGrantLease, CallIsCurrent, CallPrepareLease
 
-from labkit import by_hand, checks, dice, expect
+from labkit import checks, expect, node_harness, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -35,7 +35,7 @@ class VersionTest:
 
     def __init__(self, program: Program, replicas: int = 3) -> None:
         servers = SERVERS[:replicas]
-        self.node = by_hand(program, "ChunkVersionProbe", GFS_MASTER, peers=(*servers, "check"))
+        self.node = node_harness(program, "ChunkVersionProbe", GFS_MASTER, peers=(*servers, "check"))
         self.chunks = {one: ChunkModel(dict.fromkeys(servers, 0), servers) for one in (CHUNK, OTHER)}
         self.requests: list[tuple[str, SetVersion]] = []
         self.replies: list[tuple[str, VersionRecorded]] = []
@@ -143,7 +143,7 @@ def try_attempt_pairs(program: Program) -> None:
 
 
 def try_random_versions(program: Program, count: int) -> None:
-    random = dice()
+    random = seeded_random()
     for _ in range(trial().count(count)):
         test = VersionTest(program, random.randint(2, 4))
         for _ in range(25):

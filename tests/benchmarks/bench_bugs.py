@@ -17,7 +17,7 @@ sys.path[:0] = [str(ROOT.parent), str(ROOT)]
 
 from bugs.bank import PROTOCOLS, Protocol  # noqa: E402
 
-from labkit.judging.portfolio import scenarios, walks  # noqa: E402
+from labkit.judging.randomized_testing import scenarios, walks  # noqa: E402
 from labkit.judging.verdict import Check, expect, run_check  # noqa: E402
 from labkit.runs.explorer import Experiment  # noqa: E402
 from labkit.runs.nemesis import on_leaders, swarm  # noqa: E402

@@ -19,7 +19,7 @@ from grading.authoring.stored import wrong_answers
 from grading.content.course import open_lab
 from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import Check, Verdict, run_check
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram
 
 TARGET_S = 5

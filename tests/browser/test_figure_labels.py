@@ -14,9 +14,9 @@ from playwright.sync_api import Page
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import Register
 from labkit.figures import Figure, history_figure, spacetime
-from labkit.nodes.counterexample import Counterexample, Step, Told
+from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.formatting import sendings
 from labkit.nodes.history import History
-from labkit.nodes.telling import sendings
 from labkit.nodes.trace import Trace
 from tests.browser.elections import Done, Put, cluster
 from tests.browser.harness import chromium
@@ -94,9 +94,13 @@ def counterexample() -> Counterexample:
     for number in (1, 2):
         request, reply, old, new = Put(number, "tea"), Done(number), str(number - 1), str(number)
         steps += [
-            Told(Step("timer", "n2", None, "retry"), (("tries", old, new),), sendings([("n1", request)])),
-            Told(Step("deliver", "n1", "n2", request), (("orders", old, new),), sendings([("n2", reply)])),
-            Told(Step("deliver", "n2", "n1", reply), (("done", old, new),)),
+            FormattedStep(
+                Step("timer", "n2", None, "retry"), (("tries", old, new),), sendings([("n1", request)])
+            ),
+            FormattedStep(
+                Step("deliver", "n1", "n2", request), (("orders", old, new),), sendings([("n2", reply)])
+            ),
+            FormattedStep(Step("deliver", "n2", "n1", reply), (("done", old, new),)),
         ]
     return Counterexample("1.A", "once", "twice", tuple(steps), 40, "7", {})
 

@@ -9,8 +9,8 @@ import pytest
 from playwright.sync_api import Page
 
 from labkit.figures.listing import Listing
-from labkit.notebook.check import check_bundle
-from labkit.notebook.help import hint
+from labkit.notebook.checking.check import check_bundle
+from labkit.notebook.study.help import hint
 from tests.browser.harness import chromium
 from tests.museum import COUNT, REPLY, make_lab, program
 

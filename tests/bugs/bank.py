@@ -25,7 +25,7 @@ from bugs.rules import (
     voters_know,
     within,
 )
-from labkit.judging.portfolio import Liveness, Small
+from labkit.judging.randomized_testing import Liveness, Small
 from labkit.nodes.system import System
 from labkit.runs.explorer import Walk
 from labkit.runs.search import Bounds, Stage

@@ -13,9 +13,9 @@ import pytest
 
 from grading.untrusted.channel import Template, Zygote
 from grading.untrusted.programs import TrustedProgram, remote_program
-from labkit.judging.portfolio import scenarios, walks
+from labkit.judging.randomized_testing import scenarios, walks
 from labkit.judging.verdict import Check, run_check
-from labkit.nodes.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.handle import view
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.program import Program

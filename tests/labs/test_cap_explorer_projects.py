@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from labkit.cluster import ClusterError
-from labkit.nodes.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.demonstrations import lab_package
 from tests.cap_explorer import load
 from tests.tiny import copy_course

@@ -10,7 +10,7 @@ import pytest
 
 from grading.content.course import open_lab
 from grading.untrusted.judge import judging
-from labkit.nodes.bundle import Section
+from labkit.loading.bundle import Section
 from tests.cap_explorer import LAB
 
 pytestmark = pytest.mark.lab("07")

@@ -5,10 +5,10 @@ import re
 import pytest
 
 from grading.authoring.course_map import course_map, hours
-from labkit.notebook.answers import earlier_labs
-from labkit.notebook.cells import read_notebook
-from labkit.notebook.lab import CourseError, load_lab
-from labkit.notebook.prerequisites import ancestors, read_listing
+from labkit.notebook.course.cells import read_notebook
+from labkit.notebook.course.lab import CourseError, load_lab
+from labkit.notebook.course.prerequisites import ancestors, read_listing
+from labkit.notebook.program.answers import earlier_labs
 from tests.labs.test_routes import PAGE, ROOT, description
 
 FOLDERS = {path.name[:2]: path for path in sorted(ROOT.glob("labs/[0-9][0-9]_*"))}

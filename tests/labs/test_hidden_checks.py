@@ -10,7 +10,7 @@ from statistics import fmean, median
 import pytest
 
 from grading.content.course import open_lab
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.judging.verdict import run_check
 
 
@@ -36,7 +36,9 @@ def verdict_of(lab, name, program, seed="a secret"):
 @pytest.mark.parametrize("fixed_seed", [True, False])
 def test_only_a_fixed_seed_gives_the_grader_the_notebooks_inputs(fixed_seed):
     draws = []
-    check = checks("1.1", "draws", fixed_seed=fixed_seed)(lambda _program: draws.append(dice().random()))
+    check = checks("1.1", "draws", fixed_seed=fixed_seed)(
+        lambda _program: draws.append(seeded_random().random())
+    )
     verdicts = [run_check(check, Stub(None), seed=seed) for seed in ("public", "a secret")]
     assert (draws[0] == draws[1]) == fixed_seed
     assert [verdict.drawn for verdict in verdicts] == [not fixed_seed] * 2

@@ -16,9 +16,9 @@ import pytest
 from grading.authoring.execute import UNWANTED, execute
 from grading.content.course import ROOT, open_lab
 from labkit import Link, Simulation, System
-from labkit.nodes.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.program import LocalProgram
-from labkit.notebook.check import check_bundle
+from labkit.notebook.checking.check import check_bundle
 from tests.released_data import RELEASED, unpack
 
 LAB = open_lab("07")

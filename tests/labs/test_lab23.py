@@ -12,10 +12,10 @@ import pytest
 from grading.authoring.answers import read_answers
 from grading.authoring.attempt import try_answers
 from grading.content.course import open_lab
+from labkit.loading.bundle import Section
 from labkit.nodes import stops
-from labkit.nodes.bundle import Section
+from labkit.notebook.course.lab import load_modules
 from labkit.notebook.datasets import one_way_ms
-from labkit.notebook.lab import load_modules
 
 LAB = open_lab("23")
 EXERCISES = [f"23.{number}" for number in range(1, 8)]

@@ -4,8 +4,8 @@ import random
 
 import pytest
 
-from labkit import by_hand, load_lab
-from labkit.nodes.bundle import Bundle
+from labkit import load_lab, node_harness
+from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram
 
 LOADED = Bundle(load_lab("24").given_source).load()
@@ -17,7 +17,7 @@ class Service:
     """A view service under test. Views are written as (number, "n1#1", "n2#1")."""
 
     def __init__(self):
-        self.node = by_hand(
+        self.node = node_harness(
             LocalProgram(LOADED.namespace), "ViewService", "vs", peers=SERVERS, clients=["c1"]
         )
 

@@ -7,7 +7,7 @@ import pytest
 
 from grading.content.course import ROOT
 from labkit import Link, Simulation, System, load_lab
-from labkit.nodes.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.message import plain
 from labkit.nodes.program import LocalProgram
 

@@ -14,7 +14,7 @@ from grading.authoring.programs import is_project
 from grading.authoring.soak import matrix, witnesses
 from grading.content.course import all_labs, open_lab
 from grading.untrusted.judge import judging
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 
 ROOT = Path(__file__).resolve().parents[2]
 LABS = all_labs(ROOT)

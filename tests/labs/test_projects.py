@@ -28,7 +28,7 @@ from grading.authoring.programs import (
 from grading.authoring.soak import witnesses
 from grading.content.course import ROOT, all_labs
 from labkit.judging.verdict import Verdict
-from labkit.notebook.report import Report
+from labkit.notebook.display.report import Report
 from tests.counter_project import GOALS, CounterProject
 
 PROJECTS = [id for id in all_labs() if is_project(open_unbuilt(id))]

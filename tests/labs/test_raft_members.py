@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from grading.content.course import open_lab
-from labkit import by_hand
+from labkit import node_harness
 from labkit.nodes.program import LocalProgram
 
 pytestmark = pytest.mark.lab("09")
@@ -23,7 +23,7 @@ def lab():
 def vote_for(lab, candidate, *log):
     """What n3, which has this log, answers to `candidate` with a longer log; None for no answer."""
     disk = {"current_term": 5, "log": tuple(lab["LogEntry"](term, command) for term, command in log)}
-    node = by_hand(LocalProgram(lab), "MemberRaft", "n3", peers=("n1", "n2", "n4", "s1"), storage=disk)
+    node = node_harness(LocalProgram(lab), "MemberRaft", "n3", peers=("n1", "n2", "n4", "s1"), storage=disk)
     replies = node.deliver(candidate, lab["RequestVote"](6, candidate, 9, 5))
     return replies[0].vote_granted if replies else None
 

@@ -7,7 +7,7 @@ import pytest
 from grading.content.course import open_lab
 from grading.untrusted.programs import TrustedProgram
 from labkit.judging.verdict import Check, run_check
-from labkit.nodes.bundle import Section
+from labkit.loading.bundle import Section
 from labkit.nodes.facts import FactBook
 from labkit.nodes.trace import Event
 from labkit.runs.explorer import Experiment, Walk, random_walk

@@ -6,8 +6,8 @@ import math
 
 import pytest
 
+from labkit.notebook.course.lab import CourseError
 from labkit.notebook.datasets import dataset, one_way_ms
-from labkit.notebook.lab import CourseError
 
 GLASS_KM_A_MS = 200
 

@@ -10,9 +10,9 @@ import pytest
 
 from grading.content.course import CourseLab, open_lab
 from grading.content.source import Part
-from labkit.nodes.bundle import Bundle
-from labkit.notebook.answers import earlier_labs
-from labkit.notebook.check import check_bundle
+from labkit.loading.bundle import Bundle
+from labkit.notebook.checking.check import check_bundle
+from labkit.notebook.program.answers import earlier_labs
 from tests.course_files import NOTEBOOKS
 
 ROOT = Path(__file__).resolve().parents[2]

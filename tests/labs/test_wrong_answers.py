@@ -23,11 +23,11 @@ from grading.untrusted.judge import LabJudge
 from grading.untrusted.programs import TrustedProgram
 from labkit.figures import spacetime
 from labkit.judging.verdict import Trial, run_check, run_trial
-from labkit.nodes.bundle import Section
+from labkit.loading.bundle import Section
+from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.program import LocalProgram
-from labkit.nodes.story import SHOWN
-from labkit.notebook.cells import Cell
-from labkit.notebook.report import Report
+from labkit.notebook.course.cells import Cell
+from labkit.notebook.display.report import Report
 
 LINES_MAX, HEIGHT_MAX = 60, 480
 lab_of = cache(open_lab)

@@ -23,14 +23,25 @@ KIT = ROOT / "labkit"
 
 ROOMS = {
     "nodes": (),
+    "loading": ("nodes",),
     "runs": ("nodes",),
     "consistency": ("nodes",),
     "figures": ("nodes",),
-    "cluster": ("runs", "nodes"),
-    "judging": ("cluster", "consistency", "runs", "nodes"),
-    "debugger": ("figures", "runs", "nodes"),
-    "notebook": ("debugger", "judging", "cluster", "consistency", "figures", "runs", "nodes"),
-    "command": ("notebook", "debugger", "judging", "cluster", "consistency", "figures", "runs", "nodes"),
+    "cluster": ("runs", "loading", "nodes"),
+    "judging": ("cluster", "consistency", "runs", "loading", "nodes"),
+    "debugger": ("figures", "runs", "loading", "nodes"),
+    "notebook": ("debugger", "judging", "cluster", "consistency", "figures", "runs", "loading", "nodes"),
+    "command": (
+        "notebook",
+        "debugger",
+        "judging",
+        "cluster",
+        "consistency",
+        "figures",
+        "runs",
+        "loading",
+        "nodes",
+    ),
 }
 """Each room, and those that it imports from.  The package's own face stands above all."""
 
@@ -159,7 +170,7 @@ def _allowed(module: str) -> tuple[set[str], set[str]]:
 def test_every_folder_is_a_room_and_every_module_is_in_one() -> None:
     folders = {path.name for path in KIT.iterdir() if path.is_dir() and path.name != "__pycache__"}
     assert folders == ROOMS.keys()
-    assert {name for name in MODULES if not room_of(name)} == {"", "__main__"}
+    assert {name for name in MODULES if not room_of(name)} == {"", "__main__", "released_paths"}
 
 
 @pytest.mark.parametrize("module", [module for module in MODULES if room_of(module)])

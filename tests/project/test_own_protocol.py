@@ -10,7 +10,18 @@ from pathlib import Path
 
 import pytest
 
-from labkit import Bounds, Node, Stage, System, all_orders, by_hand, questions, scenarios, verify, walks
+from labkit import (
+    Bounds,
+    Node,
+    Stage,
+    System,
+    model_based_test,
+    model_check,
+    node_harness,
+    scenarios,
+    verify,
+    walks,
+)
 
 PAGE = (Path(__file__).resolve().parents[2] / "docs" / "own_protocol.md").read_text(encoding="utf-8")
 FILES = dict(re.findall(r"(?s)Save this as `(\w+\.py)`[^\n]*\n\n```python\n(.*?)```", PAGE))
@@ -82,12 +93,14 @@ def test_verify_fails_a_check_that_explores_nothing():
         verify(lambda program: None, Ticker)
     unreachable = [Stage(lambda nodes: False)]
     with pytest.raises(AssertionError, match="unknown\nmodel checking skipped"):
-        verify(lambda program: all_orders(program, TICKER, Bounds(), "ticks", stages=unreachable), Ticker)
+        verify(lambda program: model_check(program, TICKER, Bounds(), "ticks", stages=unreachable), Ticker)
 
 
 def test_verify_accepts_a_unit_test_and_a_partial_function():
-    assert verify(lambda program: by_hand(program, "Ticker"), Ticker) == ""
-    assert "search complete" in verify(partial(all_orders, system=TICKER, bounds=Bounds(), about="t"), Ticker)
+    assert verify(lambda program: node_harness(program, "Ticker"), Ticker) == ""
+    assert "search complete" in verify(
+        partial(model_check, system=TICKER, bounds=Bounds(), about="t"), Ticker
+    )
 
 
 @pytest.mark.parametrize("error", [AssertionError("mine"), KeyError("mine"), NameError("mine")])
@@ -103,12 +116,12 @@ def test_verify_passes_on_an_exception_from_the_test_itself(error):
 def test_verify_accepts_model_based_testing():
     class Actions:
         def __init__(self, program):
-            self.node = by_hand(program, "Ticker")
+            self.node = node_harness(program, "Ticker")
 
         def restart(self, random):
             self.node.restart()
 
-    assert verify(lambda program: questions(program, Actions), Ticker) == ""
+    assert verify(lambda program: model_based_test(program, Actions), Ticker) == ""
 
 
 def test_a_mistaken_system_is_explained():

@@ -15,8 +15,8 @@ from grading.content.course import all_labs, open_lab
 from grading.content.source import is_mark
 from labkit.command.server import SETTINGS
 from labkit.command.tree import learners_files
-from labkit.notebook import answers
-from labkit.notebook.lab import load_lab
+from labkit.notebook.course.lab import load_lab
+from labkit.notebook.program import answers
 
 ROOT = Path(__file__).resolve().parents[2]
 COURSE = "labkit/course/"

@@ -18,10 +18,10 @@ from grading.authoring.attempt import try_answers
 from grading.content.course import open_lab
 from labkit.__main__ import main
 from labkit.command.update.folder import installed_version, learners_files
-from labkit.nodes.bundle import Section
-from labkit.notebook import answers
-from labkit.notebook.check import check_bundle
-from labkit.notebook.lab import lab_of, load_lab
+from labkit.loading.bundle import Section
+from labkit.notebook.checking.check import check_bundle
+from labkit.notebook.course.lab import lab_of, load_lab
+from labkit.notebook.program import answers
 from tests.released_data import RELEASED, unpack
 from tests.updates import ROOT, cells, run_update, snapshot, source
 

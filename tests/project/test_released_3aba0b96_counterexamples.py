@@ -11,11 +11,12 @@ import os
 import pytest
 
 from grading.content.course import open_lab
-from labkit.nodes.bundle import Section
-from labkit.notebook import answers, failures
-from labkit.notebook.check import check_bundle
-from labkit.notebook.lab import lab_of, load_lab
-from labkit.notebook.project import program_bundle, project_of
+from labkit.loading.bundle import Section
+from labkit.notebook.checking import failures
+from labkit.notebook.checking.check import check_bundle
+from labkit.notebook.course.lab import lab_of, load_lab
+from labkit.notebook.program import answers
+from labkit.notebook.program.project import program_bundle, project_of
 from tests.released_3aba0b96 import PINNED, notebooks
 from tests.released_data import unpack
 from tests.updates import ROOT, cells, source

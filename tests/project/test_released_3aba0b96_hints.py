@@ -11,7 +11,7 @@ import pytest
 
 from grading.__main__ import main as grader
 from labkit import hint
-from labkit.notebook.lab import load_lab
+from labkit.notebook.course.lab import load_lab
 from tests.released_3aba0b96 import PINNED, released_handout, student_folder, update_from_current_handout
 from tests.released_data import unpack
 from tests.updates import ROOT

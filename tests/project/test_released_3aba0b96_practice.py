@@ -9,8 +9,8 @@ from __future__ import annotations
 import pytest
 
 from labkit import practice
-from labkit.notebook.lab import load_lab
-from labkit.notebook.question_format import read_practice
+from labkit.notebook.course.lab import load_lab
+from labkit.notebook.study.question_format import read_practice
 from tests.released_3aba0b96 import student_folder
 
 

@@ -14,9 +14,9 @@ import pytest
 from nbclient import NotebookClient
 
 from labkit.__main__ import main
-from labkit.notebook import answers
-from labkit.notebook.lab import load_lab
-from labkit.notebook.predictions import saved_guess
+from labkit.notebook.course.lab import load_lab
+from labkit.notebook.program import answers
+from labkit.notebook.study.predictions import saved_guess
 from tests.released_3aba0b96 import (
     NEWER,
     PASSED,

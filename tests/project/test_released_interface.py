@@ -14,10 +14,10 @@ from pathlib import Path
 
 import pytest
 
-from labkit.notebook.cells import Definition
-from labkit.notebook.cells import parameters as parameters_of
-from labkit.notebook.lab import load_lab
-from labkit.notebook.project import project_of
+from labkit.notebook.course.cells import Definition
+from labkit.notebook.course.cells import parameters as parameters_of
+from labkit.notebook.course.lab import load_lab
+from labkit.notebook.program.project import project_of
 from tests.released_data import RELEASED, unpack
 from tests.released_interface import PROGRAMS, make_interface, parameters, parser_of, resolve
 

@@ -6,7 +6,7 @@ from checks_a_counter import random_increments
 from checks_a_fencing import RandomFiles
 from checks_a_lock import random_locking
 
-from labkit import checks, questions
+from labkit import checks, model_based_test
 from labkit.nodes.program import Program
 
 
@@ -22,4 +22,4 @@ def lock_in_further_schedules(program: Program) -> None:
 
 @checks("27.3", "the store is correct for further random requests", points=1)
 def store_fences_further_requests(program: Program) -> None:
-    questions(program, RandomFiles, nodes=16, longest=80)
+    model_based_test(program, RandomFiles, nodes=16, longest=80)

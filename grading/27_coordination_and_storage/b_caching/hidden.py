@@ -9,18 +9,18 @@ from checks_b_read_leases import late_acknowledgement, unreachable_holder, write
 from checks_b_system import try_look_aside, try_read_leases
 from given_b_database import DATABASE
 
-from labkit import checks, dice, questions
+from labkit import checks, model_based_test, seeded_random
 from labkit.nodes.program import Program
 
 
 @checks("27.4", "the requirements hold for further random requests", points=3)
 def cache_handles_more_requests(program: Program) -> None:
-    questions(program, RandomCacheRequests, nodes=40, longest=50)
+    model_based_test(program, RandomCacheRequests, nodes=40, longest=50)
 
 
 @checks("27.5", "leases are correct with other timings", points=3)
 def read_leases_with_other_timings(program: Program) -> None:
-    random = dice()
+    random = seeded_random()
     for term_ms in ROLES:
         holder = random.choice(READERS)
         run_case(program, unreachable_holder, holder, random.randrange(50), term_ms=term_ms, ahead=holder)

@@ -16,11 +16,11 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from labkit.cluster.host.life import Birth, Life
+from labkit.cluster.host.incarnation import Birth, Incarnation
 from labkit.cluster.host.machine import machine_name, started
 from labkit.cluster.host.record import monotonic_ns, pack, unpack
 from labkit.cluster.host.wire import Incoming
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.message import NodeId, plain
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
@@ -38,7 +38,7 @@ class Host:
 
     def __init__(self, bind: str = "127.0.0.1") -> None:
         self._bind = bind
-        self._life: Life
+        self._incarnation: Incarnation
         self._classes: Mapping[str, type] = {}
         self._epoch = 0
         self._ahead: dict[int, Change] = {}
@@ -66,8 +66,8 @@ class Host:
             asyncio.get_running_loop().default_exception_handler(found)
             return
         broken.set_exception(error)
-        if hasattr(self, "_life"):
-            self._life.halt()
+        if hasattr(self, "_incarnation"):
+            self._incarnation.halt()
 
     def _hello(self) -> dict[str, Any]:
         pid = os.getpid()
@@ -82,27 +82,29 @@ class Host:
         link = Link(**_named(config["link"]))
         network = Network(f"{birth.seed}/{birth.id}/{birth.number}", link, fifo=system.fifo)
         Path(birth.folder).mkdir(mode=0o700, parents=True, exist_ok=True)
-        self._life, self._classes = Life(program, system, birth, network), program.classes
+        self._incarnation, self._classes = Incarnation(program, system, birth, network), program.classes
         # Collect garbage less often: the objects loaded so far are permanent, and messages form no cycles.
         gc.freeze()
         gc.set_threshold(GC_ALLOCATIONS)
         for change in config["changes"]:
             self._change(self._epoch + 1, change)
-        server = await asyncio.get_running_loop().create_server(lambda: Incoming(self._life), self._bind, 0)
+        server = await asyncio.get_running_loop().create_server(
+            lambda: Incoming(self._incarnation), self._bind, 0
+        )
         address: tuple[str, int] = server.sockets[0].getsockname()[:2]
         return address
 
     def _locate(self, addresses: Mapping[NodeId, tuple[str, int]]) -> None:
         for id, (name, port) in addresses.items():
-            if self._life.knows(id):
-                self._life.locate(id, (name, port))
+            if self._incarnation.knows(id):
+                self._incarnation.locate(id, (name, port))
 
     def _start(self) -> None:
-        self._life.start()
+        self._incarnation.start()
 
     async def _change_links(self, epoch: int, change: Change, at_us: int) -> int:
         """Change the links at `at_us`, and return the time at which the change actually took effect."""
-        clock = self._life.clock
+        clock = self._incarnation.clock
         await asyncio.sleep((at_us - clock.now_us()) / 1e6)
         self._change(epoch, change)
         return clock.now_us()
@@ -115,20 +117,20 @@ class Host:
             method, given, named = self._ahead.pop(self._epoch)
             if method not in CHANGES:
                 raise ValueError(f"unknown link operation {method!r}")
-            getattr(self._life.network, method)(*given, **_named(named))
+            getattr(self._incarnation.network, method)(*given, **_named(named))
 
     def _observe(self) -> bytes:
-        seen = self._life.handle.observe() if self._life.running else {}
+        seen = self._incarnation.handle.observe() if self._incarnation.running else {}
         return pack({name: plain(value, name) for name, value in seen.items()})
 
     def _crash_within(self, effects: int) -> None:
-        self._life.crash_after = effects
+        self._incarnation.crash_after = effects
 
     def _set_clock(self, skew_us: int, drift_ppm: int) -> None:
-        self._life.skew_us, self._life.drift_ppm = skew_us, drift_ppm
+        self._incarnation.skew_us, self._incarnation.drift_ppm = skew_us, drift_ppm
 
     def _invoke(self, call: bytes) -> None:
-        self._life.ask_for(unpack(call, self._classes))
+        self._incarnation.ask_for(unpack(call, self._classes))
 
 
 COMMANDS: dict[str, Any] = {

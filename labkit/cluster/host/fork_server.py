@@ -20,7 +20,7 @@ from contextlib import suppress
 from typing import NoReturn
 
 from labkit.cluster.host import piped
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 
 PRELOAD, FORK = b"p", b"f"
 PID_BYTES = 4

@@ -86,7 +86,7 @@ def log_name(id: str) -> str:
     return f"{name}.log"
 
 
-class LifeLog:
+class IncarnationLog:
     """One incarnation's handle on the node's log. Rows are buffered in memory until ``write``."""
 
     def __init__(self, path: Path) -> None:

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from labkit.notebook.cells import read_notebook
+from labkit.notebook.course.cells import read_notebook
 
 
 class Known(NamedTuple):

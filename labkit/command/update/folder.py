@@ -21,10 +21,10 @@ from labkit.command.update.notices import Notice
 from labkit.command.update.record import TREES, WHOLE_FILE, Record, early_digests, is_newer, read_record
 from labkit.command.update.unreleased import lab_of, repairs
 from labkit.nodes.plain import counted
-from labkit.notebook.answers import locked
-from labkit.notebook.course_folder import HANDOUT, RECORD, lab_folders
-from labkit.notebook.lab import PACKED, CourseError, Lab
-from labkit.notebook.project import project_of
+from labkit.notebook.course.folder import HANDOUT, RECORD, lab_folders
+from labkit.notebook.course.lab import PACKED, CourseError, Lab
+from labkit.notebook.program.answers import locked
+from labkit.notebook.program.project import project_of
 
 UNWANTED = {"__pycache__", ".ipynb_checkpoints", "answers.json"}
 SYSTEM_FILES = re.compile(r"(?i)(^|/)(\._[^/]*|\.DS_Store|__MACOSX|Thumbs\.db|desktop\.ini)(/|$)")

@@ -18,7 +18,7 @@ from labkit.command.update.cells import Known, mark
 from labkit.command.update.history import Digests
 from labkit.command.update.origins import Origin, answers_in, find_origins, id_in_metadata, match
 from labkit.command.update.placement import place
-from labkit.notebook.cells import OUTCOME_SUFFIX, exercise_of, kind_of
+from labkit.notebook.course.cells import OUTCOME_SUFFIX, exercise_of, kind_of
 
 VALID_ID = re.compile(r"[a-zA-Z0-9_-]{1,64}")
 """The syntax of a cell id in nbformat 4.5."""

@@ -22,8 +22,8 @@ from labkit.command.update.outdated import answered_elsewhere, find_outdated
 from labkit.command.update.record import is_newer
 from labkit.command.update.stamp import Stamp, read_stamp, stamped
 from labkit.nodes.plain import counted
-from labkit.notebook.cells import NotANotebook, exercise_of, kind_of
-from labkit.notebook.changes import CHANGED, RELAXED, REWORDED, Change, changes_path, changes_text
+from labkit.notebook.course.cells import NotANotebook, exercise_of, kind_of
+from labkit.notebook.course.changes import CHANGED, RELAXED, REWORDED, Change, changes_path, changes_text
 
 SENTENCES = {
     CHANGED: "the requirements of {} have changed.",

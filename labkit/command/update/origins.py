@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from labkit.command.update.cells import Known, was_released_as
 from labkit.command.update.history import Digests, combined
-from labkit.notebook.cells import RELEASED_ID, answered_in, exercise_of, kind_of
+from labkit.notebook.course.cells import RELEASED_ID, answered_in, exercise_of, kind_of
 
 
 class Origin(NamedTuple):

@@ -11,10 +11,10 @@ from labkit.command.update.merge import Merged
 from labkit.command.update.origins import answers_in
 from labkit.command.update.revisions import change_since, read_revisions, written_for
 from labkit.command.update.stamp import Stamp
-from labkit.notebook.cells import exercise_of, kind_of
-from labkit.notebook.changes import CHANGED, Change
-from labkit.notebook.lab import Lab
-from labkit.notebook.project import project_of
+from labkit.notebook.course.cells import exercise_of, kind_of
+from labkit.notebook.course.changes import CHANGED, Change
+from labkit.notebook.course.lab import Lab
+from labkit.notebook.program.project import project_of
 
 
 @dataclass

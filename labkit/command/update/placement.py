@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Container, Mapping, Sequence
 
 from labkit.command.update.cells import Known
-from labkit.notebook.cells import kind_of
+from labkit.notebook.course.cells import kind_of
 
 ANCHOR_KINDS = ("setup", "ex", "check", "hint")
 

@@ -15,7 +15,7 @@ from typing import Any
 
 from labkit.command.update import files
 from labkit.command.update.history import combined
-from labkit.notebook.course_folder import LEGACY_RECORD, RECORD
+from labkit.notebook.course.folder import LEGACY_RECORD, RECORD
 
 TREES = ("labs", "datasets")
 WHOLE_FILE = ""

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from labkit.command.update.cells import cell_digest, mark
-from labkit.notebook.changes import CHANGED, KINDS, Change, has_requirements, requirements_in
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.changes import CHANGED, KINDS, Change, has_requirements, requirements_in
+from labkit.notebook.course.lab import CourseError
 
 REVISIONS_FILE = ".revisions.json"
 

@@ -11,7 +11,7 @@ import re
 from collections.abc import Collection, Mapping
 from pathlib import Path
 
-from labkit.notebook.answers import earlier_labs
+from labkit.notebook.program.answers import earlier_labs
 
 
 def lab_of(name: str) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from labkit.consistency.formats.doubts import hints
 from labkit.consistency.formats.levels import Level
 from labkit.consistency.formats.ordering import (
     has_clients_in_blocks,
@@ -13,6 +12,7 @@ from labkit.consistency.formats.ordering import (
 )
 from labkit.consistency.formats.recording import BadInput, HistoryBuilder
 from labkit.consistency.formats.result import ANSWERS, Result
+from labkit.consistency.formats.warnings import hints
 from labkit.consistency.linearizability import Judgement
 from labkit.consistency.models import Model
 from labkit.nodes.history import History

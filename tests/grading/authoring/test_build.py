@@ -18,8 +18,8 @@ from grading.content.course import CourseLab, all_labs, open_lab
 from grading.content.lint import SourceError, read_checked
 from grading.content.notebook import checksum
 from labkit.cluster.recording import load_recording
-from labkit.notebook import answers
-from labkit.notebook.lab import CourseError, lab_of
+from labkit.notebook.course.lab import CourseError, lab_of
+from labkit.notebook.program import answers
 from tests.course_files import NOTEBOOKS
 from tests.tiny import COURSE, copy_course
 

@@ -11,7 +11,7 @@ from grading.authoring.build import outputs
 from grading.authoring.claims import FalseClaim, evaluate
 from grading.content.course import CourseLab
 from grading.content.lint import SourceError, read_checked
-from labkit.notebook.answers import course_answer
+from labkit.notebook.program.answers import course_answer
 from tests.tiny import copy_course
 
 LAST = "# %% check=90.E"
@@ -63,7 +63,7 @@ assert double(3) == 6
 assert double(4) == 9
 
 # %% run
-from labkit.notebook.exercise import recorder
+from labkit.notebook.program.exercise import recorder
 assert total == 6 and "private" not in globals()
 assert not any("assert" in section.source for section in recorder.sections())
 

@@ -9,8 +9,8 @@ from grading.content.course import open_lab
 from grading.content.lint import SourceError
 from grading.teaching.handout import hand_out
 from labkit.command.update.folder import learners_files, update
-from labkit.notebook.answers import course_answer
-from labkit.notebook.project import project_of
+from labkit.notebook.program.answers import course_answer
+from labkit.notebook.program.project import project_of
 from tests.mirror import FILE, NAME, REFERENCE, copy_project
 
 SECRET = "self.tell_mirror(Action.STORE)"

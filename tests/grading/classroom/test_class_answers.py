@@ -9,7 +9,7 @@ from grading.authoring.build import both_ways, build
 from grading.authoring.mutants import mutants
 from grading.content.course import open_lab
 from grading.content.lint import SourceError
-from labkit.notebook.changes import has_requirements
+from labkit.notebook.course.changes import has_requirements
 from tests.grading.classroom.test_grade import grade, points
 from tests.sample_class import save, with_answers
 

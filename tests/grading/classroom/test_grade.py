@@ -15,7 +15,7 @@ from grading.classroom.grade import Grading, Record
 from grading.classroom.submissions import Submission
 from grading.classroom.work import Work
 from grading.content.course import CourseLab
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.message import classes_of
 from tests.tiny import ADD, DOUBLE, copy_course, hand_in

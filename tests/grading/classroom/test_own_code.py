@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 from grading.classroom.grade import _own_code
 from grading.content.course import open_lab
-from labkit.notebook.cells import Cell, read_notebook
+from labkit.notebook.course.cells import Cell, read_notebook
 from tests.released_data import copy_released
 
 

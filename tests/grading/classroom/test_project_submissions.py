@@ -15,9 +15,9 @@ import pytest
 from grading.classroom.identity import read_origin
 from grading.untrusted.sandbox import require
 from labkit.__main__ import main as labkit
-from labkit.notebook.exercise import recorder
-from labkit.notebook.lab import CourseError
-from labkit.notebook.project_file import FILE_BYTES_MAX, with_embedded
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.program.exercise import recorder
+from labkit.notebook.program.project_file import FILE_BYTES_MAX, with_embedded
 from tests.instructor import Instructor, write_files, write_zip
 from tests.mirror import (
     BROKEN,

@@ -15,8 +15,8 @@ from grading.classroom.work import Work
 from grading.content.course import open_lab
 from grading.untrusted.pruning import pruned
 from labkit.command.saved import SavedNotebook
-from labkit.nodes.bundle import Bundle, Section
-from labkit.notebook.cells import Cell, read_notebook
+from labkit.loading.bundle import Bundle, Section
+from labkit.notebook.course.cells import Cell, read_notebook
 from tests.grading.classroom.test_grade import FULL, grade, points
 from tests.tiny import ADD, copy_course, hand_in
 from tests.top_level_cases import BELOW, CALLS, EXPERIMENTS, GRADED, INSIDE, NAMED, SPOILED, TIMES, TWICE
@@ -97,7 +97,7 @@ def test_a_wrong_answer_inside_if_is_not_mistaken_for_scratch_code(lab, tmp_path
 
 @pytest.mark.parametrize("body", ["n += 1", "try:\n        n += 1\n    except Exception:\n        pass"])
 def test_an_endless_loop_is_stopped_undone_and_named(monkeypatch, body):
-    monkeypatch.setattr("labkit.nodes.cell_loading.CPU_S", 0.05)
+    monkeypatch.setattr("labkit.loading.cell_loading.CPU_S", 0.05)
     source = f"n = 2\nwhile True:\n    {body}\n" + TIMES.replace("FACTOR", "n")
     loaded = Bundle("", (Section("cell 1", "from labkit import exercise\n" + source),)).load()
     (omission,) = loaded.omissions

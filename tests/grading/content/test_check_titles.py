@@ -16,8 +16,8 @@ from grading.authoring.build import build, stale
 from grading.authoring.soak import witnesses
 from grading.content.course import CourseLab, all_labs, open_lab
 from grading.content.titles import TITLES_FILE
-from labkit.notebook.check import check_bundle
-from labkit.notebook.lab import CourseError
+from labkit.notebook.checking.check import check_bundle
+from labkit.notebook.course.lab import CourseError
 from tests.released_data import RELEASED, unpack
 from tests.tiny import DOUBLE, copy_course, hand_in
 

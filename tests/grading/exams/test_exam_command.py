@@ -17,8 +17,8 @@ from grading.content.course import ROOT
 from grading.exams import paper
 from grading.exams.printing import marking, pages
 from grading.questions.catalog import KINDS, generate, kinds_of
-from labkit.notebook.lab import CourseError
-from labkit.notebook.question_format import PRACTICE_FILE, Part, read_practice
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.study.question_format import PRACTICE_FILE, Part, read_practice
 from tests.instructor import write_files
 
 SECRET = "0123456789abcdef-a-secret"

@@ -13,7 +13,7 @@ import pytest
 
 from grading.questions.catalog import KINDS, generate, kinds_of
 from grading.questions.practice_files import QUESTIONS_PER_KIND, practice_fingerprints, practice_questions
-from labkit.notebook.question_format import PRACTICE_FILE, Figure, Table, is_correct, read_practice
+from labkit.notebook.study.question_format import PRACTICE_FILE, Figure, Table, is_correct, read_practice
 
 ROOT = Path(__file__).resolve().parents[3]
 CORE_LABS = [f"{number:02}" for number in (*range(1, 14), 27)]

@@ -17,8 +17,8 @@ from grading.classroom.explanation import for_student
 from grading.classroom.results import read_results
 from grading.content.course import ROOT
 from grading.teaching.overview import checks_frame
-from labkit.nodes.bundle import Section
-from labkit.notebook.check import check_bundle
+from labkit.loading.bundle import Section
+from labkit.notebook.checking.check import check_bundle
 from tests.instructor import FORGETFUL, SOLVED, instructor, write_files, write_zip  # noqa: F401
 from tests.tiny import ADD, DOUBLE
 

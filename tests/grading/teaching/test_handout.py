@@ -16,7 +16,7 @@ from grading.classroom.settings import read_settings
 from grading.content.course import ROOT, open_lab
 from grading.teaching.handout import hand_out
 from labkit.command.update.folder import lay
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 from tests.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
 
 

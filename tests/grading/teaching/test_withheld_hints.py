@@ -17,8 +17,8 @@ from grading.hub.wheel import write_wheel
 from grading.teaching.withheld_hints import files_with
 from labkit import hint
 from labkit.command.update.folder import lay, learners_files
-from labkit.notebook.help import advice_when_stuck
-from labkit.notebook.lab import CourseError, load_lab
+from labkit.notebook.course.lab import CourseError, load_lab
+from labkit.notebook.study.help import advice_when_stuck
 from tests.instructor import LAB, instructor, write_files  # noqa: F401
 
 HINTS = ["Look at the total.", "It must grow by `amount`.", 'Write `self.total += amount` if 0 < "amount".']

@@ -11,7 +11,7 @@ import pytest
 
 from grading.untrusted import channel, launch
 from grading.untrusted.channel import Template, Zygote
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 
 
 @contextmanager

@@ -8,9 +8,9 @@ from hypothesis import strategies as st
 
 from grading.classroom.work import reference_work
 from grading.content.course import all_labs, open_lab
+from grading.untrusted.leftover_state import LeftoverState
 from grading.untrusted.pruning import pruned
-from grading.untrusted.remains import Remains
-from labkit.nodes.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle, Section
 
 ANSWER = "from labkit import exercise\n@exercise('90.2')\ndef answer():\n    return {}"
 STATEMENTS = st.sampled_from(
@@ -66,13 +66,13 @@ def test_the_processes_of_a_reference_solution_can_be_reused(id):
     lab = open_lab(id)
     program = pruned(reference_work(lab).program(list(lab.points)[-1])).load()
     assert program.problems == []
-    assert Remains(program.namespace).nothing()
+    assert LeftoverState(program.namespace).nothing()
 
 
 @pytest.mark.parametrize("base", ["typing.Protocol", "abc.ABC"])
 def test_an_abstract_class_prevents_reuse_only_once_it_holds_state(base):
     program = loaded(f"import abc, typing\nclass Machine({base}):\n    seen = []", ANSWER.format("Machine"))
-    remains = Remains(program.namespace)
+    remains = LeftoverState(program.namespace)
     assert remains.nothing()
     program.namespace["answer"]().seen.append(1)
     assert not remains.nothing()

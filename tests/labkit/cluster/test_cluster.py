@@ -11,14 +11,14 @@ from typing import Any
 import pytest
 
 from labkit.cluster import Cluster, load_recording
+from labkit.cluster.cluster_check import played
 from labkit.cluster.fleet import program_of
 from labkit.cluster.host.machine import started
 from labkit.cluster.host.record import pack
 from labkit.cluster.members import LiveMember
-from labkit.cluster.played import played
 from labkit.cluster.recording import Decoder, history_of, said_in
 from labkit.judging.verdict import Verdict, checks, expect, run_check
-from labkit.nodes.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.explorer import Experiment, schedule_of

@@ -18,7 +18,7 @@ from labkit.cluster import Cluster, ClusterError
 from labkit.cluster.host.machine import started
 from labkit.cluster.process import Spares
 from labkit.cluster.session import session, users_of
-from labkit.nodes.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.node import Node
 from labkit.nodes.program import ProgramError
 from labkit.nodes.system import System

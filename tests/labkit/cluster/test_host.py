@@ -15,7 +15,7 @@ import pytest
 
 from labkit.cluster.host.clients import Calls
 from labkit.cluster.host.machine import is_alive, started
-from labkit.cluster.host.record import Clock, LifeLog, pack, parse, unpack
+from labkit.cluster.host.record import Clock, IncarnationLog, pack, parse, unpack
 from labkit.cluster.host.wire import FRAME_BYTES_MAX, Incoming, Outgoing, proof
 from labkit.nodes.history import Operation
 from labkit.nodes.message import encode
@@ -56,13 +56,13 @@ def test_time_is_later_than_every_cause_and_never_stands_still() -> None:
 
 
 def test_a_torn_tail_is_cut_off_and_the_storage_before_it_is_kept(tmp_path: Path) -> None:
-    log = LifeLog(tmp_path / "n1.log")
+    log = IncarnationLog(tmp_path / "n1.log")
     for term in (1, 2):
         log.add((term, "save", "n1", None, pack({"term": term, "vote": f"n{term}"}), 0))
     log.write()
     whole = log.path.read_bytes()
     log.path.write_bytes(whole + msgpack.packb([3, "save", "n1", None, pack({"term": 3}), 0])[:-4])
-    reopened = LifeLog(log.path)
+    reopened = IncarnationLog(log.path)
     assert reopened.recover(CLASSES) == {"term": 2, "vote": "n2"}
     reopened.add((4, "save", "n1", None, pack({"term": 4}), 0))
     reopened.write()

@@ -9,7 +9,7 @@ import pytest
 
 from labkit.cluster import Cluster, members
 from labkit.cluster.host import record
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.system import System
 
 ODD_IDS = ["a", "A", "eu/west", "10.0.0.1:80", "aux", "com1", "..", "what?", "n1\n", "é", "x" * 300]

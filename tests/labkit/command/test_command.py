@@ -23,8 +23,9 @@ from labkit.cluster import ray_refusals, session
 from labkit.command import doctor, machines
 from labkit.command.open import arguments
 from labkit.command.server import SETTINGS
-from labkit.notebook import answers, lab
-from labkit.notebook.lab import load_lab
+from labkit.notebook.course import lab
+from labkit.notebook.course.lab import load_lab
+from labkit.notebook.program import answers
 from tests.project.test_setup import PROJECT
 
 ROOT = Path(__file__).resolve().parents[3]

@@ -16,8 +16,8 @@ from grading.content.course import all_labs, open_lab
 from labkit.__main__ import main
 from labkit.command.hand_in_notebooks import LabNotebooks
 from labkit.command.update.folder import learners_files
-from labkit.notebook.hand_in_file import MANIFEST, Member, is_manifest, notebooks_in, packed
-from labkit.notebook.lab import CourseError, load_lab
+from labkit.notebook.course.lab import CourseError, load_lab
+from labkit.notebook.program.hand_in_file import MANIFEST, Member, is_manifest, notebooks_in, packed
 from tests.grading.classroom.test_grade import FULL, grade, points
 from tests.labkit.notebook.test_top_level_in_kernel import kernel, tiny  # noqa: F401
 from tests.sample_class import save, with_answers
@@ -31,7 +31,7 @@ WRONG = DOUBLE.replace("2 *", "3 *")
 @pytest.fixture
 def folder(tiny, monkeypatch):
     monkeypatch.chdir(tiny.lab.folder)
-    monkeypatch.setattr("labkit.notebook.exercise.recorder._cells", {})  # other tests have run cells
+    monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})  # other tests have run cells
     for name in ("LABKIT_ROOT", "LABKIT_STRICT"):
         monkeypatch.delenv(name, raising=False)
     return tiny.lab.folder
@@ -174,7 +174,7 @@ def test_unsaved_answers_stop_the_hand_in_until_they_are_saved(folder, write, ke
 def test_an_answer_that_passed_in_another_kernel_but_is_not_saved_is_named(folder, kernel, run, monkeypatch):
     kernel.run(DOUBLE, "ex-90-2")
     kernel.run('check("90.2")', "check-90-2")
-    monkeypatch.setattr("labkit.notebook.exercise.recorder._cells", {})
+    monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})
     assert f"! A different answer to 90.2 passed earlier. Is {NOTEBOOK} saved?" in run()[1]
 
 
@@ -220,7 +220,7 @@ def test_a_lab_with_several_notebooks_is_one_file_and_a_missing_one_is_named(tmp
     lab = open_lab("02")
     folder = shutil.copytree(lab.lab.folder, tmp_path / "labs" / lab.name)
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
-    monkeypatch.setattr("labkit.notebook.exercise.recorder._cells", {})
+    monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})
     save(with_answers(lab, lambda cell: cell.solved), folder)
     first, second = lab.cells_by_notebook
     (folder / second).rename(folder / "final.ipynb")
@@ -239,8 +239,8 @@ def test_a_later_notebook_is_checked_with_the_handed_in_answers_if_none_are_save
     lab = open_lab("04")
     folder = shutil.copytree(lab.lab.folder, tmp_path / "labs" / lab.name)
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
-    monkeypatch.setattr("labkit.notebook.exercise.recorder._cells", {})
-    monkeypatch.setattr("labkit.notebook.answers.course_sources", lambda _lab: [])
+    monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})
+    monkeypatch.setattr("labkit.notebook.program.answers.course_sources", lambda _lab: [])
     save(with_answers(lab, lambda cell: cell.solved), folder)
     assert "use_answers(" in (folder / list(lab.cells_by_notebook)[1]).read_text()
     status, output = run("4")

@@ -10,7 +10,7 @@ import pytest
 from labkit.command import open as opening
 from labkit.command import singleuser
 from labkit.command.singleuser import UPDATES_PAGE, prepare, root_for
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 
 LABS = Path(__file__).resolve().parents[3] / "labs"
 

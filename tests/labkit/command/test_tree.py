@@ -12,8 +12,8 @@ import pytest
 
 from labkit.command import open as opening
 from labkit.command.tree import lay, learners_files, renew
-from labkit.notebook.cells import read_notebook
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.cells import read_notebook
+from labkit.notebook.course.lab import CourseError
 
 NOTEBOOK = "labs/01_letters/01_letters.ipynb"
 CHECKS = "labs/01_letters/checks.py"

@@ -12,8 +12,8 @@ from grading.authoring.revisions import as_text
 from labkit.command.update.cells import cells_of
 from labkit.command.update.folder import update
 from labkit.command.update.revisions import REVISIONS_FILE, read_revisions, revision_of
-from labkit.notebook.cells import exercise_of, kind_of
-from labkit.notebook.changes import changed_requirements
+from labkit.notebook.course.cells import exercise_of, kind_of
+from labkit.notebook.course.changes import changed_requirements
 from tests.released_data import RELEASED, unpack
 from tests.updates import (
     LAB,

@@ -14,10 +14,10 @@ import pytest
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import Register
 from labkit.figures import history_figure, spacetime
-from labkit.nodes.counterexample import Counterexample, Step, Told
+from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.formatting import sendings
 from labkit.nodes.history import History, Operation
 from labkit.nodes.message import message
-from labkit.nodes.telling import sendings
 from labkit.nodes.trace import Trace
 
 
@@ -68,13 +68,13 @@ def two_leaders() -> Counterexample:
         rule="a node votes once",
         what="n1 voted twice",
         steps=(
-            Told(
+            FormattedStep(
                 Step("timer", "n2", None, "election"),
                 (("term", "0", "1"),),
                 sendings([("n1", ask), ("n3", ask)]),
             ),
-            Told(Step("deliver", "n1", "n2", ask), (("voted_for", "None", "n2"),)),
-            Told(Step("start", "n1"), (("voted_for", "n2", "None"),)),
+            FormattedStep(Step("deliver", "n1", "n2", ask), (("voted_for", "None", "n2"),)),
+            FormattedStep(Step("start", "n1"), (("voted_for", "n2", "None"),)),
         ),
         events=90,
         seed="7",

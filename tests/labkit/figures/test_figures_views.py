@@ -18,8 +18,8 @@ from labkit.figures.bars import STRIPES
 from labkit.figures.display import Figure, module
 from labkit.figures.panel import Snapshot
 from labkit.figures.theme import CLIENT_COLOUR, DASHES, NODE_COLOURS, VIOLATION, node_colours
-from labkit.nodes.counterexample import Counterexample, Step, Told
-from labkit.nodes.telling import sendings
+from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.formatting import sendings
 from tests.browser.elections import Put, cluster
 
 needs_node = pytest.mark.skipif(shutil.which("node") is None, reason="needs node")
@@ -163,9 +163,9 @@ def test_no_message_is_written_over_what_changed_at_a_step() -> None:
     """The words along an arrow stand clear of the lines beside a step."""
     ask = Put(4, "one espresso")
     changes = tuple((name, "None", "espresso; espresso") for name in ("answered", "tabs", "log"))
-    asked = Told(Step("timer", "n2", None, "retry"), (), sendings([("n1", ask)]))
-    meanwhile = Told(Step("timer", "n1", None, "beat"), changes)
-    steps = asked, meanwhile, Told(Step("deliver", "n1", "n2", ask))
+    asked = FormattedStep(Step("timer", "n2", None, "retry"), (), sendings([("n1", ask)]))
+    meanwhile = FormattedStep(Step("timer", "n1", None, "beat"), changes)
+    steps = asked, meanwhile, FormattedStep(Step("deliver", "n1", "n2", ask))
     found = Counterexample("1.A", "once", "twice", steps, 40, "7", {})
     along, beside = [], []
     for word in ElementTree.fromstring(spacetime(found).svg()).iter("{http://www.w3.org/2000/svg}text"):

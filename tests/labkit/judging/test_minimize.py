@@ -15,7 +15,7 @@ from labkit.judging.verdict import run_check
 from labkit.judging.watchdog import NeverReturned
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram
-from labkit.notebook.report import Report
+from labkit.notebook.display.report import Report
 from tests.labkit.judging.test_reproduce import DURABLE, FORGETFUL, system
 
 

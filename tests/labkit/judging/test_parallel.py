@@ -11,11 +11,11 @@ from labkit.cluster import ClusterError, tasks
 from labkit.cluster.ray_refusals import WITHOUT
 from labkit.cluster.tasks import measure
 from labkit.judging.parallel import SHARES, in_shares
-from labkit.judging.portfolio import scenarios
+from labkit.judging.randomized_testing import scenarios
 from labkit.judging.verdict import Check, expect, run_check
-from labkit.nodes.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.program import ProgramError
-from labkit.notebook.check import check_bundle, check_in_shares
+from labkit.notebook.checking.check import check_bundle, check_in_shares
 
 WRONG = "one client at a time"
 NAMED = {f"{p.name} {p.bugs[0]}": p for p in bank.PROTOCOLS}

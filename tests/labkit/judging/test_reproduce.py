@@ -7,7 +7,19 @@ from dataclasses import replace
 
 import pytest
 
-from labkit import Client, Link, Node, System, by_hand, checks, dice, expect, message, scenarios, walks
+from labkit import (
+    Client,
+    Link,
+    Node,
+    System,
+    checks,
+    expect,
+    message,
+    node_harness,
+    scenarios,
+    seeded_random,
+    walks,
+)
 from labkit.judging.reproduce import NotReproducible, reproduce
 from labkit.judging.verdict import run_check
 from labkit.nodes.counterexample import Counterexample
@@ -76,7 +88,7 @@ def owners(event):
 
 @checks("1.1", "timed")
 def timed(program):
-    crash_ms = dice().randrange(20, 200)
+    crash_ms = seeded_random().randrange(20, 200)
 
     def play(run):
         run.at(crash_ms, run.crash, "n1").at(crash_ms + 5, run.restart, "n1").run(1_000)
@@ -94,7 +106,7 @@ def untimed(program):
 
 @checks("1.1", "one step at a time")
 def stepwise(program):
-    node, count = by_hand(program, "Dispenser", clients=["c1"]), dice().randrange(1, 100)
+    node, count = node_harness(program, "Dispenser", clients=["c1"]), seeded_random().randrange(1, 100)
     for number in range(count):
         node.deliver("c1", Take(number))
     node.restart()

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from labkit.judging.by_hand import by_hand
-from labkit.judging.verdict import Broken, Check, Verdict, run_check
-from labkit.nodes.bundle import Bundle, Section
+from labkit.judging.node_harness import node_harness
+from labkit.judging.verdict import Check, CheckViolation, Verdict, run_check
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.program import LocalProgram, Unwritten
 
 COUNTER = """
@@ -49,7 +49,7 @@ def verdict_on(line: str, ends: Exception | None = None) -> Verdict:
     program = LocalProgram(Bundle(sections=(Section("a cell", COUNTER.format(line=line)),)).load().namespace)
 
     def ask(program):
-        by_hand(program, "Server", clients=("c1",)).deliver("c1", program.classes["Ask"]())
+        node_harness(program, "Server", clients=("c1",)).deliver("c1", program.classes["Ask"]())
         if ends:
             raise ends
 
@@ -84,7 +84,7 @@ def test_what_a_node_keeps_for_itself_is_its_own(line: str) -> None:
 
 
 def test_sharing_is_told_before_what_comes_of_it_but_not_of_an_unwritten_exercise() -> None:
-    failing = Broken("no reply")
+    failing = CheckViolation("no reply")
     assert "a node modified number" in verdict_on("global number; number += 1", failing).what
     assert verdict_on("pass", failing).what == "no reply"
     assert verdict_on("past.append(1)", Unwritten("Exercise 1.1: write it")).status == "unwritten"

@@ -6,8 +6,8 @@ import random
 
 import pytest
 
-from labkit.judging.by_hand import by_hand
-from labkit.judging.portfolio import scenarios, walks
+from labkit.judging.node_harness import node_harness
+from labkit.judging.randomized_testing import scenarios, walks
 from labkit.judging.verdict import Check, Undecided, checks, expect, run_check
 from labkit.nodes.message import message
 from labkit.nodes.node import Client, Node
@@ -98,9 +98,9 @@ def missing_name(program):
 OWN_FAULTS = [
     missing_name,
     lambda program: random.dice(),
-    lambda program: by_hand(program, "Adder").delivers,
-    lambda program: by_hand(program, "Adder", client="c1"),
-    lambda program: by_hand(program),
+    lambda program: node_harness(program, "Adder").delivers,
+    lambda program: node_harness(program, "Adder", client="c1"),
+    lambda program: node_harness(program),
     lambda program: Add(),
 ]
 
@@ -129,7 +129,7 @@ def test_an_answer_of_an_odd_form_has_failed_but_proves_no_check(told):
 
 def test_expect_fails_with_its_sentence_and_the_steps_so_far():
     def function(program):
-        node = by_hand(program, "Adder", clients=("c1",))
+        node = node_harness(program, "Adder", clients=("c1",))
         node.deliver("c1", Add(3))
         expect(node.sent_to("c1", Total).n == 4, "3 is not 4")
 
@@ -146,7 +146,7 @@ def story_of(function):
 
 def test_what_comes_a_thousand_times_is_told_once():
     def add_up(program):
-        node = by_hand(program, "Adder", clients=("c1",))
+        node = node_harness(program, "Adder", clients=("c1",))
         for _ in range(1_000):
             node.deliver("c1", Add(1))
         expect(False, "that was enough")
@@ -161,7 +161,7 @@ def test_what_comes_a_thousand_times_is_told_once():
 def test_only_the_case_that_failed_is_told():
     def cases(program):
         for add in (3, 4, 5):
-            node = by_hand(program, "Adder", clients=("c1",))
+            node = node_harness(program, "Adder", clients=("c1",))
             node.deliver("c1", Add(add))
             expect(node.sent_to("c1", Total).n < 5, "too much")
 
@@ -171,11 +171,11 @@ def test_only_the_case_that_failed_is_told():
 def test_two_nodes_that_talk_are_one_case_and_a_node_with_the_old_disk_has_crashed():
     def together(program):
         for _ in range(2):
-            one, other = (by_hand(program, "Adder", id, clients=("c1", "n2")) for id in ("n1", "n2"))
+            one, other = (node_harness(program, "Adder", id, clients=("c1", "n2")) for id in ("n1", "n2"))
             other.deliver("c1", Add(1))
             one.deliver("n2", Add(2))
         one.storage["kept"] = 1
-        by_hand(program, "Adder", "n1", clients=("c1",), storage=one.storage).deliver("c1", Add(9))
+        node_harness(program, "Adder", "n1", clients=("c1",), storage=one.storage).deliver("c1", Add(9))
         expect(False, "no")
 
     assert [str(told.step) for told in story_of(together).steps] == [
@@ -185,7 +185,7 @@ def test_two_nodes_that_talk_are_one_case_and_a_node_with_the_old_disk_has_crash
 
 def test_by_hand_names_the_message_that_is_missing():
     def function(program):
-        by_hand(program, "Adder", clients=("c1",)).sent_to("c1", Total)
+        node_harness(program, "Adder", clients=("c1",)).sent_to("c1", Total)
 
     assert verdict_of(function).what == "n1 sent no Total to c1"
 
@@ -197,7 +197,7 @@ def test_an_operation_that_ends_twice_fails_the_check():
             self.complete(operation, 2)
 
     def function(_program):
-        by_hand(LocalProgram.of(Hasty), "Hasty", "c1").invoke("add", None, 2)
+        node_harness(LocalProgram.of(Hasty), "Hasty", "c1").invoke("add", None, 2)
 
     verdict = verdict_of(function)
     assert verdict.status == "failed"
@@ -207,13 +207,13 @@ def test_an_operation_that_ends_twice_fails_the_check():
 def test_by_hand_names_the_timers_that_are_set():
     assert (
         "n1 has not set the timer 'x'; pending timers: none"
-        in verdict_of(lambda p: by_hand(p, "Adder").fire("x")).what
+        in verdict_of(lambda p: node_harness(p, "Adder").fire("x")).what
     )
 
 
 def test_an_exception_in_a_handler_is_a_failure_with_its_traceback():
     def function(program):
-        by_hand(program, "Adder", clients=("c1",)).deliver("c1", Total(1))
+        node_harness(program, "Adder", clients=("c1",)).deliver("c1", Total(1))
 
     assert "its on_message has no case for Total" in verdict_of(function).what
 

@@ -10,10 +10,10 @@ import pytest
 
 from labkit import simulate
 from labkit.judging import watchdog
-from labkit.judging.by_hand import by_hand
+from labkit.judging.node_harness import node_harness
 from labkit.judging.verdict import Check, Verdict, run_check
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes import handle
-from labkit.nodes.bundle import Bundle, Section
 from labkit.nodes.program import LocalProgram
 
 WAITING = """
@@ -51,7 +51,7 @@ def program_with(line: str) -> LocalProgram:
 
 
 def verdict_on(line: str) -> Verdict:
-    return run_check(Check("1.1", "a title", lambda p: by_hand(p, "Server")), program_with(line))
+    return run_check(Check("1.1", "a title", lambda p: node_harness(p, "Server")), program_with(line))
 
 
 @pytest.mark.parametrize(
@@ -98,7 +98,7 @@ def test_a_plain_function_without_an_end_is_named_too() -> None:
 def test_many_short_calls_are_no_long_one() -> None:
     def ask(program):
         for _ in range(3_000):
-            by_hand(program, "Server")
+            node_harness(program, "Server")
 
     assert run_check(Check("1.1", "a title", ask), program_with("pass")).passed
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from labkit.nodes.counterexample import Counterexample, Step, Told
+from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.formatting import as_words, brief, changes, sendings
 from labkit.nodes.message import message
-from labkit.nodes.telling import as_words, brief, changes, sendings
 
 
 @message
@@ -16,15 +16,17 @@ class Vote:
 
 
 STEPS = (
-    Told(Step("timer", "n1", None, "election"), (("term", "0", "1"),), ("sends n2, n3 Vote(1, 'n1')",)),
-    Told(
+    FormattedStep(
+        Step("timer", "n1", None, "election"), (("term", "0", "1"),), ("sends n2, n3 Vote(1, 'n1')",)
+    ),
+    FormattedStep(
         Step("deliver", "n2", "n1", Vote(1, "n1"), cut=1),
         (("voted_for", "None", "n1"),),
         (),
         "n2 states x = 1",
     ),
-    Told(Step("start", "n2"), (), ()),
-    Told(Step("invoke", "c1", None, ("put", "x", 1))),
+    FormattedStep(Step("start", "n2"), (), ()),
+    FormattedStep(Step("invoke", "c1", None, ("put", "x", 1))),
 )
 EXAMPLE = Counterexample("9.E", "there is one leader", "two leaders", STEPS, 90, "seed", {"kind": "schedule"})
 
@@ -88,5 +90,5 @@ def test_of_a_long_log_only_the_new_entries_are_told():
 def test_a_message_that_was_sent_is_not_told_again_as_state():
     vote = Vote(1, "n1")
     new = changes({}, {"last": vote, "term": 1})
-    told = Told(Step("timer", "n1", None, "t"), new, sendings([("n2", vote)]))
+    told = FormattedStep(Step("timer", "n1", None, "t"), new, sendings([("n2", vote)]))
     assert told.details == ["term = 1", "sends n2 Vote(1, 'n1')"]

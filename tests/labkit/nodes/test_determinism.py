@@ -11,9 +11,9 @@ import pytest
 from bugs.bank import PROTOCOLS
 
 from labkit import Node, System, exercise
-from labkit.judging.portfolio import portfolio
+from labkit.judging.randomized_testing import portfolio
 from labkit.judging.verdict import Check, run_check
-from labkit.nodes.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.lint import advice_on, findings_in
 from labkit.nodes.program import LocalProgram
 from tests.second_process import differs_in_another_process

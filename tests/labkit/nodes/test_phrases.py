@@ -4,9 +4,9 @@ import re
 
 import pytest
 
+from labkit.loading.bundle import run_text
+from labkit.loading.cell_loading import OMISSION, left_out
 from labkit.nodes import blocking
-from labkit.nodes.bundle import run_text
-from labkit.nodes.cell_loading import OMISSION, left_out
 from labkit.nodes.handle import explain, origin, traceback_files
 
 

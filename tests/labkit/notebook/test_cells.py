@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from labkit.notebook.cells import Cell, kind_of, program_cells, read_notebook
+from labkit.notebook.course.cells import Cell, kind_of, program_cells, read_notebook
 
 
 def test_a_helper_in_an_added_cell_is_part_of_the_program() -> None:

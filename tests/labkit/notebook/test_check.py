@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from labkit.nodes.bundle import Bundle, Section
-from labkit.notebook import answers
-from labkit.notebook.check import CheckFailed, check, check_bundle, replay
-from labkit.notebook.exercise import Recorder, recorder
-from labkit.notebook.help import hint, predict, progress, solution
-from labkit.notebook.lab import CourseError, lab_of, load_lab
-from labkit.notebook.report import say
+from labkit.loading.bundle import Bundle, Section
+from labkit.notebook.checking.check import CheckFailed, check, check_bundle, replay
+from labkit.notebook.course.lab import CourseError, lab_of, load_lab
+from labkit.notebook.display.report import say
+from labkit.notebook.program import answers
+from labkit.notebook.program.exercise import Recorder, recorder
+from labkit.notebook.study.help import hint, predict, progress, solution
 
 ROOT = Path(__file__).resolve().parents[3]
 SETUP = "from labkit import check, exercise\nfrom given import *\n"

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from labkit import hint
-from labkit.notebook.answers import RELEASED, find
-from labkit.notebook.lab import CourseError, load_lab
+from labkit.notebook.course.lab import CourseError, load_lab
+from labkit.notebook.program.answers import RELEASED, find
 
 
 @pytest.fixture

@@ -13,11 +13,11 @@ from labkit import debug
 from labkit.debugger.steps import DebuggerError
 from labkit.judging.verdict import run_check
 from labkit.nodes.program import LocalProgram
-from labkit.notebook.check import check, check_bundle, replay
-from labkit.notebook.debugging import debug_failure
-from labkit.notebook.failures import checks_of
-from labkit.notebook.lab import CourseError, load_lab
-from labkit.notebook.report import Report
+from labkit.notebook.checking.check import check, check_bundle, replay
+from labkit.notebook.checking.debugging import debug_failure
+from labkit.notebook.checking.failures import checks_of
+from labkit.notebook.course.lab import CourseError, load_lab
+from labkit.notebook.display.report import Report
 from tests.labkit.notebook.test_check import course, notebook, solutions, wrong  # noqa: F401
 
 

@@ -7,14 +7,14 @@ import shutil
 
 import pytest
 
-from labkit.judging.by_hand import by_hand
-from labkit.nodes.bundle import Bundle
+from labkit.judging.node_harness import node_harness
+from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram, Unwritten
-from labkit.notebook import answers
-from labkit.notebook.cells import Cell
-from labkit.notebook.check import check
-from labkit.notebook.earlier import earlier_lab, use_answers, with_earlier
-from labkit.notebook.exercise import recorder
+from labkit.notebook.checking.check import check
+from labkit.notebook.course.cells import Cell
+from labkit.notebook.program import answers
+from labkit.notebook.program.earlier import earlier_lab, use_answers, with_earlier
+from labkit.notebook.program.exercise import recorder
 from tests.labkit.notebook.test_check import SETUP, course, notebook, solutions, wrong  # noqa: F401
 
 
@@ -71,7 +71,7 @@ def test_a_lab_builds_on_the_answers_of_an_earlier_one(notebook, course):
 
 def parrot_of(bundle):
     program = LocalProgram(bundle.load().namespace)
-    return program, by_hand(program, "Parrot", "n1", clients=("c1",))
+    return program, node_harness(program, "Parrot", "n1", clients=("c1",))
 
 
 def test_an_earlier_lab_without_an_answer_says_which_exercise_is_not_written(notebook, course):

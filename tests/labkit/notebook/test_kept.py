@@ -18,11 +18,11 @@ import pytest
 from nbclient import NotebookClient
 
 from grading.content.course import open_lab
-from labkit.notebook import answers
-from labkit.notebook.answers import OWN, find, kept
-from labkit.notebook.check import check
-from labkit.notebook.help import progress, solution
-from labkit.notebook.lab import CourseError, load_lab
+from labkit.notebook.checking.check import check
+from labkit.notebook.course.lab import CourseError, load_lab
+from labkit.notebook.program import answers
+from labkit.notebook.program.answers import OWN, find, kept
+from labkit.notebook.study.help import progress, solution
 from tests.labkit.notebook.test_check import LAB, ROOT, course, notebook, solutions  # noqa: F401
 
 NOBODY = 65534

@@ -10,7 +10,7 @@ import pytest
 from labkit.cluster import launchers, session
 from labkit.cluster.host import windows
 from labkit.cluster.process import ClusterError
-from labkit.notebook import answers
+from labkit.notebook.program import answers
 from tests.tiny import copy_course
 
 

@@ -6,10 +6,10 @@ import shutil
 import pytest
 
 from labkit import load_lab, progress
-from labkit.notebook import answers
-from labkit.notebook.help import _places, _progress_in
-from labkit.notebook.next_step import LabProgress, suggested_labs
-from labkit.notebook.prerequisites import read_listing
+from labkit.notebook.course.next_step import LabProgress, suggested_labs
+from labkit.notebook.course.prerequisites import read_listing
+from labkit.notebook.program import answers
+from labkit.notebook.study.help import _places, _progress_in
 from tests.course_files import ROOT
 
 LISTINGS = {path.name[:2]: read_listing(path) for path in sorted(ROOT.glob("labs/[0-9][0-9]_*"))}

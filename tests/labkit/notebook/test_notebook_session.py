@@ -10,8 +10,8 @@ import nbformat
 import pytest
 from nbclient import NotebookClient
 
-from labkit.notebook import answers
-from labkit.notebook.lab import Lab
+from labkit.notebook.course.lab import Lab
+from labkit.notebook.program import answers
 from tests.museum import COUNT, REPLY, SAVE, SETUP, answer, make_lab, program
 
 SOLVED = answer(COUNT, SAVE, REPLY)
@@ -23,7 +23,7 @@ SLOW_CHECK = """
 @checks("5.2", "lasts until progress is shown")
 def slow(program):
     import threading
-    from labkit.notebook import ticker
+    from labkit.notebook.display import ticker
 
     drawn, draw = threading.Event(), ticker.Ticker._draw
     ticker.Ticker._draw = lambda self: (draw(self), drawn.set())

@@ -16,10 +16,10 @@ import pytest
 from nbclient import NotebookClient
 
 from labkit.judging import parallel
-from labkit.notebook.changes import changes_text
-from labkit.notebook.check import check_bundle, check_in_shares, check_part
-from labkit.notebook.lab import load_lab
-from labkit.notebook.project import program_bundle, project_of
+from labkit.notebook.checking.check import check_bundle, check_in_shares, check_part
+from labkit.notebook.course.changes import changes_text
+from labkit.notebook.course.lab import load_lab
+from labkit.notebook.program.project import program_bundle, project_of
 from tests.labkit.notebook.test_check import bundle_with
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -63,7 +63,7 @@ def test_a_failed_part_names_the_exercise_at_fault_where_the_course_s_answers_ar
 
 @pytest.mark.parametrize("run", [check_part, check_in_shares])
 def test_only_a_failure_points_to_changed_requirements(run, tmp_path, monkeypatch):
-    monkeypatch.setattr("labkit.notebook.part.PROCESSES", 0)
+    monkeypatch.setattr("labkit.notebook.checking.workers.PROCESSES", 0)
     monkeypatch.setattr(parallel, "in_shares", partial(parallel.in_shares, on="here", shares=1))
     shutil.copytree(load_lab("01").folder, tmp_path / "copy" / "labs" / "01_lab")
     lab = load_lab("01", tmp_path / "copy")
@@ -94,14 +94,14 @@ def test_a_program_that_ends_its_process_has_failed_and_this_one_lives_on():
 
 LOOPS = """
 import sys
-from labkit.notebook import part
+from labkit.notebook.checking import workers
 from tests.labkit.notebook.test_part import with_answer, check_part, load_lab
-started = part._started
+started = workers._started
 def told():
     process = started()
     print(process.pid, flush=True)
     return process
-part._started = told
+workers._started = told
 loops = "class AtMostOnceServer(AtMostOnceServer):\\n    def on_start(self):\\n        while True: pass"
 check_part(load_lab("01"), with_answer(loops), "1.A", "small")
 """
@@ -171,7 +171,7 @@ def test_a_report_grows_for_who_waits_and_the_saved_output_is_one_report(client,
 
 
 def test_a_later_milestone_points_to_a_projects_changed_requirements(tmp_path, monkeypatch):
-    monkeypatch.setattr("labkit.notebook.part.PROCESSES", 0)
+    monkeypatch.setattr("labkit.notebook.checking.workers.PROCESSES", 0)
     shutil.copytree(load_lab("25").folder, tmp_path / "copy" / "labs" / "25_lab")
     lab = load_lab("25", tmp_path / "copy")
     (lab.folder / "25-changes.md").write_text(changes_text("25.ipynb", {"ex-25-1": "pass"}))

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from labkit import practice
-from labkit.notebook import answers
-from labkit.notebook.cells import read_notebook
-from labkit.notebook.lab import CourseError, load_lab
-from labkit.notebook.question_format import PRACTICE_FILE, Figure, Part, Question, Table, practice_text
+from labkit.notebook.course.cells import read_notebook
+from labkit.notebook.course.lab import CourseError, load_lab
+from labkit.notebook.program import answers
+from labkit.notebook.study.question_format import PRACTICE_FILE, Figure, Part, Question, Table, practice_text
 
 WIDGET = "application/vnd.jupyter.widget-view+json"
 PARTS = (

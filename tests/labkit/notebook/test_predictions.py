@@ -14,9 +14,9 @@ import pytest
 
 from grading.content.lint import SourceError, read_checked
 from labkit import predict, reveal
-from labkit.notebook.cells import kind_of, read_notebook
-from labkit.notebook.lab import CourseError, Lab, load_lab
-from labkit.notebook.predictions import REWORDED_FILE, reworded, saved_guess
+from labkit.notebook.course.cells import kind_of, read_notebook
+from labkit.notebook.course.lab import CourseError, Lab, load_lab
+from labkit.notebook.study.predictions import REWORDED_FILE, reworded, saved_guess
 from tests.released_data import RELEASED, unpack
 from tests.tiny import copy_course
 
@@ -28,7 +28,7 @@ OPTIONS = {"fresh": "the latest value", "stale": "a stale value"}
 def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Lab:
     (tmp_path / "labs" / "01_lab").mkdir(parents=True)
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
-    monkeypatch.setattr("labkit.notebook.predictions._asked", {})
+    monkeypatch.setattr("labkit.notebook.study.predictions._asked", {})
     return load_lab("01")
 
 

@@ -10,8 +10,8 @@ import pytest
 from labkit import Node, System, message
 from labkit.judging import minimize
 from labkit.nodes.handle import capture_print
-from labkit.notebook.check import check_bundle, check_part
-from labkit.notebook.lab import Lab
+from labkit.notebook.checking.check import check_bundle, check_part
+from labkit.notebook.course.lab import Lab
 from labkit.runs.nemesis import busiest
 from labkit.runs.simulation import Simulation
 from tests.museum import COUNT, REPLY, SAVE, make_lab, program, reword

@@ -9,11 +9,11 @@ import pytest
 
 from labkit import check_project, debug, hint, load_project, progress, simulate
 from labkit.nodes.program import LocalProgram
-from labkit.notebook import part
-from labkit.notebook.check import CheckFailed, check, replay
-from labkit.notebook.exercise import recorder
-from labkit.notebook.project import ProjectError, program_bundle
-from labkit.notebook.project_file import FILE_BYTES_MAX
+from labkit.notebook.checking import workers
+from labkit.notebook.checking.check import CheckFailed, check, replay
+from labkit.notebook.program.exercise import recorder
+from labkit.notebook.program.project import ProjectError, program_bundle
+from labkit.notebook.program.project_file import FILE_BYTES_MAX
 from tests.mirror import BROKEN, FILE, FIRST_MILESTONE, FORGETFUL, RAISING, REFERENCE, copy_project, line_of
 
 ANSWER = "ex-91-1"
@@ -25,7 +25,7 @@ def lab(tmp_path, monkeypatch):
     lab = copy_project(tmp_path)
     monkeypatch.chdir(lab.lab.folder)
     monkeypatch.syspath_prepend(lab.lab.folder)
-    monkeypatch.setattr(part, "PROCESSES", 0)
+    monkeypatch.setattr(workers, "PROCESSES", 0)
     for name in ("LABKIT_ROOT", "LABKIT_STRICT"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.delitem(sys.modules, "given", raising=False)
@@ -236,7 +236,7 @@ def test_a_bundle_can_be_made_before_the_lab_is_built(lab):
 def test_worker_processes_report_the_same_failure(file, monkeypatch):
     file.write_text(RAISING)
     here = str(check("91.2"))
-    monkeypatch.setattr(part, "PROCESSES", 2)
+    monkeypatch.setattr(workers, "PROCESSES", 2)
     assert str(check("91.2")) == here
 
 

@@ -33,9 +33,9 @@ threading.Thread.start = subprocess.Popen.__init__ = socket.socket.__init__ = re
 
 sys.path.insert(0, ".")
 from pathlib import Path
-from labkit.nodes.bundle import Bundle, Section
-from labkit.notebook.check import check_bundle
-from labkit.notebook.lab import load_lab
+from labkit.loading.bundle import Bundle, Section
+from labkit.notebook.checking.check import check_bundle
+from labkit.notebook.course.lab import load_lab
 from labkit import simulate, spacetime
 
 lab = load_lab("01", Path("."))

@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from labkit.notebook.question_format import (
+from labkit.notebook.study.question_format import (
     Figure,
     Part,
     Question,

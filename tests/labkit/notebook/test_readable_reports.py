@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from labkit import Node, by_hand, expect, message
+from labkit import Node, expect, message, node_harness
 from labkit.judging.verdict import Check, Verdict, run_check
 from labkit.nodes.counterexample import Step
+from labkit.nodes.formatting import brief
 from labkit.nodes.program import LocalProgram
-from labkit.nodes.telling import brief
-from labkit.notebook.report import Report
+from labkit.notebook.display.report import Report
 
 
 @message
@@ -50,7 +50,7 @@ def test_an_invocation_uses_the_short_form_unless_it_raises():
 
 def test_a_large_message_is_shown_by_what_changed():
     def check(program):
-        node = by_hand(program, "Listener", peers=["api"])
+        node = node_harness(program, "Listener", peers=["api"])
         for pods in PODS, PODS, (*PODS[:15], "new", *PODS[15:]):
             node.deliver("api", Snapshot(7, pods, "ctl1", PODS))
         expect(False, "no")

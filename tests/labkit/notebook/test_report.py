@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from labkit.judging.by_hand import by_hand
+from labkit.judging.node_harness import node_harness
 from labkit.judging.parallel import decoded, encoded
-from labkit.judging.portfolio import scenarios
+from labkit.judging.randomized_testing import scenarios
 from labkit.judging.verdict import Check, expect, run_check
-from labkit.nodes.bundle import Bundle, Section
+from labkit.loading.bundle import Bundle, Section
+from labkit.nodes.counterexample_summary import SHOWN, STORY_MAX
 from labkit.nodes.message import message
 from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram
-from labkit.nodes.story import SHOWN, STORY_MAX
 from labkit.nodes.system import System
-from labkit.notebook.check import check_bundle
-from labkit.notebook.lab import load_lab
-from labkit.notebook.report import Report
+from labkit.notebook.checking.check import check_bundle
+from labkit.notebook.course.lab import load_lab
+from labkit.notebook.display.report import Report
 from tests.labkit.notebook.test_check import bundle_with, solutions
 
 
@@ -122,7 +122,7 @@ def test_a_run_is_told_up_to_the_step_that_lost_what_is_missing():
 
 def test_of_a_long_story_the_last_steps_are_told_and_all_can_be_opened():
     def count(program):
-        node = by_hand(program, "Counter", peers=("n2", "n3"))
+        node = node_harness(program, "Counter", peers=("n2", "n3"))
         for number in range(20):
             node.deliver("n2" if number % 3 else "n3", (Up, Down, Odd)[number * number % 7 % 3]())
         expect(False, "no")

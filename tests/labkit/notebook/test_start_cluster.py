@@ -13,7 +13,7 @@ from labkit import panel
 from labkit.cluster import Cluster, ClusterError, launchers
 from labkit.cluster.launch_subprocess import SubprocessLauncher
 from labkit.cluster.ray_refusals import WITHOUT
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.lab import CourseError
 from labkit.notebook.start_cluster import Recorded, _as_given, start_cluster
 from tests import cluster_programs
 

@@ -8,7 +8,7 @@ import pytest
 from IPython.core.interactiveshell import InteractiveShell
 
 import labkit
-from labkit.notebook.exercise import recorder
+from labkit.notebook.program.exercise import recorder
 from tests.labkit.notebook.test_typed import Shell
 from tests.tiny import copy_course
 from tests.top_level_cases import CALLS, GRADED, NAMED, TWICE

@@ -18,9 +18,9 @@ import labkit
 from grading.authoring.stored import ProgramAnswer, answers_in
 from grading.content.course import all_labs, open_lab
 from labkit.nodes.handle import is_given
-from labkit.notebook.cells import Cell, exercise_of, read_notebook
-from labkit.notebook.doubts import Ran, doubts
-from labkit.notebook.lab import CourseError
+from labkit.notebook.course.cells import Cell, exercise_of, read_notebook
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.program.warnings import Ran, doubts
 from tests.labkit.notebook.test_check import LAB, ROOT, SETUP, course, solutions  # noqa: F401
 
 NO_REPLAY = ("00_start_here", "05a_nrw")  # they do not import it, and their reports name it

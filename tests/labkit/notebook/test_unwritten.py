@@ -32,11 +32,11 @@ from labkit.consistency import (
     check_sessions,
 )
 from labkit.consistency.models import Register
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes import stops
-from labkit.nodes.bundle import Bundle, Section
 from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
-from labkit.notebook.dataflow import Dataflow
-from labkit.notebook.pending import Pending
+from labkit.notebook.program.dataflow import Dataflow
+from labkit.notebook.program.pending import Pending
 from tests.tiny import DOUBLE, copy_course
 
 CELLS = {

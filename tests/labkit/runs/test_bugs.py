@@ -9,7 +9,7 @@ from statistics import median
 import pytest
 from bugs.bank import BUGS, PAXOS, PRIMARY_BACKUP, PROTOCOLS, QUORUM, RAFT, RPC, TWO_PHASE
 
-from labkit.judging import portfolio
+from labkit.judging import randomized_testing
 from labkit.judging.verdict import Check, Trial, run_check, run_trial
 from labkit.runs.frozen import NotComparable
 from labkit.runs.search import search
@@ -113,7 +113,7 @@ def one_search(monkeypatch):
             raise known[bounds, stages]
         return known[bounds, stages]
 
-    monkeypatch.setattr(portfolio, "search", once)
+    monkeypatch.setattr(randomized_testing, "search", once)
 
 
 @pytest.mark.slow
@@ -145,5 +145,5 @@ def test_half_of_the_counterexamples_have_at_most_20_steps():
 def test_right_versions_pass_with_the_public_budget(protocol):
     """Each base seed plays its part of the budget, which together are the whole."""
     for seed in range(SEEDS):
-        found = verdict(protocol, seed=f"base {seed}", events=portfolio.EVENTS // SEEDS)
+        found = verdict(protocol, seed=f"base {seed}", events=randomized_testing.EVENTS // SEEDS)
         assert found.status == "passed", found.what

@@ -10,7 +10,7 @@ import pytest
 from bugs.bank import PAXOS, RAFT
 from bugs.raft import Entry
 
-from labkit.judging.by_hand import by_hand
+from labkit.judging.node_harness import node_harness
 from labkit.judging.verdict import Check, Trial, expect, run_trial
 from labkit.nodes.counterexample import Step
 from labkit.nodes.garbage_collection import without_collection
@@ -111,7 +111,7 @@ def test_the_inlined_draws_of_a_random_walk_match_stream_chance():
 
 def test_a_step_check_has_the_same_verdict_without_an_explanation():
     def stays_silent(program):
-        expect(not by_hand(program, "Raft", peers=("n2",)).fire(), "n1 sent a message")
+        expect(not node_harness(program, "Raft", peers=("n2",)).fire(), "n1 sent a message")
 
     check = Check("9.1", "a node stays silent", stays_silent)
     full, quick = (run_trial(Trial(check, explains=explains), RAFT.program()) for explains in (True, False))

@@ -14,8 +14,8 @@ from labkit import (
     Simulation,
     System,
     Walk,
-    all_orders,
     message,
+    model_check,
     scenarios,
     simulate,
     verify,
@@ -98,7 +98,9 @@ def with_faults(run):
 ENGINES = {
     "walks": lambda p, system: walks(p, system, count=60, limits=Walk(restarts=2, cuts=1, duplicates=True)),
     "priorities": lambda p, system: walks(p, system, count=60, limits=Walk(duplicates=True, demotions=2)),
-    "search": lambda p, system: all_orders(p, system, Bounds(restarts=1, cuts=True, states_max=5_000), "all"),
+    "search": lambda p, system: model_check(
+        p, system, Bounds(restarts=1, cuts=True, states_max=5_000), "all"
+    ),
     "simulation": lambda p, system: scenarios(p, system, with_faults, runs=40),
 }
 
@@ -115,9 +117,9 @@ def test_a_protocol_that_needs_order_passes_only_on_fifo_links(engine):
 def test_only_faults_lose_messages():
     system = System.of(2, "Gapless", fifo=True)
     verify(lambda program: walks(program, system, count=60), Gapless)
-    assert "search complete" in verify(lambda program: all_orders(program, system, Bounds(), "all"), Gapless)
+    assert "search complete" in verify(lambda program: model_check(program, system, Bounds(), "all"), Gapless)
     with pytest.raises(AssertionError, match=r"(?s)a gap.*crashes and restarts"):
-        verify(lambda program: all_orders(program, system, Bounds(restarts=1), "all"), Gapless)
+        verify(lambda program: model_check(program, system, Bounds(restarts=1), "all"), Gapless)
     with pytest.raises(AssertionError, match=r"(?s)a gap.*counterexample: 3 steps"):
         verify(lambda p: scenarios(p, system, lambda run: run.run(50), link=Link(loss=0.5)), Gapless)
 

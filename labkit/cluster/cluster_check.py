@@ -1,0 +1,28 @@
+"""Run a scenario on real processes for a check: ``@checks(..., runtime="cluster")``.
+
+Such a check receives the student's program as source text, and runs it with ``played``. Timing problems on a
+busy machine are not the student's fault: a timeout, or a process that cannot start, makes the verdict
+"unknown", never "failed".
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from labkit.cluster import Cluster
+from labkit.loading.bundle import Bundle
+from labkit.nodes.system import System
+
+
+def played(program: Bundle, system: System, play: Callable[[Cluster], Any], **options: Any) -> Cluster:
+    """Start `system`, run the scenario ``await play(cluster)``, and return the closed cluster.
+
+    `options` are passed to ``Cluster``. The scenario runs in its own thread, because a notebook's event loop
+    is busy running the calling cell.
+    """
+    with ThreadPoolExecutor(1) as aside, Cluster(program, system, launcher="subprocess", **options) as run:
+        aside.submit(asyncio.run, play(run)).result()
+    return run

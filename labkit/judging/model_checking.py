@@ -1,0 +1,88 @@
+"""Bounded model checking: explore every event interleaving in a small system, and fail on a violation."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from labkit.judging.replayed import Replayed
+from labkit.judging.verdict import NO_LONGER_FAILS, CheckViolation, trial
+from labkit.nodes.counterexample import Counterexample, Step
+from labkit.nodes.facts import Violation
+from labkit.nodes.phrases import SEARCH_SKIPPED
+from labkit.nodes.program import LocalProgram, Program, Unwritten
+from labkit.nodes.system import System
+from labkit.runs.duplicates import saved_duplicates
+from labkit.runs.explorer import Experiment
+from labkit.runs.frozen import NotComparable
+from labkit.runs.runtime import Derive
+from labkit.runs.search import Bounds, Stage, search
+from labkit.runs.shrink import counterexample
+
+SEED = "all orders"
+"""The placeholder seed of a counterexample that model checking found."""
+
+
+def model_check(
+    program: Program,
+    system: System,
+    bounds: Bounds,
+    about: str,
+    *,
+    derive: Iterable[Derive] = (),
+    stages: Sequence[Stage] = (),
+    unreached: str | None = "",
+) -> None:
+    """Model-check `system`: fail if any order of events within `bounds` violates an invariant.
+
+    The report lists the size of the search under the label `about`. With `stages`, the search proceeds
+    from one goal to the next. If a goal is unreachable, the report shows the text `unreached`. Pass
+    ``unreached=None`` to fail the check instead.
+
+    The search is skipped if the nodes' states cannot be compared, or if the nodes run in other processes (as
+    in grading). Other checks must therefore cover the same property.
+    """
+    if not isinstance(program, LocalProgram):
+        return
+    current, experiment = trial(), Experiment(program, system, tuple(derive))
+    if (saved := current.replaying) and saved.seed == SEED:
+        if all(saved.setup.get(key) == value for key, value in system.encoded().items()):
+            _replay(experiment, saved)
+            return
+        if "name" not in saved.setup:  # without a check name, the counterexample may belong to another check
+            return
+    try:
+        found = search(experiment, bounds, stages)
+    except NotComparable as reason:
+        current.evidence.append(f"{SEARCH_SKIPPED}: {reason}")
+        return
+    except LookupError as reason:
+        if unreached is None:
+            raise CheckViolation(f"the scenario cannot make progress: {reason}") from reason
+        current.evidence.append(unreached or f"{SEARCH_SKIPPED}: {reason}")
+        return
+    current.evidence.append(f"{about}: {found}")
+    if found.violation:
+        _fail(experiment, found.schedule, found.violation)
+
+
+def _replay(experiment: Experiment, saved: Counterexample) -> None:
+    experiment = replace(experiment, duplicates=saved_duplicates(saved.setup))
+    _, taken, violation = experiment.replay(saved.schedule)
+    trial().replayed = Replayed.of_schedule(experiment, saved.schedule)
+    if violation and violation.is_unwritten:
+        raise Unwritten(violation.what)
+    if violation:
+        _fail(experiment, taken, violation)
+    trial().evidence[:] = [NO_LONGER_FAILS]
+
+
+def _fail(experiment: Experiment, schedule: Sequence[Step], violation: Violation) -> None:
+    if not trial().explains:
+        raise CheckViolation(violation.what)
+    short = counterexample(experiment, schedule, violation, check=trial().check.exercise, seed=SEED)
+    raise CheckViolation(short.what, short)
+
+
+# Released names.
+all_orders = model_check

@@ -1,0 +1,224 @@
+"""A unit-test harness for one node: send it events and inspect its effects, without a network.
+
+A check that uses this harness is called a *step check*. Every step is recorded, so a failure can show the
+steps that led to it. The check plays the role of the network and the clock, and may deliver any message from
+any peer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from functools import partial
+from typing import Any
+
+from labkit.judging.cases import HandStep, Taken
+from labkit.judging.verdict import CheckViolation, trial
+from labkit.nodes.counterexample import FormattedStep, Step
+from labkit.nodes.formatting import as_words, brief, changes, sendings
+from labkit.nodes.handle import view
+from labkit.nodes.history import Operation, call_text
+from labkit.nodes.message import NodeId
+from labkit.nodes.node import Effect
+from labkit.nodes.printing import printed_by
+from labkit.nodes.program import Program, Unwritten
+
+
+class NodeHarness:
+    """A running node under test, with its storage, pending timers and sent messages."""
+
+    def __init__(
+        self,
+        program: Program,
+        role: str,
+        id: NodeId,
+        peers: Iterable[NodeId],
+        clients: Iterable[NodeId],
+        storage: Mapping[str, Any],
+    ):
+        self.id = id
+        self.system = (id, *peers, *clients)
+        self._place = role, tuple(peers), self.system
+        self._handle = program.handle(role, id, tuple(peers), self.system, "by hand")
+        # Attribute snapshots are only needed to explain a failure, so the grader's first run skips them.
+        self._records_state = getattr(program, "records_state", True) and trial().explains
+        self.storage: dict[str, Any] = dict(storage)
+        self.timers: dict[Any, tuple[int, int]] = {}
+        self.sent: list[tuple[NodeId, Any]] = []
+        self.effects: list[Effect] = []
+        self.ended: dict[int, tuple[str, Any]] = {}
+        self.now_us = 0
+        self._life, self._calls = 0, 0
+        self._seen: dict[str, Any] = {}
+        self._operations: dict[int, Operation] = {}
+        self._boot(Step("start", id, None, None if self._is_restart() else tuple(sorted(storage.items()))))
+
+    def deliver(self, source: NodeId, message: Any) -> list[Any]:
+        """Deliver `message` from `source`. Return the messages that the node sends, in order."""
+        step = Step("deliver", self.id, source, message)
+        return self._run_step(step, lambda: self._handle.deliver(source, message, self.now_us))
+
+    def fire(self, timer: Any = None) -> list[Any]:
+        """Fire `timer`, which defaults to the only pending timer. Return the messages that the node sends."""
+        if timer is None and len(self.timers) == 1:
+            timer = next(iter(self.timers))
+        if timer not in self.timers:
+            named = "any timer" if timer is None else f"the timer {timer!r}"
+            raise CheckViolation(
+                f"{self.id} has not set {named}; pending timers: {', '.join(map(str, self.timers)) or 'none'}"
+            )
+        del self.timers[timer]
+        step = Step("timer", self.id, None, timer)
+        return self._run_step(step, lambda: self._handle.fire(timer, self.now_us))
+
+    def invoke(self, f: str, key: Any = None, value: Any = None) -> Operation:
+        """Invoke an operation on a client node, and return the ``Operation`` for use with ``outcome``."""
+        operation = Operation(self._calls, self.id, self.id, f, key, value)
+        self._calls += 1
+        self._operations[operation.id] = operation
+        step = Step("invoke", self.id, None, (f, key, value))
+        self._run_step(step, lambda: self._handle.invoke(operation, self.now_us))
+        return operation
+
+    def restart(self) -> list[Any]:
+        """Crash and restart the node. It loses its attributes and timers, and keeps its storage."""
+        return self._boot(Step("start", self.id))
+
+    def _boot(self, step: Step) -> list[Any]:
+        self._life += 1
+        self.timers = {}
+        return self._run_step(step, lambda: self._handle.start(dict(self.storage), self._life, self.now_us))
+
+    def pass_ms(self, time_ms: float) -> None:
+        """Advance the node's clock, without firing any timer."""
+        self.now_us += round(time_ms * 1000)
+
+    def outcome(self, operation: Operation) -> tuple[str, Any] | None:
+        """Return ("ok", result), ("fail", None) or ("info", None), or None if the operation is pending."""
+        return self.ended.get(operation.id)
+
+    def all_sent_to(self, peer: NodeId, kind: type | None = None) -> list[Any]:
+        """Return all messages sent to `peer` so far, in order, optionally filtered by the class `kind`."""
+        return [m for to, m in self.sent if to == peer and (kind is None or isinstance(m, kind))]
+
+    def sent_to(self, peer: NodeId, kind: type | None = None) -> Any:
+        """Return the last message sent to `peer`, optionally filtered by the class `kind`.
+
+        The check fails if there is no such message.
+        """
+        found = self.all_sent_to(peer, kind)
+        if not found:
+            other = self.all_sent_to(peer)
+            but = f"; its last message to {peer} was {other[-1]}" if other else ""
+            raise CheckViolation(f"{self.id} sent no {kind.__name__ if kind else 'message'} to {peer}{but}")
+        return found[-1]
+
+    def observe(self) -> dict[str, Any]:
+        """Return the node's observable state, as shown in panels."""
+        return self._handle.observe()
+
+    def attributes(self) -> dict[str, Any]:
+        """Return all of the node's attributes, including private attributes."""
+        return self._handle.attributes()
+
+    def _is_restart(self) -> bool:
+        """Return whether to report this node's first boot as a restart.
+
+        The boot counts as a restart if the node starts with nonempty storage that equals its predecessor's.
+        The predecessor is the last node that ran with the same id.
+        """
+        same = (taken.node for taken in reversed(trial().taken) if taken.node.id == self.id)
+        before = next(same, None)
+        return bool(self.storage) and before is not None and before.storage == self.storage
+
+    def _run_step(self, step: Step, handler: Any) -> list[Any]:
+        """Run one handler, record the step and apply its effects. Return the messages that it sent."""
+        before, disk = self._seen, self.storage.copy()
+        self.effects = handler()
+        if self._records_state:
+            self._seen = self._handle.attributes()  # take a snapshot before the next step runs
+        tell = partial(self._describe, step, before, self._seen, disk, self.effects)
+        record = HandStep(step, *self._place, self._life, self.now_us, disk, self._seen, self.effects)
+        trial().taken.append(Taken(self, step.kind == "start" and step.data is not None, tell, record))
+        for effect in self.effects:
+            self._note_effect(effect)
+        return [effect[2] for effect in self.effects if effect[0] == "send"]
+
+    def _note_effect(self, effect: Effect) -> None:
+        match effect:
+            case "send", peer, message:
+                self.sent.append((peer, message))
+            case "save", fields:
+                self.storage.update(fields)
+            case "set_timer", name, *limits:
+                self.timers[name] = tuple(limits)
+            case "cancel_timer", name:
+                self.timers.pop(name, None)
+            case "ok" | "fail" | "info" as kind, *ended:
+                self._end(kind, *ended)
+            case "unwritten", exercise:
+                raise Unwritten(exercise)
+            case "error", text:
+                raise CheckViolation(f"{self.id} raised {text}")
+
+    def _describe(
+        self, step: Step, before: dict[str, Any], after: dict[str, Any], disk: dict[str, Any],
+        effects: list[Effect],
+    ) -> FormattedStep:  # fmt: skip
+        """Describe a step for a counterexample. This is only called if the check fails."""
+        notes = [self._note(effect, after, disk) for effect in effects]
+        sent = sendings(effect[1:] for effect in effects if effect[0] == "send")
+        changed = changes(before, after) if before else ()
+        return FormattedStep(step, changed, sent, "; ".join(filter(None, notes)), printed=printed_by(effects))
+
+    def _note(self, effect: Effect, after: dict[str, Any], disk: dict[str, Any]) -> str:
+        if effect[0] == "save":
+            return _saved(effect[1], after, disk)
+        if effect[0] == "error":
+            return f"raises {effect[1].partition(':')[0]}"
+        ends = {"ok": "completes", "fail": "fails", "info": "gives up on"}
+        if effect[0] not in ends:
+            return ""
+        asked = self._operations.get(effect[1])
+        what = call_text(asked) if asked else f"operation {effect[1]}"
+        return f"{ends[effect[0]]} {what}" + (f" with {brief(effect[2])}" if effect[0] == "ok" else "")
+
+    def _end(self, kind: str, operation: int, result: Any = None) -> None:
+        if operation in self.ended:
+            raise CheckViolation(f"{self.id} ended operation {operation} twice; end each operation only once")
+        self.ended[operation] = (kind, result)
+
+
+def node_harness(
+    program: Program,
+    role: str,
+    id: NodeId = "n1",
+    *,
+    peers: Iterable[NodeId] = (),
+    clients: Iterable[NodeId] = (),
+    storage: Mapping[str, Any] | None = None,
+) -> NodeHarness:
+    """Start one node of class `role` for a unit test, with no network and no running clock.
+
+    After ``node = node_harness(program, "Raft", "n1", peers=("n2", "n3"))``, drive it with ``deliver``,
+    ``fire``, ``invoke`` and ``restart``, and inspect it with ``sent_to``, ``observe`` and ``storage``.
+    `storage` provides the node's initial stored values, as if they had been saved before a crash.
+    """
+    return NodeHarness(program, role, id, tuple(peers), tuple(clients), storage or {})
+
+
+def _saved(fields: Mapping[str, Any], after: Mapping[str, Any], disk: Mapping[str, Any]) -> str:
+    """Describe the changes that saving `fields` makes to the storage `disk`.
+
+    A value is omitted if the node's attribute of the same name (in `after`) already shows it.
+    """
+    now = {name: view(value) for name, value in fields.items()}
+    told = dict[str, None]()
+    for change in changes({name: view(disk.get(name)) for name in fields}, now):
+        name = change[0].partition("[")[0]
+        told[name if name in after and after[name] == now[name] else as_words(change)] = None
+    return f"saves {', '.join(told) or 'nothing new'}"
+
+
+# Released names.
+ByHand = NodeHarness
+by_hand = node_harness

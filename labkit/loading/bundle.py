@@ -1,0 +1,297 @@
+"""Bundles: a learner's program serialized as source code, and the loader that runs it.
+
+A bundle holds the code that the lab provides (*given* code), the learner's cells (*sections*), and the
+bundles of earlier labs that it builds on (*bases*). An *answer* is a definition marked ``@exercise``.
+
+The notebook, the grader, real clusters and replays all load the same bundle into a fresh module; learner code
+is never pickled. ``selection`` decides which top-level statements run, so that loading does not repeat the
+learner's simulations. If a cell raises, the error is recorded and the next cell is loaded.
+"""
+
+from __future__ import annotations
+
+import ast
+import hashlib
+import linecache
+import re
+import sys
+import types
+from collections.abc import Iterable, Mapping, Sequence, Set
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from functools import lru_cache
+from pathlib import Path
+from typing import Any
+
+from labkit.loading.cell_loading import run_statements
+from labkit.loading.modules import fresh_module, program_builtins
+from labkit.loading.selection import Choice, select
+from labkit.loading.statements import parsed, reachable, statements, uses
+from labkit.loading.undefined_names import undefined_names
+from labkit.nodes.blocking import guarded_input, guarded_time
+from labkit.nodes.handle import GIVEN, explain
+from labkit.nodes.message import canonical, classes_of
+from labkit.nodes.node import Node
+
+LATER_FILE = re.compile(r"^\f# (given_\w+\.py)\n", re.MULTILINE)
+"""Matches the separator between the files that are concatenated in ``Bundle.given``. Captures a file name."""
+
+REFERENCE = "reference solution"
+"""The name prefix of sections whose source lines must never appear in a traceback."""
+
+_loading: ContextVar[Loaded | None] = ContextVar("loading", default=None)
+_bases: ContextVar[Mapping[str, types.ModuleType] | None] = ContextVar("bases", default=None)
+
+
+@dataclass(frozen=True, slots=True)
+class Section:
+    """One cell of a program. `name` is its file name in tracebacks."""
+
+    name: str
+    source: str
+
+
+@dataclass
+class Loaded:
+    """A loaded bundle: its namespace, its exercises, and the errors raised while loading (``problems``).
+
+    ``exercises`` maps each exercise number to the names of its functions, separated by spaces.
+    """
+
+    namespace: dict[str, Any]
+    given: types.ModuleType | None = None
+    exercises: dict[str, str] = field(default_factory=dict)
+    problems: list[str] = field(default_factory=list)
+    left_out: dict[str, str] = field(default_factory=dict)
+    """Maps the target of each skipped assignment to the undefined name that the assignment reads."""
+    omissions: list[str] = field(default_factory=list)
+    """One message for each skipped statement that an answer depends on."""
+
+    def add(self, sections: Iterable[Section | types.CodeType], of: str = "") -> None:
+        """Run the sections, then copy in the given code's names. `of` is a suffix for section names."""
+        sections = list(sections)
+        selection, token = select(own_sources(sections)), _loading.set(self)
+        try:
+            for section, choices in zip(sections, selection.choices, strict=True):
+                _load_section(section, of, self, choices, selection.needed)
+        finally:
+            _loading.reset(token)
+        if self.given is not None:
+            for name, value in vars(self.given).items():
+                self.namespace.setdefault(name, value)
+            self._refuse_redefinitions(vars(self.given), sections)
+
+    def _refuse_redefinitions(self, given: Mapping[str, Any], sections: Sequence[Any]) -> None:
+        """Make the answer classes raise at boot if the program redefines a given message or node class.
+
+        Such classes are looked up by name. After a redefinition, the notebook, the sandbox and a
+        cluster would resolve the same name to different classes.
+        """
+        answers = [self.namespace.get(name) for name in " ".join(self.exercises.values()).split()]
+        classes: list[Any] = [answer for answer in answers if isinstance(answer, type)]
+        if not classes:
+            return
+        nodes = [name for name, value in given.items() if isinstance(value, type) and issubclass(value, Node)]
+        names = [*classes_of(given), *nodes]
+        reused = next((name for name in names if self.namespace.get(name) is not given.get(name)), None)
+
+        def on_start(_self: Node) -> None:
+            places = [
+                f" ({section.name}, line {use.statement.lineno})"
+                for section, source in zip(sections, own_sources(sections), strict=True)
+                for use in uses(source)
+                if reused in use.made and isinstance(use.statement, ast.ClassDef)
+            ]
+            raise TypeError(
+                f"your code redefines {reused}, which is a given class{''.join(places[:1])}. "
+                "Rename or delete yours. If it is in a cell, restart the kernel and rerun the cells."
+            )
+
+        for answer in classes if reused else ():
+            answer.on_start = on_start
+
+    def missing_names(self) -> list[str]:
+        """List the undefined global names that the answers use, each with the function or class using it.
+
+        The search also covers every class in the program, and the helper functions that those classes or the
+        answers use.
+        """
+        missing = undefined_names(self.namespace, " ".join(self.exercises.values()).split())
+        return sorted(f"{name} (in {user}{self._origin_of(name)})" for name, user in missing)
+
+    def _origin_of(self, name: str) -> str:
+        return f", made from {self.left_out[name]}" if name in self.left_out else ""
+
+
+@dataclass(frozen=True, slots=True)
+class Bundle:
+    """The source code of a program: the given code, then the learner's cells in order.
+
+    `bases` contains (lab, bundle) pairs for the earlier labs that the given code builds on.
+    """
+
+    given: str = ""
+    sections: tuple[Section, ...] = ()
+    bases: tuple[tuple[str, Bundle], ...] = ()
+
+    def load(self, lab: str = "") -> Loaded:
+        """Run the program in a fresh module. Errors in the learner's cells are recorded, not raised.
+
+        Pass `lab` when loading an earlier lab. It is appended to the file names, so that tracebacks do not
+        confuse that lab's ``given.py`` with the current lab's.
+        """
+        of = f" of lab {lab}" if lab else ""
+        loaded = self.load_given(of)
+        loaded.add(self.sections, of)
+        return loaded
+
+    def load_given(self, of: str = "", *, given: types.ModuleType | None = None) -> Loaded:
+        """Run the given code and the bases, but none of the sections.
+
+        `of` is a suffix for file names. A bundle without given code uses the module `given` instead.
+        """
+        loaded = Loaded(fresh_module("program").__dict__, given)
+        if self.given:
+            loaded.given = _load_given(self.given, self.bases, of)
+        known = {"time": guarded_time} | ({"given": loaded.given} if loaded.given else {})
+        loaded.namespace["__builtins__"] = program_builtins(known) | {"input": guarded_input}
+        return loaded
+
+    def encoded(self) -> dict[str, Any]:
+        """Serialize the bundle to JSON values."""
+        raw = {"given": self.given, "sections": [[s.name, s.source] for s in self.sections]}
+        return raw | ({"bases": [[id, base.encoded()] for id, base in self.bases]} if self.bases else {})
+
+    @classmethod
+    def from_encoded(cls, raw: Any) -> Bundle:
+        """Rebuild a bundle from the output of ``encoded``."""
+        bases = tuple((id, cls.from_encoded(base)) for id, base in raw.get("bases", ()))
+        return cls(raw["given"], tuple(Section(name, source) for name, source in raw["sections"]), bases)
+
+    @property
+    def digest(self) -> str:
+        """A SHA-256 hash of all the source code, which identifies the program."""
+        return hashlib.sha256(canonical(self.encoded()).encode()).hexdigest()
+
+
+def loading() -> Loaded | None:
+    """Return the program being loaded, or None if no load is in progress (as when a notebook cell runs)."""
+    return _loading.get()
+
+
+def is_in_file(problem: str) -> bool:
+    """Whether an entry of ``Loaded.problems`` starts with the name of a ``.py`` file rather than a cell."""
+    return bool(re.match(r"\w+\.py\b", problem))
+
+
+def base(lab: str) -> types.ModuleType | None:
+    """Return the module of the earlier lab `lab`.
+
+    The module is available only while a dependent lab's given code is loading. Otherwise, return None.
+    """
+    return (_bases.get() or {}).get(lab)
+
+
+def base_module(bundle: Bundle, lab: str = "") -> types.ModuleType:
+    """Load an earlier lab's bundle and return its module."""
+    return sys.modules[bundle.load(lab).namespace["__name__"]]
+
+
+def run_text(source: str, name: str, namespace: dict[str, Any]) -> None:
+    """Execute `source` in `namespace` so that tracebacks find its lines under `name`."""
+    _register_source(source, name)
+    exec(_compiled(source, name), namespace)
+
+
+@lru_cache(maxsize=256)
+def _compiled(source: str, name: str) -> types.CodeType:
+    """Compile with a cache: every ``check(...)`` reloads the program, and most of it is unchanged."""
+    return compile(source, name, "exec", dont_inherit=True)
+
+
+@lru_cache(maxsize=256)
+def _compiled_cell(source: str, name: str) -> types.CodeType:
+    kept = [] if name.startswith(REFERENCE) else [use.statement for use in uses(source)]
+    return compile(ast.Module(kept, []) if kept else statements(source), name, "exec", dont_inherit=True)
+
+
+def precompiled(sections: Sequence[Section]) -> list[Section | types.CodeType]:
+    """Replace reference solutions with code objects, and clear the caches that may hold their source."""
+    result: list[Section | types.CodeType] = [
+        _compiled_cell(one.source, one.name) if one.name.startswith(REFERENCE) else one for one in sections
+    ]
+    _compiled_cell.cache_clear()
+    parsed.cache_clear()
+    select(own_sources(result))  # fill the cache now, so that forked processes inherit it
+    for one in result:
+        if isinstance(one, Section) and uses(one.source):
+            _compiled_cell(one.source, one.name)
+    return result
+
+
+def own_sources(sections: Iterable[Section | types.CodeType]) -> tuple[str, ...]:
+    """Return each section's source. Reference solutions are replaced with "" to hide them from learners."""
+    return tuple(
+        s.source if isinstance(s, Section) and not s.name.startswith(REFERENCE) else "" for s in sections
+    )
+
+
+def _register_source(source: str, name: str) -> None:
+    """Register `source` in ``linecache`` for tracebacks, unless it is a reference solution."""
+    if not name.startswith(REFERENCE):
+        linecache.cache[name] = (len(source), None, source.splitlines(keepends=True), name)
+
+
+def _load_section(
+    section: Section | types.CodeType,
+    of: str,
+    loaded: Loaded,
+    choices: Mapping[int, Choice],
+    needed: Set[str],
+) -> None:
+    name = section.name + of if isinstance(section, Section) else section.co_filename
+    try:
+        if not isinstance(section, Section):
+            exec(section, loaded.namespace)
+            return
+        _register_source(section.source, name)
+        if not choices and reachable(section.source, loaded.namespace)[0] == section.source:
+            exec(_compiled_cell(section.source, name), loaded.namespace)
+            return
+        for omission, missed in run_statements(name, section.source, choices, needed, loaded.namespace):
+            loaded.omissions += [omission] if omission else []
+            loaded.left_out |= missed
+    except SyntaxError as error:
+        loaded.problems.append(f"{name}, line {error.lineno}: {error.msg}")
+    except KeyboardInterrupt:
+        raise
+    except BaseException as error:  # report anything that a learner's cell raises, even SystemExit
+        loaded.problems.append(f"{name}: {explain(error)}")
+
+
+def module_from(path: Path, known: Mapping[str, types.ModuleType]) -> types.ModuleType:
+    """Load the file at `path` as a uniquely named module. Its imports are looked up in `known` first."""
+    module = fresh_module(path.stem)
+    module.__dict__["__builtins__"] = program_builtins(known) | {"print": print}
+    module.__file__ = str(path)
+    run_text(path.read_text(encoding="utf-8"), str(path), module.__dict__)
+    return module
+
+
+def _load_given(source: str, bases: Iterable[tuple[str, Bundle]], of: str) -> types.ModuleType:
+    """Load the given code as a module. It inherits its bases' public names, including message classes."""
+    module = fresh_module("given")
+    module.__dict__["__builtins__"] = program_builtins({"given": module})
+    files = [GIVEN, *LATER_FILE.split(source)]  # alternating file names and source texts
+    known = {id: base_module(bundle, id) for id, bundle in bases}
+    token = _bases.set(known)
+    try:
+        for name, text in zip(files[::2], files[1::2], strict=True):
+            run_text(text, name + of, module.__dict__)
+    finally:
+        _bases.reset(token)
+    for earlier in known.values():
+        for name, value in vars(earlier).items():
+            if not name.startswith("_"):
+                module.__dict__.setdefault(name, value)
+    return module

@@ -1,0 +1,104 @@
+"""Condense a long counterexample (a *story*) to the steps that are relevant to its failure message."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+from labkit.nodes.counterexample import FormattedStep
+from labkit.nodes.plain import counted, words
+
+SHOWN, STORY_MAX = 12, 25
+"""The number of steps shown by default, and the maximum number kept after condensing."""
+
+TAIL_MAX = 4
+"""The maximum number of steps kept after the last step that is relevant to the failure message."""
+
+_NAMES = re.compile(r"""'([^']+)'|"([^"]+)"|(\([^()]+\))|\b([a-z]+\d+[-./:]\w+)""")
+
+
+def names_in(what: str) -> tuple[str, ...]:
+    """Extract the quoted strings, ids such as c2.7, and tuples from a failure message."""
+    return tuple(dict.fromkeys(name for found in _NAMES.findall(what) for name in found if name))
+
+
+def naming(names: Iterable[str]) -> re.Pattern[str]:
+    """Compile a pattern that matches any of these names as a whole word."""
+    return re.compile(rf"(?<![\w.-])(?:{'|'.join(map(re.escape, names)) or '(?!)'})(?![\w-])")
+
+
+def _text(told: FormattedStep) -> str:
+    return " ".join([words(told.step.data), *map(" ".join, told.changes), *told.sent, told.note])
+
+
+def condensed(steps: Sequence[FormattedStep], what: str) -> tuple[FormattedStep, ...]:
+    """Collapse repeated steps. If too many remain, keep only the relevant steps and the last few steps.
+
+    A step is relevant if it mentions a name from the failure message `what`. The final step is always kept.
+    """
+    if len(steps) <= SHOWN:
+        return tuple(steps)
+    names = naming(names_in(what))
+    about = [place for place, told in enumerate(steps) if names.search(_text(told))]
+    steps = _with_short_tail(steps, about[-1]) if about else steps
+    kept = {*about[:2], *about[-1:], len(steps) - 1}
+    rows = [_Row(told, (_form(told), place if place in kept else None)) for place, told in enumerate(steps)]
+    for length in (1, 2, 3, 4):
+        rows = _folded(rows, length)
+    told = [row.told for row in rows]
+    if len(told) > STORY_MAX and about:
+        early = [one for one in told[:-SHOWN] if one.step.kind == "start" or names.search(_text(one))]
+        told = early + told[-SHOWN:]
+    return tuple(told[-STORY_MAX:])
+
+
+def _with_short_tail(steps: Sequence[FormattedStep], last_relevant: int) -> Sequence[FormattedStep]:
+    """Keep only the last ``TAIL_MAX`` steps after index `last_relevant`, and note how many are omitted.
+
+    The bug may be at either end of the gap: some checks fail at once, and others only after a long run.
+    """
+    omitted = len(steps) - last_relevant - 1 - TAIL_MAX
+    if omitted <= 0:
+        return steps
+    noted = _with_note(steps[last_relevant], f"then {counted(omitted, 'step')} not shown")
+    return [*steps[:last_relevant], noted, *steps[-TAIL_MAX:]]
+
+
+def _with_note(told: FormattedStep, note: str) -> FormattedStep:
+    return replace(told, note="; ".join(filter(None, [told.note, note])))
+
+
+class _Row(NamedTuple):
+    """A step, the key that identifies its repetitions (``form``), and the number of steps it represents."""
+
+    told: FormattedStep
+    form: Any
+    times: int = 1
+
+
+def _form(told: FormattedStep) -> tuple[Any, ...]:
+    """Return a key that is equal for similar steps: same node, message types and changed attributes."""
+    kinds = (found[0] for text in told.sent if (found := re.search(r"\w+(?=\()", text)))
+    changed = frozenset(name.partition("[")[0] for name, _, _ in told.changes)
+    return told.step.kind, told.step.node, type(told.step.data), changed, tuple(kinds)
+
+
+def _folded(rows: list[_Row], length: int) -> list[_Row]:
+    """Replace consecutive repetitions of a block of `length` steps with the first block and a count."""
+    forms, found, place = [row.form for row in rows], list[_Row](), 0
+    while place < len(rows):
+        end = place + length
+        while forms[end : end + length] == forms[place : place + length]:
+            end += length
+        if end - place < length + 3:
+            found.append(rows[place])
+            place += 1
+            continue
+        more = sum(row.times for row in rows[place + length : end])
+        *first, last = rows[place : place + length]
+        note = f"{more:,} more steps like {'this one' if length == 1 else f'these {length}'}"
+        found += [*first, _Row(_with_note(last.told, note), last.form, last.times + more)]
+        place = end
+    return found

@@ -1,0 +1,155 @@
+"""Save, find and load counterexamples, and identify the check that produced each one.
+
+Learners have only the *public* checks. A counterexample in the grader's feedback may come from a *hidden*
+check, which only the grader has.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from labkit.judging import model_checking
+from labkit.judging.verdict import NO_LONGER_FAILS, Check, Verdict, run_check
+from labkit.loading.bundle import Loaded
+from labkit.nodes.counterexample import Counterexample
+from labkit.nodes.program import LocalProgram
+from labkit.notebook.course.lab import CourseError, Lab
+
+
+def folder(lab: Lab) -> Path:
+    """Return the folder in which a lab's counterexamples are saved."""
+    return lab.own_folder / "counterexamples"
+
+
+def save(lab: Lab, verdict: Verdict) -> None:
+    """Save the verdict's counterexample, if it has one."""
+    if verdict.counterexample is not None:
+        with suppress(OSError):  # show the report even if the folder is read-only
+            verdict.counterexample.save(folder(lab))
+
+
+def note_latest(lab: Lab, exercise: str, verdicts: Iterable[Verdict]) -> Path | None:
+    """Record an exercise's latest failure, and return the path of its first counterexample, or None."""
+    failed = [verdict for verdict in verdicts if verdict.status == "failed"]
+    name = next((verdict.counterexample.name for verdict in failed if verdict.counterexample), "")
+    if failed:
+        with suppress(OSError):
+            _latest_file(lab, exercise).parent.mkdir(parents=True, exist_ok=True)
+            _latest_file(lab, exercise).write_text(name, encoding="utf-8")
+    return folder(lab) / f"{name}.json" if name else None
+
+
+def _latest_file(lab: Lab, exercise: str) -> Path:
+    return lab.own_folder / "latest_failures" / f"{exercise}.txt"
+
+
+def path_of(lab: Lab, exercise: str, name: str, file: str | Path | None) -> Path:
+    """Return the path of the counterexample selected by `file` or `name`. Default to the latest failure."""
+    if file is not None:
+        return _of_exercise(Path(file), exercise)
+    if not name:
+        try:
+            name = _latest_file(lab, exercise).read_text(encoding="utf-8").strip()
+        except (OSError, ValueError):
+            return _newest(lab, exercise)
+    if not name:
+        raise CourseError(
+            f"the latest failure of {exercise} has no counterexample, so there is no run to show"
+        )
+    if str(name).endswith(".json"):
+        raise CourseError(f"{name!r} is a file, not the id of a failure; pass it as file={name!r}")
+    return _of_exercise(folder(lab) / f"{name}.json", exercise)
+
+
+def _of_exercise(path: Path, exercise: str) -> Path:
+    """Return `path`, or raise CourseError if its counterexample belongs to another exercise.
+
+    Such a counterexample matches none of this exercise's checks, so it would be attributed to a hidden check.
+    """
+    raw = _read_json(path)
+    owner = raw.get("check") if isinstance(raw, dict) else None
+    if isinstance(owner, str) and owner != exercise and re.fullmatch(r"\d+\.\w+", owner):
+        raise CourseError(f'{path.name} is a failure of {owner}, not of {exercise}; pass "{owner}" instead')
+    return path
+
+
+def _newest(lab: Lab, exercise: str) -> Path:
+    """Return the exercise's newest counterexample file, by modification time.
+
+    This is the fallback for failures saved by older versions of labkit, which did not record the latest one.
+    """
+    for path in sorted(folder(lab).glob("*.json"), key=lambda path: path.stat().st_mtime_ns, reverse=True):
+        with suppress(OSError, ValueError, KeyError, TypeError):
+            if json.loads(path.read_text(encoding="utf-8"))["check"] == exercise:
+                return path
+    raise CourseError(f'no failure of {exercise} has been saved; run check("{exercise}") first')
+
+
+def check_behind(checks: list[Check], program: LocalProgram, example: Counterexample) -> Check | None:
+    """Return the check that produced `example`. Return None for a hidden check, which is not in `checks`."""
+    name = example.setup.get("name") or _find_check(checks, program, example)
+    return next((check for check in checks if check.name == name), None)
+
+
+def _find_check(checks: list[Check], program: LocalProgram, example: Counterexample) -> str:
+    """Infer the name of the check that produced a model-checking counterexample, or return "".
+
+    Older releases did not save the name. Among the checks that explore the same system, prefer the first that
+    still fails on the saved schedule.
+    """
+    if example.seed != model_checking.SEED:
+        return ""
+    passing = ""
+    for one in (check for check in checks if check.runtime == "simulation"):
+        verdict = run_check(one, program, budget="small", replaying=example)
+        if verdict.counterexample and verdict.counterexample.seed == model_checking.SEED:
+            return one.name
+        passing = passing or (one.name if NO_LONGER_FAILS in verdict.evidence else "")
+    return passing
+
+
+def checks_of(lab: Lab, loaded: Loaded, exercise: str) -> list[Check]:
+    """Return the public checks with this id, such as "9.1" or "9.E". Raises CourseError if there are none."""
+    found = [check for check in lab.load_checks(loaded.given) if check.exercise == exercise]
+    if not found:
+        raise CourseError(
+            f"lab {lab.id} has no check for {exercise!r}; its checks are in labs/{lab.folder.name}"
+        )
+    return found
+
+
+def read_counterexample(path: Path, program: LocalProgram) -> Counterexample:
+    """Load a counterexample, and decode its messages with the message classes of `program`."""
+    raw = _read_json(path)
+    try:
+        example = Counterexample.from_encoded(raw, program.classes)
+    except ValueError:
+        if not (isinstance(raw, dict) and _is_timed(raw.get("setup"))):
+            raise
+        # A message class has changed. Drop the stored steps: a simulation can be rerun from its seed alone.
+        example = Counterexample.from_encoded(raw | {"steps": []}, program.classes)
+    if not isinstance(example.setup, dict) or not isinstance(example.seed, str):
+        raise CourseError(f"{path} is damaged; download it again, or run the check to get a new one")
+    return example
+
+
+def _is_timed(setup: Any) -> bool:
+    return isinstance(setup, dict) and setup.get("kind") == "run"
+
+
+def _read_json(path: Path) -> Any:
+    try:
+        return json.loads(path.read_text(encoding="utf-8-sig"))
+    except FileNotFoundError:
+        raise CourseError(
+            f"counterexample {path.name!r} was not found; run the check again to get a new one"
+        ) from None
+    except OSError as error:
+        raise CourseError(f"{path} cannot be read: {error.strerror}") from None
+    except ValueError:
+        raise CourseError(f"{path} is not a counterexample file: it is not valid JSON") from None

@@ -1,0 +1,211 @@
+"""Read notebooks, and select the cells of the learner's program. labkit and the grader share this code.
+
+A *released* cell is one that came with the notebook. Its id has the form ``<kind>-<lab>-<rest>``: ``ex-01-3``
+holds exercise 1.3, and ``check-09-E`` checks *part* 9.E, the system that several answers form together. Cells
+of the kind ``given`` hold code that the lab provides.
+
+The program consists of the setup, given and exercise cells and every cell that the learner added, in order.
+Checks, hints, predictions, runs and charts are excluded. A cell that contains ``@exercise`` is an answer
+whatever its id, because some front ends replace ids with new ones or with URIs.
+
+Notebooks are parsed as plain JSON, so nbformat is not needed. They are never executed, repaired or written.
+"""
+
+from __future__ import annotations
+
+import ast
+import json
+import re
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from labkit.loading.bundle import Section
+from labkit.loading.statements import answers_within, marked_exercise, parsed
+
+OWN = "own"
+PROGRAM_KINDS = ("setup", "given", "ex", OWN)
+RELEASED_ID = re.compile(r"(setup|given|ex|check|hint|predict|run|cluster|chart|text)-(\d\d)-(\w+)")
+OUTCOME_SUFFIX = "_outcome"
+"""A cell that reveals an experiment's outcome has the id of the experiment's cell, plus this suffix."""
+ANSWER = re.compile(
+    r"""^[ \t]*(?:>>> |In \[\d+\]: )?@exercise\(\s*["'](\d{1,2}\.\d{1,2})["']""", re.MULTILINE
+)
+QUESTION = re.compile(r"""^[ \t]*(?:@exercise|check)\(\s*["'](\d{1,2})\.\w+["']""", re.MULTILINE)
+NOTEBOOK_BYTES_MAX = 20_000_000
+Definition = ast.FunctionDef | ast.ClassDef
+"""The syntax nodes that ``@exercise`` can decorate."""
+
+
+@dataclass(frozen=True, slots=True)
+class Cell:
+    """One cell of a notebook, without its outputs."""
+
+    id: str
+    source: str
+    cell_type: str = "code"
+
+
+def kind_of(cell_id: str) -> str:
+    """Return the kind of a released cell from its id, or "own" for a cell that the learner added.
+
+    >>> kind_of("ex-01-3"), kind_of("run-01-ab12cd34"), kind_of("4b1f0a77")
+    ('ex', 'run', 'own')
+    """
+    found = RELEASED_ID.fullmatch(cell_id)
+    return found[1] if found else OWN
+
+
+def exercise_of(cell_id: str) -> str | None:
+    """Return the exercise or part that a cell id refers to, or None for other kinds of cell.
+
+    >>> exercise_of("ex-01-3"), exercise_of("check-09-E"), exercise_of("run-01-ab12cd34")
+    ('1.3', '9.E', None)
+    """
+    found = RELEASED_ID.fullmatch(cell_id)
+    if found is None or found[1] not in ("ex", "check", "hint"):
+        return None
+    return f"{int(found[2])}.{found[3]}"
+
+
+def answered_in(source: str) -> list[str]:
+    """Return the exercise ids in a cell's ``@exercise`` decorators, without parsing the cell.
+
+    >>> answered_in('@exercise("1.3", into=Echo)\\ndef on_echo(self): ...'), answered_in("x = 1")
+    (['1.3'], [])
+    """
+    return ANSWER.findall(source)
+
+
+def written_in(cell: Cell) -> set[str]:
+    """Return the ids of the exercises that a code cell answers with more than a stub."""
+    every = parsed(cell.source).every if cell.cell_type == "code" and "exercise" in cell.source else ()
+    return {marked_exercise(one) for use in every for one in answers_within(use) if not is_stub(one)}
+
+
+def is_stub(answer: Definition) -> bool:
+    """Whether an answer is still the stub that was handed out, which raises NotImplementedError."""
+    body = answer.body[bool(ast.get_docstring(answer)) :]
+    if isinstance(answer, ast.ClassDef):
+        return all(isinstance(member, ast.FunctionDef) and is_stub(member) for member in body)
+    raised = body[0].exc if body and isinstance(body[0], ast.Raise) else None
+    return getattr(getattr(raised, "func", raised), "id", "") == "NotImplementedError"
+
+
+def is_in_program(cell: Cell) -> bool:
+    """Whether a cell is part of the student's program."""
+    return cell.cell_type == "code" and (kind_of(cell.id) in PROGRAM_KINDS or bool(answered_in(cell.source)))
+
+
+def parameters(definition: Definition) -> list[str]:
+    """Return a function's parameter names, or an empty list for a class."""
+    return [one.arg for one in definition.args.args] if isinstance(definition, ast.FunctionDef) else []
+
+
+def lab_in(cells: Iterable[Cell]) -> str | None:
+    """Infer a notebook's lab id from its cell ids and exercise ids. Return None if there are none.
+
+    >>> lab_in([Cell("run-09-ab12cd34", "")]), lab_in([Cell("", 'check("1.3")')]), lab_in([Cell("", "x")])
+    ('09', '01', None)
+    """
+    votes: Counter[str] = Counter()
+    for cell in cells:
+        found = RELEASED_ID.fullmatch(cell.id)
+        votes.update([found[2]] if found else [lab.zfill(2) for lab in QUESTION.findall(cell.source)])
+    return votes.most_common(1)[0][0] if votes else None
+
+
+def program_cells(cells: Iterable[Cell], released: Mapping[str, str] | None = None) -> list[Section]:
+    """Return the program's cells as bundle sections, in order.
+
+    `released` maps cell ids to their source as handed out. If this mapping is passed, it overrides the source
+    of the notebook's setup and given cells. Any cell that is missing from the mapping then counts as added by
+    the learner.
+    """
+    sections: list[Section] = []
+    names: set[str] = set()
+    code = (cell for cell in cells if cell.cell_type == "code")
+    for number, cell in enumerate(code, 1):
+        kind = OWN if released is not None and cell.id not in released else kind_of(cell.id)
+        if kind not in PROGRAM_KINDS and not answered_in(cell.source):
+            continue
+        source = released[cell.id] if released is not None and kind in ("setup", "given") else cell.source
+        name = _section_name(kind, cell.id, number)
+        name = f"{name}, cell {number}" if name in names else name
+        names.add(name)
+        sections.append(Section(name, source))
+    return sections
+
+
+class NotANotebook(ValueError):
+    """Raised if a file is not a usable notebook. The message is `problem` followed by `advice`."""
+
+    def __init__(self, problem: str, advice: str = "Save it again with JupyterLab.") -> None:
+        super().__init__(problem, advice)
+        self.problem = problem
+
+    def __str__(self) -> str:
+        return " ".join(self.args)
+
+
+def read_notebook(path: Path) -> list[Cell]:
+    """Read a notebook's cells. Raises ValueError, with a message for the user, if the file is unusable."""
+    raw = _parse(path)
+    cells = raw.get("cells") if isinstance(raw, dict) else None
+    if not isinstance(raw, dict) or raw.get("nbformat") != 4 or not isinstance(cells, list):
+        raise NotANotebook(f"{path.name} is not a notebook in Jupyter format version 4.")
+    if not cells:
+        raise NotANotebook(f"{path.name} has no cells.", "Hand in the notebook that you worked in.")
+    ids = [_text_at(cell, "id") for cell in cells]
+    # Some tools drop or regenerate cell ids on save. Recover the original ids from the cell metadata.
+    if not any(RELEASED_ID.fullmatch(id) for id in ids):
+        ids = [_id_in_metadata(cell) or id for cell, id in zip(cells, ids, strict=True)]
+    return [
+        _cell(cell, id, number, path) for number, (cell, id) in enumerate(zip(cells, ids, strict=True), 1)
+    ]
+
+
+def _section_name(kind: str, cell_id: str, number: int) -> str:
+    if cell_id.endswith(".py"):  # a project's file
+        return cell_id
+    if kind == "ex":
+        return f"exercise {exercise_of(cell_id)}"
+    return "setup" if kind == "setup" else f"cell {number}"
+
+
+def _parse(path: Path) -> Any:
+    try:
+        size = path.stat().st_size
+        if size > NOTEBOOK_BYTES_MAX:
+            raise ValueError(
+                f"{path.name} has {size:,} bytes; the limit is {NOTEBOOK_BYTES_MAX:,}. Clear its outputs."
+            )
+        return json.loads(path.read_bytes())
+    except OSError as error:
+        raise ValueError(f"{path.name} cannot be read: {error.strerror}.") from error
+    except (json.JSONDecodeError, UnicodeDecodeError, RecursionError) as error:
+        what = "it is not JSON" if size else "it is empty"
+        raise NotANotebook(f"{path.name} is not a notebook: {what}.") from error
+
+
+def _cell(raw: Any, id: str, number: int, path: Path) -> Cell:
+    source = raw.get("source") if isinstance(raw, dict) else None
+    if isinstance(source, list) and all(isinstance(line, str) for line in source):
+        source = "".join(source)
+    if not isinstance(source, str):
+        raise NotANotebook(f"{path.name}, cell {number} has no source.")
+    return Cell(id, source, _text_at(raw, "cell_type"))
+
+
+def _id_in_metadata(raw: Any) -> str:
+    """Return the cell id that nbgrader or Colab stored in the cell's metadata, or ""."""
+    metadata = raw.get("metadata") if isinstance(raw, dict) else None
+    nbgrader = metadata.get("nbgrader") if isinstance(metadata, dict) else None
+    return _text_at(nbgrader, "grade_id") or _text_at(metadata, "id")
+
+
+def _text_at(raw: Any, key: str) -> str:
+    value = raw.get(key) if isinstance(raw, dict) else None
+    return value if isinstance(value, str) else ""

@@ -1,0 +1,237 @@
+"""Format the verdicts of a check as a report, in text and in HTML with a space-time diagram.
+
+The first counterexample is shown with its last steps. For other failures, the steps are omitted. An exception
+in the learner's code is reported only once, even if it stops several checks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import Any
+
+from labkit.judging.goals import MISSED
+from labkit.judging.verdict import Verdict
+from labkit.loading.cell_loading import LEFT_OUT
+from labkit.nodes.counterexample import DETAILS_MAX
+from labkit.nodes.counterexample_summary import SHOWN
+from labkit.nodes.formatting import cut, without_fields
+from labkit.nodes.handle import origin, traceback_files
+from labkit.nodes.phrases import FAULTS, FINAL_STATE, LAST_PROGRESS, MINIMIZED
+from labkit.nodes.plain import counted
+from labkit.nodes.printing import SAMPLE_STEPS_MAX
+from labkit.notebook.display.layout import Field, Folded, Line, Row, Steps, as_html
+from labkit.runs.search import COMPLETE, INCOMPLETE
+
+MARKS = {"passed": "✓", "failed": "✗", "unwritten": "○", "waits": "○", "not exercised": "?", "unknown": "?"}
+BEFORE_STEPS, AFTER_STEPS = (MINIMIZED, FAULTS), (LAST_PROGRESS, FINAL_STATE)
+WHAT_MAX = 600
+"""The maximum length of a failure message, which can be very long if it compares two node states."""
+PRINTING_STEPS = 5
+"""If no counterexample shows printed output, a report lists the output of at most this many steps."""
+LINES_MAX, PASSED_MAX = 60, 110
+"""A report longer than LINES_MAX lines omits details and steps.
+
+A passing check's summary of what it tested is collapsed if the line would exceed PASSED_MAX characters.
+"""
+LONG_FROM = 160
+"""Failure messages longer than this many characters omit field names, so that the values stand out."""
+
+
+@dataclass(frozen=True)
+class Report:
+    """The verdicts from one ``check(...)`` call. It displays as text, or as HTML with a diagram.
+
+    ``left`` counts the checks that are still to run, or were skipped after a failure. If ``whole`` is true,
+    the report shows every step of the counterexample instead of only the last ones.
+    """
+
+    exercise: str
+    verdicts: tuple[Verdict, ...]
+    warnings: tuple[str, ...] = ()
+    left: int = 0
+    whole: bool = False
+
+    @property
+    def passed(self) -> bool:
+        """Whether every check passed."""
+        return bool(self.verdicts) and not self.left and all(v.passed for v in self.verdicts)
+
+    @property
+    def only_waits(self) -> bool:
+        """Whether some checks are waiting for another exercise to be written, and all the rest passed."""
+        return {verdict.status for verdict in self.verdicts} - {"passed"} == {"waits"}
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether any check failed or was inconclusive. Checks blocked by unwritten code do not count."""
+        return any(verdict.status not in ("passed", "unwritten", "waits") for verdict in self.verdicts)
+
+    @property
+    def summary(self) -> str:
+        """A one-line summary. It describes the first check that did not pass, if any."""
+        first = next((verdict for verdict in self.verdicts if not verdict.passed), None)
+        if first is None:
+            return f"✓ {self.exercise}"
+        reason = first.what if first.status in ("unwritten", "waits") else first.check.title
+        return f"{MARKS[first.status]} {self.exercise}: {reason}"
+
+    def __str__(self) -> str:
+        rows = [row for half in self._halves() for row in half]
+        first = None if self.whole else SHOWN
+        sizes = [(first, details) for details in range(DETAILS_MAX, 0, -1)]
+        for last, details in [*sizes, *((fewer, 1) for fewer in range(SHOWN - 1, 2, -1))]:
+            rows = [
+                replace(row, last=last, details=details) if isinstance(row, Steps) else row for row in rows
+            ]
+            text = "\n".join(map(str, rows))
+            if self.whole or text.count("\n") < LINES_MAX:
+                break
+        return text
+
+    def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
+        above, below = self._halves()
+        shown = "".join([as_html(above), self._picture(), as_html(below), self._folded()])
+        return {"text/plain": str(self), "text/html": shown}
+
+    @property
+    def _drawn(self) -> Verdict | None:
+        """The verdict whose steps are shown: the first one with a counterexample."""
+        return next((verdict for verdict in self.verdicts if verdict.counterexample is not None), None)
+
+    def _halves(self) -> tuple[list[Row], list[Row]]:
+        """Return the rows above the diagram and the rows below it."""
+        waiting = [v for v in self.verdicts if v.status in ("unwritten", "waits")]
+        if len(waiting) == len(self.verdicts):
+            omissions = [Line(f"! {warning}") for warning in self.warnings if LEFT_OUT in warning]
+            return [Line(f"○ {name_of(self.exercise)}: {waiting[0].what}")], [*omissions]
+        above, below, told = list[Row](), list[Row](), set[str]()
+        lines, unjudged = above, 0
+        for verdict in self.verdicts:
+            cause = origin(verdict.what) or (verdict.status == "failed" and verdict.what)
+            if cause in told:
+                unjudged += verdict.what != cause
+                lines += [Line(f"{_title(verdict)}: same failure as above")] if verdict.what == cause else []
+                continue
+            told |= {cause} if cause else set()
+            is_first = verdict is self._drawn
+            lines += (
+                [_passed(verdict)] if verdict.passed and not self.whole else _head(verdict, is_first=is_first)
+            )
+            if verdict is self._drawn:
+                lines += _summary(verdict, BEFORE_STEPS)
+                lines = below
+                lines += _steps(verdict, None if self.whole else SHOWN)
+                lines += _summary(verdict, AFTER_STEPS)
+            lines += _advice(verdict, is_first=is_first or self._drawn is None)
+        lines += [*self._rest(unjudged), *self._printed()]
+        return above, below
+
+    def _printed(self) -> Iterator[Row]:
+        """Yield the first lines that handlers printed, unless the displayed steps already include output."""
+        found = self._drawn.counterexample if self._drawn else None
+        if found and any(told.printed for _, told in found.numbered(None if self.whole else SHOWN)):
+            return
+        failed_first = sorted(self.verdicts, key=lambda verdict: verdict.passed)
+        if verdict := next((verdict for verdict in failed_first if verdict.printed), None):
+            limit = SAMPLE_STEPS_MAX if self.whole else PRINTING_STEPS
+            some = f" (first {limit} steps that printed)" if len(verdict.printed) > limit else ""
+            yield Line(f'Output of your handlers during "{verdict.check.title}"{some}')
+            for step, lines in verdict.printed[:limit]:
+                yield from (Line(step, 2), *(Line(f"printed: {line}", 4) for line in lines))
+
+    def _rest(self, unjudged: int) -> Iterator[Row]:
+        """Yield the footer. `unjudged` is the number of checks stopped by an already reported exception."""
+        if unjudged:
+            yield Line(f"{counted(unjudged, 'more check')} stopped at the same exception", 2)
+        if self.left:
+            has_failed = any(verdict.status == "failed" for verdict in self.verdicts)
+            end = "skipped: fix this failure first" if has_failed else "to run"
+            yield Line(f"{counted(self.left, 'more check')} {end}", 2)
+        yield from (Line(f"! {warning}") for warning in self.warnings)
+
+    def _folded(self) -> str:
+        """Return a collapsed HTML section with all steps, if the report shows only the last ones."""
+        found = self._drawn.counterexample if self._drawn else None
+        if found is None or self.whole or len(found.steps) <= SHOWN:
+            return ""
+        return f"<details><summary>All {len(found.steps)} steps</summary>{as_html([Steps(found)])}</details>"
+
+    def _picture(self) -> str:
+        found = self._drawn.counterexample if self._drawn else None
+        if found is None or (origin(found.what) and len(found.steps) == 1):
+            return ""  # there is nothing to draw if the first step raised an exception
+        from labkit.figures import spacetime  # imported late: most reports have no diagram
+
+        figure = spacetime(found, last=None if self.whole else SHOWN)
+        return str(figure._repr_mimebundle_().get("text/html", ""))
+
+
+def name_of(exercise: str) -> str:
+    """Return a display name, such as "Exercise 9.1" or "Part 9.E"."""
+    return f"{'Exercise' if exercise[-1].isdigit() else 'Part'} {exercise}"
+
+
+def say(verdict: Verdict) -> str:
+    """Format one verdict as text, with all its steps."""
+    steps = [*_summary(verdict, BEFORE_STEPS), *_steps(verdict, None), *_summary(verdict, AFTER_STEPS)]
+    return "\n".join(map(str, [*_head(verdict), *steps, *_advice(verdict)]))
+
+
+def _title(verdict: Verdict) -> str:
+    return f"{MARKS[verdict.status]} {name_of(verdict.check.exercise)}: {verdict.check.title}"
+
+
+def _passed(verdict: Verdict) -> Row:
+    """Return the row for a passed check. Its evidence (what was tested) is collapsed if it is too long."""
+    title, evidence, not_shown = _title(verdict), verdict.evidence, verdict.check.not_shown
+    if evidence and len(title) + len(evidence) + 3 <= PASSED_MAX:
+        title, evidence = f"{title} · {evidence}", ""
+    elif outcomes := [outcome for outcome in (COMPLETE, INCOMPLETE, MISSED) if outcome in evidence]:
+        title = f"{title} · {'; '.join(outcomes)}"  # always show whether the coverage was complete
+    details = tuple(filter(None, [evidence, not_shown and f"This check does not show: {not_shown}"]))
+    return Folded(title, details) if details else Line(title)
+
+
+def _summary(verdict: Verdict, labels: tuple[str, ...]) -> Iterator[Row]:
+    rows = verdict.counterexample.summary if verdict.counterexample else []
+    yield from (Field(label, text, label in (FAULTS, FINAL_STATE)) for label, text in rows if label in labels)
+
+
+def _head(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
+    check = verdict.check
+    if verdict.status in ("unwritten", "waits"):
+        yield Line(f"{_title(verdict)}: {verdict.what}")
+        return
+    yield Line(_title(verdict))
+    if verdict.status == "passed":
+        known = verdict.evidence, check.not_shown and f"This check does not show: {check.not_shown}"
+        yield from (Line(line, 2) for line in known if line)
+        return
+    what = without_fields(verdict.what) if len(verdict.what) > LONG_FROM else verdict.what
+    yield Field("what happened", cut(what, WHAT_MAX))
+    if is_first and check.source and not origin(verdict.what):
+        yield Field("reference", check.source)
+
+
+def _steps(verdict: Verdict, last: int | None) -> Iterator[Row]:
+    if verdict.counterexample is not None:
+        yield Steps(verdict.counterexample, last)
+
+
+def _advice(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
+    """Yield the advice on where to look, and the ``replay`` and ``debug`` commands.
+
+    The advice is omitted if a traceback already points to the exercise. It is also omitted after the first
+    failure, because later failures usually have the same cause.
+    """
+    check, what = verdict.check, verdict.what
+    places = [name.partition(",")[0] for name in traceback_files(what)]  # e.g. "exercise 1.2, cell 7"
+    names_it = not check.exercise[-1].isdigit() or f"exercise {check.exercise}" in places
+    is_said = verdict.status in ("passed", "unwritten", "waits") or (origin(what) and names_it)
+    if check.look_at and is_first and not is_said:
+        yield Field("look at", check.look_at)
+    if verdict.counterexample is not None:
+        yield Field("replay", f'replay("{check.exercise}", "{verdict.counterexample.name}")')
+        if is_first and check.runtime == "simulation":
+            yield Field("debug", f'debug("{check.exercise}", "{verdict.counterexample.name}")')

@@ -1,0 +1,60 @@
+"""Information about the running notebook: its IPython shell, current cell, file and lab folder.
+
+Executed cells are recorded by ``labkit.notebook.program.exercise``.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+from typing import Any
+
+from labkit.nodes.handle import is_given
+from labkit.notebook.course.cells import RELEASED_ID
+from labkit.notebook.course.lab import CourseError, course_root
+
+
+def notebook_shell() -> Any:
+    """Return the IPython shell, or None outside a notebook or IPython console."""
+    if "IPython" not in sys.modules:
+        return None
+    from IPython import get_ipython
+
+    return get_ipython()
+
+
+def cell_id(shell: Any) -> str:
+    """Return the id of the executing cell, or "" if the front end does not send cell ids."""
+    parent = shell.get_parent() if hasattr(shell, "get_parent") else {}
+    return parent.get("metadata", {}).get("cellId") or ""
+
+
+def notebook_file(shell: Any) -> Path | None:
+    """Return the notebook's path as reported by Jupyter Server or VS Code, or None if unknown or missing."""
+    name = shell.user_ns.get("__vsc_ipynb_file__") or os.environ.get("JPY_SESSION_NAME", "")
+    return Path(name) if name.endswith(".ipynb") and Path(name).exists() else None
+
+
+class GivenFinder:
+    """The last finder on ``sys.meta_path``. It adds the location of ``given.py`` to import errors."""
+
+    def find_spec(self, name: str, *_: Any) -> None:
+        """Raise a helpful ModuleNotFoundError for a lab's ``given`` modules, and ignore all others."""
+        if is_given(name):
+            raise ModuleNotFoundError(_where_given_is(name), name=name)
+
+
+def _where_given_is(name: str) -> str:
+    shell = notebook_shell()
+    released, file = RELEASED_ID.fullmatch(cell_id(shell)), notebook_file(shell)
+    lab = released[2] if released else file.name[:2] if file else "no lab"
+    try:
+        labs = course_root() / "labs"
+    except CourseError as error:
+        return f"There is no {name}.py in {Path.cwd()}, and {error}"
+    folder = next(labs.glob(f"{lab}_*"), labs / "YOUR_LAB")
+    return (
+        f"There is no {name}.py in {Path.cwd()}; it is in {folder}. "
+        f"Run this in a new cell, then rerun this cell: %cd {folder}"
+    )

@@ -1,0 +1,120 @@
+"""A progress indicator for slow checks. It is removed from the output when the check ends.
+
+Progress is shown only in interactive front ends, because nbval and nbclient would record it as output. A
+check keeps the kernel's main thread busy, so a second thread updates the progress line.
+"""
+
+from __future__ import annotations
+
+import ast
+import io
+import sys
+import threading
+import time
+from contextlib import ExitStack, redirect_stdout, suppress
+from contextvars import copy_context
+from typing import Any
+
+from labkit.judging import minimize
+from labkit.notebook.display.shell import notebook_shell
+
+DELAY_S, INTERVAL_S = 2.0, 1.0
+
+
+class Ticker:
+    """A context manager that displays progress. It displays nothing outside a ``with`` block.
+
+    Jupyter cannot clear just part of a cell's output. The output is therefore cleared only if the check is
+    the cell's sole statement. In any other cell, the progress line is replaced with empty output instead.
+    """
+
+    def __init__(self, subject: str = "") -> None:
+        self._subject, self._current, self._minimizing = subject, "", ""
+        self._is_live = self._owns_cell = self._needs_clearing = False
+        self._line: Any = None
+        self._started = time.monotonic()
+        self._lock, self._done, self._cleanup = threading.Lock(), threading.Event(), ExitStack()
+
+    def __enter__(self) -> Ticker:
+        kernel: Any = getattr(notebook_shell(), "kernel", None)
+        request = kernel.get_parent("shell").get("content", {}) if hasattr(kernel, "get_parent") else {}
+        self._is_live = bool(request.get("allow_stdin"))
+        self._owns_cell = self._is_live and _is_one_check(request.get("code", ""))
+        if self._owns_cell:  # buffer the program's output until the cell has been cleared
+            held = io.StringIO()
+            self._cleanup.callback(lambda: held.getvalue() and sys.stdout.write(held.getvalue()))
+            self._cleanup.enter_context(redirect_stdout(held))
+        if self._is_live:
+            self._cleanup.callback(self._erase)
+            self._cleanup.callback(minimize.progress.reset, minimize.progress.set(self.minimizing))
+            thread = threading.Thread(target=copy_context().run, args=(self._tick,), daemon=True)
+            with suppress(RuntimeError):  # Pyodide has no threads
+                thread.start()
+                self._cleanup.callback(thread.join)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._done.set()
+        self._cleanup.close()
+
+    def running(self, number: int, total: int, title: str) -> None:
+        """Set the check that the progress line describes. `number` starts at 1."""
+        self._current, self._minimizing = f"check {number} of {total}: {title}", ""
+
+    def minimizing(self, percent: int) -> None:
+        """Report that the current check has failed, and how much of its minimization budget is used."""
+        self._minimizing = f" (failed; minimizing the counterexample, {percent}%)"
+
+    def show(self, report: Any) -> None:
+        """Replace the cell's output with `report`, which contains the results so far."""
+        if self._owns_cell:
+            from IPython.display import clear_output, display
+
+            with self._lock:
+                clear_output(wait=True)
+                display(report)
+                was_shown, self._line, self._needs_clearing = self._line is not None, None, True
+                if was_shown:
+                    self._draw()
+
+    def _tick(self) -> None:
+        wait_s = DELAY_S
+        while not self._done.wait(wait_s):
+            wait_s = INTERVAL_S
+            with self._lock:
+                self._draw()
+
+    def _draw(self) -> None:
+        from IPython.display import display
+
+        text = f"Checking {self._subject} ({time.monotonic() - self._started:.0f} s) … {self._current}"
+        text += self._minimizing
+        if self._line is None:
+            self._line = display({"text/plain": text.rstrip()}, raw=True, display_id=True)
+        else:
+            self._line.update({"text/plain": text.rstrip()}, raw=True)
+        self._needs_clearing = True
+
+    def _erase(self) -> None:
+        from IPython.display import clear_output
+
+        if self._owns_cell and self._needs_clearing:
+            clear_output(wait=True)
+        elif self._line is not None:
+            self._line.update({}, raw=True)
+
+
+def _is_one_check(cell: str) -> bool:
+    """Whether the cell is a single call of ``check`` or ``replay`` whose result is displayed.
+
+    >>> [_is_one_check(cell) for cell in ('check("1.1")', 'check("1.1");', 'x = check("1.1")', "mine()")]
+    [True, False, False, False]
+    """
+    try:
+        body = ast.parse(cell).body
+    except SyntaxError:  # the cell may contain an IPython magic
+        return False
+    match body:
+        case [ast.Expr(ast.Call(ast.Name("check" | "replay") | ast.Attribute(attr="check" | "replay")))]:
+            return not cell.rstrip().endswith(";")
+    return False

@@ -1,0 +1,216 @@
+"""Persistent storage for a learner's answers, attempts and progress, in ``.labkit/`` in the course folder.
+
+Each lab has one JSON file, which is replaced atomically under a lock, so that concurrent notebooks lose no
+updates. Under nbgrader, nothing is saved or loaded, so that answers cannot leak between students.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from functools import cache
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any
+
+from labkit.loading.bundle import Bundle
+from labkit.nodes.atomic_file import open_atomic
+from labkit.notebook.course.cells import Cell, answered_in, program_cells
+from labkit.notebook.course.lab import SOLUTIONS, Lab, files_of, is_under_nbgrader, load_lab
+from labkit.notebook.program.project import project_of
+
+try:
+    import fcntl
+except ImportError:  # browsers and Windows lack fcntl, so concurrent notebooks are unsafe there
+    fcntl = None  # type: ignore[assignment]
+
+SETUP = "from labkit import exercise\nfrom given import *"
+REFERENCE_PROGRAM = "programs/reference.py"
+"""The path of a project's reference solution, relative to the lab's solution folder."""
+OWN, RELEASED, COURSE, NOBODY = "your answer", "instructor's solution", "reference solution", "not solved yet"
+"""Labels for the possible origins of an answer. ``find`` returns one, and it is shown to the learner."""
+EMPTY: dict[str, Any] = {"attempts": {}, "passed": {}, "hints": {}, "predictions": {}, "answers": {}}
+
+
+def kept(lab: Lab) -> dict[str, Any]:
+    """Return the learner's saved answers and progress for a lab, as a dict with the keys of ``EMPTY``."""
+    try:
+        return _read(lab)
+    except OSError as error:
+        _say_once(f"Your saved answers cannot be read: {error.filename} ({error.strerror}).")
+        return dict(EMPTY)
+
+
+def saved_at(lab: Lab) -> float:
+    """Return the Unix time at which a lab's progress was last saved, or 0 if the time is unknown."""
+    try:
+        return _path(lab).stat().st_mtime
+    except OSError:
+        return 0
+
+
+def count(lab: Lab, what: str, exercise: str) -> int:
+    """Increment an exercise's counter and return the new value. `what` is "attempts" or "hints"."""
+
+    def add(record: dict[str, Any]) -> int:
+        counts = record[what] = dict(record[what])
+        counts[exercise] = counts.get(exercise, 0) + 1
+        return counts[exercise]
+
+    return _change(lab, add)
+
+
+def remember(lab: Lab, what: str, name: str, value: Any) -> None:
+    """Save `value` under `name` in a lab's progress file. `what` names the section, such as "passed"."""
+
+    def put(record: dict[str, Any]) -> None:
+        record[what] = {**record.get(what, {}), name: value}
+
+    _change(lab, put)
+
+
+def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
+    """Save the answer to `exercise`, which has passed its checks, for use in later notebooks.
+
+    An id such as "9.E" checks all answers together, so all of them are saved.
+
+    The cells that the learner added are saved with each answer, because an answer may call helpers in those
+    cells.
+    """
+    own = [s.source for s in bundle.sections if s.name != "setup" and not answered_in(s.source)]
+    found = {id: s.source for s in bundle.sections for id in answered_in(s.source)}
+    passed = {id: found[id] for id in ([exercise] if exercise[-1].isdigit() else found) if id in found}
+
+    def put(record: dict[str, Any]) -> None:
+        kept = {id: {"source": source, "own": own} for id, source in passed.items()}
+        record["answers"] = {**record["answers"], **kept}
+
+    _change(lab, put)
+
+
+# -- looking up answers --------------------------------------------------------------------------
+
+
+def find(lab: Lab, exercise: str) -> tuple[str, list[Cell]]:
+    """Return (origin, cells) for an exercise's answer. The learner's helper cells precede the answer cell."""
+    id = f"ex-{lab.id}-{exercise.split('.')[1]}"
+    own = kept(lab)["answers"].get(exercise)
+    if own:
+        before = [Cell(f"before {exercise}, {n}", source) for n, source in enumerate(own["own"], 1)]
+        return OWN, [*before, Cell(id, own["source"])]
+    if exercise in (texts := lab.released_answers()):
+        return RELEASED, [Cell(id, texts[exercise])]
+    return (COURSE, [Cell(id, text)]) if (text := course_answer(lab, exercise)) else (NOBODY, [])
+
+
+def course_answer(lab: Lab, exercise: str) -> str | None:
+    """Return the source of an exercise's reference solution, or None if it is not available."""
+    if (project := project_of(lab)) and exercise in project.milestones:
+        files = (folder / REFERENCE_PROGRAM for folder in _solution_folders(lab))
+        return next((path.read_text(encoding="utf-8").strip() for path in files if path.exists()), None)
+    for source in course_sources(lab):
+        for cell in re.split(r"^# %%.*$", source, flags=re.MULTILINE):
+            if re.search(rf'^@exercise\("{re.escape(exercise)}"', cell, flags=re.MULTILINE):
+                lines = cell.strip().splitlines()
+                return "\n".join(line for line in lines if not re.match(r"\s*# (BEGIN|END|STUB)\b", line))
+    return None
+
+
+def course_sources(lab: Lab) -> list[str]:
+    """Read the lab's sources, including solutions, from a clone or an installed package.
+
+    Return an empty list if the solutions are not available.
+    """
+    found = (files_of(folder, "source") for folder in _solution_folders(lab))
+    return [path.read_text(encoding="utf-8") for path in next(filter(None, found), [])]
+
+
+def _solution_folders(lab: Lab) -> list[Path]:
+    package = find_spec(SOLUTIONS.name)  # it may be installed elsewhere, as with pip install --user
+    installed = map(Path, package.submodule_search_locations or ()) if package else ()
+    return [place / lab.folder.name for place in (lab.root / "grading", *installed, SOLUTIONS)]
+
+
+def program(lab: Lab) -> Bundle:
+    """Bundle a lab's provided code with the answers that ``find`` selects, for later labs to build on."""
+    cells = [cell for id in lab.questions() if id[-1].isdigit() for cell in find(lab, id)[1]]
+    sections = program_cells([Cell(f"setup-{lab.id}-0", SETUP), *cells])
+    return Bundle(lab.given_source, tuple(sections), bases(lab.given_source, lab.root))
+
+
+def bases(given: str, root: Path) -> tuple[tuple[str, Bundle], ...]:
+    """Return (lab id, program) for each ``earlier_lab("09")`` call in `given`, a lab's provided source."""
+    return tuple((id, program(load_lab(id, root))) for id in earlier_labs(given))
+
+
+def earlier_labs(given: str) -> list[str]:
+    """Return the lab ids in the ``earlier_lab`` calls in `given`, the source code that a lab provides.
+
+    >>> earlier_labs('raft = earlier_lab("09")'), earlier_labs('raft = earlier_lab("09", quiet=True)')
+    (['09'], ['09'])
+    """
+    return list(dict.fromkeys(re.findall(r'^\w+ = earlier_lab\("(\d\d)"[,)]', given, flags=re.MULTILINE)))
+
+
+# -- file access ---------------------------------------------------------------------------------
+
+
+def _read(lab: Lab) -> dict[str, Any]:
+    """Read a lab's progress file. A corrupt file gets the suffix ``.damaged`` and is treated as empty."""
+    path, in_course = _path(lab), lab.root / ".labkit" / "answers" / f"{lab.id}.json"
+    # If the course folder has become read-only, `path` is under ~/.labkit. Fall back on the answers that were
+    # saved in the course folder before that.
+    if not os.path.exists(path) and os.access(in_course, os.R_OK):
+        path = in_course
+    if is_under_nbgrader() or not os.path.exists(path):
+        return dict(EMPTY)
+    try:
+        stored = {**json.loads(path.read_text(encoding="utf-8"))}
+        if not isinstance(stored.get("practice", {}), dict):  # drop a corrupt section; keep the answers
+            del stored["practice"]
+        return EMPTY | stored
+    except (ValueError, TypeError):
+        with suppress(OSError):
+            path.replace(path.with_suffix(".damaged"))
+        return dict(EMPTY)
+
+
+def _change(lab: Lab, change: Callable[[dict[str, Any]], Any]) -> Any:
+    """Lock the lab's progress file, apply `change` to the data, and save. Return the result of `change`."""
+    path = _path(lab)
+    if is_under_nbgrader():
+        return change(dict(EMPTY))
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with locked(path.parent / "lock"):
+            record = _read(lab)
+            result = change(record)
+            with open_atomic(path, "w", encoding="utf-8") as file:
+                json.dump(record, file, indent=1, sort_keys=True)
+    except OSError as error:  # the lab still works, but nothing is saved
+        _say_once(f"Your answers cannot be saved in {path.parent} ({error.strerror}).")
+        return change(dict(EMPTY))
+    return result
+
+
+@contextmanager
+def locked(path: Path) -> Iterator[None]:
+    """Hold an exclusive lock on `path`. Run unlocked if locking fails, as on some network file systems."""
+    with ExitStack() as opened:
+        with suppress(OSError):
+            lock = opened.enter_context(path.open("a"))
+            if fcntl is not None:
+                fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+@cache
+def _say_once(sentence: str) -> None:
+    print(sentence)
+
+
+def _path(lab: Lab) -> Path:
+    return lab.own_folder / "answers" / f"{lab.id}.json"

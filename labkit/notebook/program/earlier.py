@@ -1,0 +1,103 @@
+"""``use_answers`` and ``earlier_lab``: reuse the answers from earlier notebooks and labs.
+
+The learner's own answer is used if it has passed its check. The first fallback is the solution that the
+instructor released in the lab's ``answers.json``, and the second is the reference solution, if available.
+The chosen answer becomes part of the program, like a cell of the current notebook.
+"""
+
+from __future__ import annotations
+
+import ast
+import types
+from collections.abc import Iterable
+from pathlib import Path
+
+from labkit.loading.bundle import base, base_module
+from labkit.loading.cell_loading import run_statements
+from labkit.loading.selection import select
+from labkit.loading.statements import parsed
+from labkit.notebook.course.cells import Cell
+from labkit.notebook.course.lab import lab_of, load_lab
+from labkit.notebook.display.shell import notebook_shell
+from labkit.notebook.program.answers import NOBODY, find, program
+from labkit.notebook.program.exercise import recorder
+
+
+def use_answers(*exercises: str) -> None:
+    """Load the answers to exercises from earlier notebooks, and print the origin of each answer.
+
+    Your own answer is used if it has passed its check. Otherwise this falls back on the solution that
+    your instructor released, and then on the reference solution if that is installed.
+    """
+    whose: dict[str, list[str]] = {}
+    for exercise in exercises:
+        origin, cells = find(lab_of(exercise), exercise)
+        whose.setdefault(origin, []).append(exercise)
+        for cell in cells:
+            recorder.note(cell.source, cell.id)
+        _execute([cell.source for cell in cells], f"exercise {exercise}")
+    print("; ".join(f"{_listed(ids)}: {origin}" for origin, ids in whose.items()))
+    if NOBODY in whose:
+        print("Solve the missing exercises in this lab's earlier notebooks first: the checks here need them.")
+
+
+def earlier_lab(id: str, *, quiet: bool = False) -> types.ModuleType:
+    """Load an earlier lab's program, so that another lab can build on it: ``raft = earlier_lab("09")``.
+
+    During a check, this returns the copy that is bundled with the program under test. Outside a check, it
+    loads the earlier lab and lists any unsolved exercises. With `quiet`, it prints nothing, and the calling
+    lab must report those exercises.
+    """
+    if bundled := base(id):
+        return bundled
+    lab = load_lab(id)
+    lacking = [one for one in lab.questions() if one[-1].isdigit() and find(lab, one)[0] == NOBODY]
+    if lacking and not quiet:
+        names, them = ("exercises", "them") if len(lacking) > 1 else ("exercise", "it")
+        print(
+            f"This lab builds on {names} {_listed(lacking)}. "
+            f"Solve {them} first, or install the reference solutions (see labs/README.md)."
+        )
+    return base_module(program(lab), id)
+
+
+def with_earlier(cells: Iterable[Cell], root: Path | None = None) -> list[Cell]:
+    """Return a saved notebook's cells, with the answers inserted after each ``use_answers`` call."""
+    found = []
+    for cell in cells:
+        found.append(cell)
+        if cell.cell_type == "code" and "use_answers(" in cell.source:
+            for exercise in used_answers(cell.source):
+                found += find(lab_of(exercise, root), exercise)[1]
+    return found
+
+
+def used_answers(source: str) -> list[str]:
+    """The exercises that a cell passes to ``use_answers``."""
+    nodes = (node for use in parsed(source).every for node in ast.walk(use.statement))
+    calls = [node for node in nodes if isinstance(node, ast.Call)]
+    used = [call.args for call in calls if isinstance(call.func, ast.Name) and call.func.id == "use_answers"]
+    return [str(one.value) for args in used for one in args if isinstance(one, ast.Constant)]
+
+
+def _execute(sources: list[str], name: str) -> None:
+    """Execute an answer and its helpers in the notebook's namespace, for use by later cells.
+
+    Errors are not shown here, because ``check`` reports them when it loads the same code.
+    """
+    shell = notebook_shell()
+    if shell is not None:
+        selection = select(tuple(sources))
+        for source, choices in zip(sources, selection.choices, strict=True):
+            list(run_statements(name, source, choices, selection.needed, shell.user_ns))  # ignore errors
+
+
+def _listed(ids: list[str]) -> str:
+    """Format three or more consecutive exercise ids as a range. Format any other ids as a list.
+
+    >>> _listed(["9.1", "9.2", "9.3"]), _listed(["9.1", "9.3"])
+    ('9.1 to 9.3', '9.1, 9.3')
+    """
+    numbers = [int(id.split(".")[1]) for id in ids]
+    in_a_row = len(ids) > 2 and numbers == list(range(numbers[0], numbers[0] + len(ids)))
+    return f"{ids[0]} to {ids[-1]}" if in_a_row else ", ".join(ids)

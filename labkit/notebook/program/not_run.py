@@ -1,0 +1,65 @@
+"""Distinguish an unwritten exercise from one whose cell has not been run, as after a kernel restart.
+
+The kernel only knows the cells that it has executed. Other answers are found in the notebook's file. If the
+front end does not report that file's path, the saved answers from passed checks are used instead.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import replace
+
+from labkit.judging.verdict import Verdict
+from labkit.loading.bundle import Bundle, Section
+from labkit.nodes.phrases import NO_FUNCTION
+from labkit.notebook.course.cells import answered_in, read_notebook
+from labkit.notebook.course.lab import Lab
+from labkit.notebook.display.report import Report
+from labkit.notebook.display.shell import notebook_file, notebook_shell
+from labkit.notebook.program import answers
+
+NOT_RUN = "not run yet"
+NOT_RUN_ADVICE = f"{NOT_RUN}. Run the cell with your answer, then run this cell again."
+UNDEFINED = re.compile(rf"{re.escape(NO_FUNCTION)} |\bNameError: ")
+STUB = re.compile(r"""^\s*raise NotImplementedError\(\s*["']Exercise (\d+\.\d+)\b""", re.MULTILINE)
+
+
+def not_run(lab: Lab, executed: Iterable[Section]) -> list[str]:
+    """The exercises of `lab` that the learner has written, but whose answers this kernel has not run."""
+    shell = notebook_shell()
+    if shell is None:
+        return []
+    sources = [section.source for section in executed]
+    ran = _written(sources)
+    if file := notebook_file(shell):
+        with suppress(OSError, ValueError):  # the file is being saved, or is too large
+            saved = _written(cell.source for cell in read_notebook(file) if cell.cell_type == "code")
+            return [id for id in saved if id not in ran]
+    seen = {id for source in sources for id in answered_in(source)}
+    return [id for id in answers.kept(lab)["answers"] if id not in seen]
+
+
+def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:
+    """If an answer is written but has not been run, make the affected verdicts say "not run yet"."""
+    pending = [] if report.passed else not_run(lab, bundle.sections)
+    if report.exercise in pending:
+        verdicts = tuple(Verdict(v.check, "unwritten", NOT_RUN_ADVICE) for v in report.verdicts)
+        return replace(report, verdicts=verdicts)
+    verdicts = tuple(
+        replace(v, what=f"{v.what} ({NOT_RUN}). Run that exercise's cell, then run this cell again.")
+        if v.awaits in pending
+        else v
+        for v in report.verdicts
+    )
+    warnings = report.warnings
+    # An undefined name may come from one of the cells that have not been run.
+    if pending and any(UNDEFINED.search(v.what) for v in verdicts):
+        warnings += (f"Written but {NOT_RUN}: {', '.join(pending)}. Run those cells first.",)
+    return replace(report, verdicts=verdicts, warnings=warnings)
+
+
+def _written(sources: Iterable[str]) -> list[str]:
+    """Return the ids of the exercises that `sources` answer with more than a stub."""
+    return [id for source in sources for id in answered_in(source) if id not in STUB.findall(source)]

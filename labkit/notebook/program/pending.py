@@ -1,0 +1,93 @@
+"""Replace output that depends on an unwritten exercise with a notice that names the exercise.
+
+A run stops when it reaches an unwritten exercise, so any chart, table or verdict computed from that run is
+wrong. A cell is affected if one of its runs stopped, or if it reads a variable that an affected cell
+computed. Only cells that came with the notebook have their output replaced, never cells that the learner
+added.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+from labkit.nodes import stops
+from labkit.notebook.course.cells import kind_of
+from labkit.notebook.course.lab import CourseError, lab_of
+from labkit.notebook.program.dataflow import Dataflow
+
+RESULT_KINDS = ("run", "chart", "cluster")
+
+
+class Pending:
+    """Taint tracking: records the unwritten exercises that each notebook variable depends on."""
+
+    def __init__(self, is_not_run: Callable[[str], bool] = lambda _exercise: False) -> None:
+        self._is_not_run = is_not_run
+        self._needs: dict[str, list[str]] = {}
+
+    def after_cell(self, source: str, cell_id: str, variables: dict[str, Any]) -> str:
+        """Record a cell that has just run. Returns the notice that replaces its output, or ""."""
+        flow, stopped = Dataflow(source), stops.take()
+        inputs = {name: self._needs[name] for name in flow.inputs if name in self._needs}
+        needed = list(dict.fromkeys([*stopped, *(id for ids in inputs.values() for id in ids)]))
+        for name, is_computed in flow.assigned.items():
+            self._needs.pop(name, None)
+            if needed and is_computed:
+                self._needs[name] = needed
+        for name in flow.inputs:  # this cell may have advanced an earlier simulation until it hit a stub
+            if stopped and name not in flow.assigned and _has_stopped(variables.get(name)):
+                self._needs[name] = stopped
+        if not needed or kind_of(cell_id) not in RESULT_KINDS:
+            return ""
+        return _notice(needed, cell_id, "" if stopped else next(iter(inputs)), self._is_not_run)
+
+
+def replace_output(notice: str) -> None:
+    """Clear the output of the current cell, and print `notice` in its place."""
+    from IPython.display import clear_output
+
+    clear_output()
+    print(notice)
+
+
+def _has_stopped(value: Any) -> bool:
+    is_run = any(cls.__name__ in ("Runtime", "Cluster") for cls in type(value).__mro__)
+    return is_run and bool(value.violation and value.violation.is_unwritten)
+
+
+def _notice(exercises: list[str], cell_id: str, variable: str, is_not_run: Callable[[str], bool]) -> str:
+    *others, last = sorted(exercises, key=lambda id: [int(number) for number in id.split(".")])
+    names = f"exercises {', '.join(others)} and {last}" if others else f"exercise {last}"
+    verb, them = ("are", "them") if others else ("is", "it")
+    notebooks = sorted({_other_notebook(id, cell_id) for id in exercises} - {""})
+    if notebooks:
+        advice = (
+            f"Pass the checks in {' and '.join(notebooks)}, or install the reference solutions "
+            "(see labs/README.md).\nThen restart this kernel and rerun the cells."
+        )
+    elif variable:  # the learner may have solved the exercise since that cell ran
+        return (
+            f"No result yet: `{variable}` comes from a cell that ran without {names}.\n"
+            f"Once you have solved {them}, rerun that cell and then this one."
+        )
+    elif all(map(is_not_run, exercises)):
+        return (
+            f"No result yet: this needs {names}, which you have written but not run in this kernel.\n"
+            f"Run {them}, then rerun this cell."
+        )
+    else:
+        advice = f"Solve {them}, then rerun this cell."
+    return f"No result yet: this needs {names}, which {verb} not written.\n{advice}"
+
+
+def _other_notebook(exercise: str, cell_id: str) -> str:
+    """Return the name of the notebook that contains `exercise`, or "" if `cell_id` is in the same one."""
+    with suppress(CourseError, OSError, ValueError):
+        lab = lab_of(exercise)
+        exercise_id = f'"ex-{lab.id}-{exercise.partition(".")[2]}"'
+        for path in sorted(lab.folder.glob("*.ipynb"), key=lambda path: len(path.name)):
+            if exercise_id in (text := path.read_text(encoding="utf-8")):
+                return "" if f'"{cell_id}"' in text else path.name
+    return ""

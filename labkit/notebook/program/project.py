@@ -1,0 +1,245 @@
+"""Find and prepare a student's program in a project lab.
+
+In a *project*, the student writes one whole program, either in notebook cells or in one Python file. It is
+graded in stages, the *milestones*. The notebook, the command line and the grader all select the program with
+``Project.code``, and then treat the result like the cells of any other lab.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import json
+import re
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from labkit.judging.verdict import Check, Verdict
+from labkit.loading.bundle import Bundle
+from labkit.loading.mutations import effects_of
+from labkit.loading.statements import IMPORTS, answers_within, parsed, rewritten, statements, uses
+from labkit.nodes.phrases import NOT_WRITTEN
+from labkit.notebook.course.cells import Cell, is_in_program, is_stub, kind_of, program_cells
+from labkit.notebook.course.lab import CourseError, Lab
+from labkit.notebook.display.report import Report
+
+PROJECT_FILE = "project.json"
+MARK = '_marked = [exercise("{}")({}) for exercise in [_labkit.exercise]]'
+"""A code template that applies ``@exercise`` to a class.
+
+Static analysis recognizes answers by the name ``exercise``. The comprehension binds that name locally, so the
+template cannot overwrite a student's variable of the same name.
+"""
+MAIN_GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
+
+
+class ProjectError(CourseError):
+    """A project's program cannot be run. A notebook shows the message without a traceback."""
+
+    def _render_traceback_(self) -> list[str]:
+        return [str(self)]
+
+
+@dataclass(frozen=True, slots=True)
+class Code:
+    """A student's project code. `cells` is empty if the file is unreadable or conflicts with a cell."""
+
+    cells: Sequence[Cell] = ()
+    file_text: str = ""
+    """The text of the student's file, or "" if the program is not in a file."""
+    problem: str = ""
+    """Why the program cannot be run, and what to do about it."""
+    unwritten: str = ""
+    """The message to show if the student has not started. In that case, `cells` holds the starter code."""
+
+    def bundle(self, given: str, bases: tuple[tuple[str, Bundle], ...] = ()) -> Bundle:
+        """Bundle the program with the lab's `given` code. Raises ProjectError if the program cannot run."""
+        if self.problem:
+            raise ProjectError(self.problem)
+        return Bundle(given, tuple(program_cells(self.cells)), bases)
+
+    def ordered(self, given: Collection[str]) -> Sequence[Cell]:
+        """Return the cells in dependency order. `given` holds the names that the lab provides.
+
+        Students can run cells in any order, so a cell may depend on one below it. The generated cell that
+        marks the answers stays last.
+        """
+        return [*in_dependency_order(self.cells[:-1], {*given, *vars(builtins)}), *self.cells[-1:]]
+
+    def report(self, milestone: str) -> Report | None:
+        """Return a report that explains why the program is missing or cannot run, or None if it can run."""
+        check = Check(milestone, "the program can be loaded", lambda _program: None)
+        verdict = Verdict(check, "failed" if self.problem else "unwritten", self.problem or self.unwritten)
+        return Report(milestone, (verdict,)) if verdict.what else None
+
+
+@dataclass(frozen=True, slots=True)
+class Project:
+    """The name of the student's file, the required node classes, the milestones and the starter code."""
+
+    file: str
+    classes: Sequence[str]
+    milestones: Sequence[str]
+    starter: str = ""
+
+    def code(self, cells: Sequence[Cell], file_text: str = "") -> Code:
+        """Select the program from a notebook's cells and the text of the student's file."""
+        if self.is_in_both(cells, file_text):
+            return Code(
+                problem=f"your program is both in {self.file} and in the notebook, and the two differ. "
+                f"Keep one: rename {self.file}, or delete class {' and '.join(self.classes)} from the "
+                "notebook, save it and restart the kernel."
+            )
+        if self.is_started(file_text):
+            return replace(self._program([Cell(self.file, _without_main(file_text))]), file_text=file_text)
+        if any(map(self._contributes, filter(is_in_program, cells))):
+            return self._program(self._without_stubs(cells))
+        return replace(self._program([Cell(self.file, self.starter)]), unwritten=NOT_WRITTEN)
+
+    def is_started(self, source: str) -> bool:
+        """Whether `source` contains anything other than imports, comments and the starter code."""
+        starter = {ast.dump(use.statement) for use in parsed(self.starter).every}
+        own = (use.statement for use in parsed(source).every if not isinstance(use.statement, IMPORTS))
+        return bool(_syntax_error(source)) or any(
+            not (ast.dump(one) in starter or self._is_stub(one) or isinstance(one, ast.Expr)) for one in own
+        )
+
+    def is_in_both(self, cells: Iterable[Cell], file_text: str) -> bool:
+        """Whether the cells define a required class while the student's file contains a different program."""
+        return self.is_started(file_text) and any(
+            _dump(cell.source) != _dump(file_text) for cell in self.defining(cells)
+        )
+
+    def defining(self, cells: Iterable[Cell]) -> list[Cell]:
+        """Return the cells that implement a required class, including cells with syntax errors."""
+        return [
+            cell
+            for cell in filter(is_in_program, cells)
+            if self._written(cell) or (self.is_named_in(cell.source) and _syntax_error(cell.source))
+        ]
+
+    def redefined(self, cells: Iterable[Cell]) -> list[str]:
+        """Return the names of required classes that the cells define more than once, with different code."""
+        found = {(one.name, ast.dump(one)) for one in self._replacing(cells)}
+        return [name for name in self.classes if sum(name == one for one, _ in found) > 1]
+
+    def is_named_in(self, source: str) -> bool:
+        """Whether a line of `source` begins the definition of a required class."""
+        return bool(re.search(rf"(?m)^[ \t]*class\s+({'|'.join(self.classes)})\b", source))
+
+    def _is_stub(self, statement: ast.stmt) -> bool:
+        if not (isinstance(statement, ast.ClassDef) and statement.name in self.classes):
+            return False
+        # A class without methods may inherit a full implementation, so it is not a stub.
+        return isinstance(statement.body[-1], ast.FunctionDef) and is_stub(statement)
+
+    def _written(self, cell: Cell) -> set[str]:
+        classes = (use.statement for use in uses(cell.source) if isinstance(use.statement, ast.ClassDef))
+        return {one.name for one in classes if one.name in self.classes and not self._is_stub(one)}
+
+    def _replacing(self, cells: Iterable[Cell]) -> Iterator[ast.ClassDef]:
+        """Yield non-stub definitions of required classes, except extensions like ``class Raft(Raft)``."""
+        for cell in filter(is_in_program, cells):
+            for one in (use.statement for use in uses(cell.source)):
+                if isinstance(one, ast.ClassDef) and one.name in self.classes and not self._is_stub(one):
+                    yield from [one] * (one.name not in map(ast.unparse, one.bases))
+
+    def _contributes(self, cell: Cell) -> bool:
+        """Whether a cell contains project work, such as a required class or a method added to one."""
+        if self.defining([cell]) or (kind_of(cell.id) == "ex" and self.is_started(cell.source)):
+            return True
+        return any(
+            not all(map(is_stub, answers_within(use)))
+            or effects_of(use.statement).changed.intersection(self.classes)
+            or (isinstance(getattr(use.statement, "value", None), ast.Name) and use.made & {*self.classes})
+            for use in parsed(cell.source).every
+        )
+
+    def _without_stubs(self, cells: Sequence[Cell]) -> list[Cell]:
+        """Remove the stubs of implemented classes, so that no stub shadows the student's implementation."""
+        written = {one.name for one in self._replacing(cells)}
+        result = []
+        for cell in cells:
+            every = uses(cell.source) if is_in_program(cell) else ()
+            stubs = [use.statement for use in every if use.made & written and self._is_stub(use.statement)]
+            result.append(replace(cell, source=rewritten(cell.source, dict.fromkeys(stubs, "pass"))))
+        return result
+
+    def _program(self, cells: Sequence[Cell]) -> Code:
+        """Add a cell that marks the required classes as answers, as ``@exercise`` does in other labs."""
+        sections = program_cells(cells)
+        made = {name for one in sections for use in parsed(one.source).every for name in use.made}
+        marks = [MARK.format(self.milestones[0], name) for name in self.classes if name in made]
+        code = Code([*cells, Cell("", "\n".join(["import labkit as _labkit", *marks]))])
+        if marks and any(map(self._written, filter(is_in_program, cells))):
+            return code
+        for one in sections:
+            is_answer = one.name.startswith(("exercise", self.file)) or self.is_named_in(one.source)
+            if is_answer and (error := _syntax_error(one.source)):
+                return replace(code, problem=f"{one.name}, {error}")
+        place = self.file if cells[0].id == self.file else "the notebook"
+        missing = f"{place} does not define class {self.classes[0]}. Give your node class that name."
+        return code if marks else replace(code, problem=missing)
+
+
+def project_of(lab: Lab) -> Project | None:
+    """Return the lab's project definition, or None if the lab is not a project."""
+    path = lab.folder / PROJECT_FILE
+    try:
+        return Project(**json.loads(path.read_text(encoding="utf-8"))) if path.exists() else None
+    except (ValueError, TypeError) as error:
+        raise CourseError(f"{path} is damaged. Delete it, then run labkit lab to restore it.") from error
+
+
+def program_bundle(lab: Lab, text: str, bases: tuple[tuple[str, Bundle], ...] = ()) -> Bundle:
+    """Bundle the source `text` as if it were a student's file. Raises ProjectError if it cannot be run.
+
+    If the lab has no ``project.json`` yet, the required classes are the direct subclasses of ``Node``.
+    """
+    classes = re.findall(r"(?m)^class (\w+)\(Node\)", text) or ["Node"]
+    project = project_of(lab) or Project("program.py", classes, [f"{int(lab.id)}.1"])
+    return project.code([], text).bundle(lab.given_source, bases)
+
+
+def in_dependency_order(cells: Iterable[Cell], known: Iterable[str] = ()) -> list[Cell]:
+    """Sort cells topologically, so that definitions precede their uses.
+
+    `known` lists the names that are already defined. Execution order is not enough, because the cell that
+    defines a base class may have been rerun after the cell that defines its subclass.
+    """
+    waiting, ordered, defined = [], [], set(known)
+    for cell in cells:
+        every = uses(cell.source) if is_in_program(cell) else ()
+        made = {name for use in every for name in use.made}
+        waiting.append((cell, made, {name for use in every for name in use.needed} - made))
+    while waiting:
+        undefined = set[str]().union(*(made for _, made, _ in waiting)) - defined
+        cell, made, _ = waiting.pop(next((n for n, one in enumerate(waiting) if not one[2] & undefined), 0))
+        ordered.append(cell)
+        defined |= made
+    return ordered
+
+
+def _syntax_error(source: str) -> str:
+    """Return the line number and description of the first syntax error, or "" if there is none."""
+    try:
+        if not parsed(source).every:
+            compile(statements(source), "program", "exec", dont_inherit=True)
+    except SyntaxError as error:
+        return f"line {error.lineno or 1}: {type(error).__name__}: {error.msg}"
+    except (ValueError, RecursionError, MemoryError):
+        return "line 1: the code cannot be compiled"
+    return ""
+
+
+def _dump(source: str) -> list[str]:
+    return [ast.dump(use.statement) for use in parsed(source).every] or [source.strip()]
+
+
+def _without_main(source: str) -> str:
+    """Disable a file's ``if __name__ == "__main__"`` blocks, because the file is loaded as a module."""
+    replacements: dict[ast.stmt | ast.expr, str] = {}
+    for one in (use.statement for use in parsed(source).every):
+        if isinstance(one, ast.If) and ast.unparse(one.test) in MAIN_GUARDS:
+            replacements |= {one.test: "False"} if one.orelse else {one: "pass"}
+    return rewritten(source, replacements)

@@ -1,0 +1,149 @@
+"""Warnings for code that works in this kernel, but that the grader would see differently.
+
+A check uses the code that the kernel has executed, whereas the grader reads only the saved notebook. A cell
+may have been deleted or edited since it ran, two cells may define the same name, or a cell may import a file
+that is not submitted.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections.abc import Container, Iterable, Iterator, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from labkit.loading.bundle import Section
+from labkit.loading.cell_text import lines_of
+from labkit.loading.mutations import Mutations
+from labkit.loading.selection import is_method, select
+from labkit.loading.statements import ASSIGNMENTS, IMPORTS, answers_within, parsed, uses
+from labkit.nodes.handle import is_given
+from labkit.notebook.course.cells import (
+    Cell,
+    answered_in,
+    is_in_program,
+    kind_of,
+    program_cells,
+    read_notebook,
+)
+from labkit.notebook.program.run_order import RunOrder
+
+LOCAL_MODULE = "{} is a local module, but only the notebook is graded. Copy its code into a cell."
+CLOCKS_DIFFER_S = 10
+"""The tolerance for clock skew: a file on a network disk gets its timestamp from another machine."""
+
+
+class Ran(NamedTuple):
+    """An executed cell. `when` is the Unix time of execution, or None if the front end sent no cell id."""
+
+    cell: Cell
+    when: float | None
+
+
+def doubts(executed: Iterable[Ran], file: Path | None, classes: Iterable[str] = ()) -> Iterator[str]:
+    """Yield a warning for each name or answer that the grader would see differently from this kernel.
+
+    `file` is the saved notebook. `classes` names a project's required classes, which count as answers
+    although they have no ``@exercise`` decorator.
+    """
+    executed = list(executed)
+    program = [ran for ran in executed if program_cells([ran.cell])]
+    parts = [part for ran in program for part in uses(ran.cell.source)]
+    used = {name for part in parts if not isinstance(part.statement, ASSIGNMENTS) for name in part.read}
+    nested = (part for ran in program for part in parsed(ran.cell.source).every if answers_within(part))
+    used |= {*classes, *(name for part in nested for name in part.read)}
+    given = {name for key, module in list(sys.modules.items()) if is_given(key) for name in vars(module)}
+    yield from RunOrder([ran.cell for ran in executed], given).misplaced()
+    # Ignore cells that ran without an id, because two versions of such a cell look like separate cells.
+    known = [ran for ran in program if ran.when is not None]
+    for name in sorted(_defined_twice(known) & used):
+        yield f"{name} is defined in two cells, and only the last one counts. Remove or rename one."
+    for name in local_imports([ran.cell for ran in program], Path()):
+        yield LOCAL_MODULE.format(name)
+    for cell in _changed_since_run(known, file):
+        made = {name for part in parsed(cell.source).every for name in part.made}
+        if answered := answered_in(cell.source):
+            yield f"exercise {answered[0]} has changed since it ran. Run its cell again."
+        elif lost := sorted(made & used):
+            yield f"the cell that defines {lost[0]} was deleted or edited after it ran. Restore or run it."
+
+
+def unused_return_value(sections: Iterable[Section], exercise: str, messages: Container[str]) -> str:
+    """Return advice if the exercise's handler returns a message instead of sending it, or else ""."""
+    parts = (p for one in sections if exercise in answered_in(one.source) for p in parsed(one.source).every)
+    nested = (node for part in parts for node in ast.walk(part.statement))
+    for function in (node for node in nested if isinstance(node, ast.FunctionDef)):
+        made = (node.value for node in ast.walk(function) if isinstance(node, ast.Return))
+        named = [ast.unparse(value.func) for value in made if isinstance(value, ast.Call)]
+        if function.name.startswith("on_") and (lost := [name for name in named if name in messages]):
+            return f"return {lost[0]}(...): a handler's return value is ignored; use self.send"
+    return ""
+
+
+def unsaved(executed: Sequence[Ran], files: Sequence[Path]) -> str:
+    """Detect unsaved work: code that ran after the last save and is missing from `files`.
+
+    Return the name of the first affected exercise or variable, or "" if there is none. A variable counts only
+    if an answer needs it.
+    """
+    saved = max(file.stat().st_mtime for file in files)
+    saved_sources = [_text(cell) for file in files for cell in read_notebook(file)]
+    program = [ran for ran in executed if is_in_program(ran.cell) and kind_of(ran.cell.id) != "setup"]
+    needed = select(tuple(ran.cell.source for ran in program)).needed - {"*"}
+    mutations = Mutations(use for ran in program for use in parsed(ran.cell.source).every)
+    for ran in program:
+        if ran.when and ran.when > saved and _text(ran.cell) not in saved_sources:
+            names = (use.made | mutations.changed(use) for use in parsed(ran.cell.source).every)
+            answered = [f"exercise {id}" for id in answered_in(ran.cell.source)]
+            if found := answered or sorted(needed & set().union(*names)):
+                return found[0]
+    return ""
+
+
+def _text(cell: Cell) -> list[str]:
+    return lines_of(cell.source.strip())
+
+
+def local_imports(
+    cells: Sequence[Cell], folder: Path, *, also_unused: bool = False
+) -> dict[str, list[ast.stmt]]:
+    """Find the answers' dependencies in `folder`. Return the import statements, grouped by module name."""
+    program = list(filter(is_in_program, cells))
+    needed = select(tuple(cell.source for cell in program)).needed
+    own = (use for cell in program if kind_of(cell.id) != "setup" for use in parsed(cell.source).every)
+    found: dict[str, list[ast.stmt]] = {}
+    for use in (use for use in own if also_unused or use.made & needed or answers_within(use)):
+        for node in (node for node in ast.walk(use.statement) if isinstance(node, IMPORTS)):
+            modules = (
+                [one.name for one in node.names] if isinstance(node, ast.Import) else [node.module or ""]
+            )
+            for name in (module.partition(".")[0] for module in modules):
+                is_local = (folder / f"{name}.py").is_file() or (folder / name / "__init__.py").is_file()
+                if name not in ("", "labkit") and is_local and not is_given(name):
+                    found.setdefault(name, []).append(node)
+    return found
+
+
+def _defined_twice(program: Iterable[Ran]) -> set[str]:
+    texts: dict[str, set[str]] = {}
+    for ran in program:
+        parts = [part for part in uses(ran.cell.source) if not isinstance(part.statement, IMPORTS)]
+        last = {name: p for p in parts if not is_method(p.statement) for name in p.made - p.needed}
+        # `last` omits statements such as ``n += 1`` or ``f = cache(f)``, which only update a definition.
+        for name, part in last.items():
+            texts.setdefault(name, set()).add(ast.unparse(part.statement))
+    return {name for name, different in texts.items() if len(different) > 1}
+
+
+def _changed_since_run(program: Iterable[Ran], file: Path | None) -> Iterator[Cell]:
+    """Yield the cells that were deleted or edited after they ran, according to the saved notebook."""
+    if file is None:
+        return
+    try:
+        saved, saved_sources = file.stat().st_mtime, {cell.source.strip() for cell in read_notebook(file)}
+    except (OSError, ValueError):  # the file is being saved, or is too large
+        return
+    for cell, when in program:
+        if (when or 0) + CLOCKS_DIFFER_S < saved and cell.source.strip() not in saved_sources:
+            yield cell

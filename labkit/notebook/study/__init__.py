@@ -1,0 +1,1 @@
+"""Study aids: hints, solutions, predictions and practice questions."""

@@ -1,0 +1,159 @@
+"""Help for learners: progressive hints, a progress overview and reference solutions."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from html import escape
+from pathlib import Path
+from textwrap import fill, indent
+from typing import Any
+
+from labkit.nodes.plain import counted
+from labkit.notebook.course.lab import CourseError, Lab, course_root, is_strict, lab_of
+from labkit.notebook.course.next_step import LabProgress, suggested_labs
+from labkit.notebook.course.prerequisites import Listing, read_listings
+from labkit.notebook.program import answers
+from labkit.notebook.program.project import project_of
+from labkit.notebook.study.predictions import Text, predict
+
+__all__ = ["hint", "predict", "progress", "solution"]
+
+STEPS = ("where to look", "the idea", "almost the solution")
+
+
+def hint(exercise: str, number: int | None = None) -> Any:
+    """Show the three hints for an exercise, collapsed: click to open them one at a time.
+
+    Running the cell reveals nothing, so Run All is safe. ``hint("1.3", 2)`` shows the first two
+    hints as plain text, which also works in a terminal. An instructor can withhold hints.
+    """
+    lab = lab_of(exercise)
+    hints, notice = _available(lab, exercise)
+    count = len(lab.hints().get(exercise, ()))
+    if not count:
+        raise CourseError(f"there are no hints for {exercise!r} in lab {lab.id}")
+    if number is not None and (type(number) is not int or not 1 <= number <= count):
+        raise ValueError(f"exercise {exercise} has hints 1 to {count}, but got {number!r}")
+    if is_strict():
+        return Text(f"hints for {exercise}: {len(hints)}\n{notice}".strip())
+    if not hints:
+        return Text(notice)
+    steps = [""] * len(hints) if project_of(lab) else [f": {step}" for step in STEPS]
+    labelled = [(f"Hint {n}{steps[n - 1]}", text) for n, text in enumerate(hints, 1)]
+    if number is None:
+        return _Collapsed(exercise, labelled, notice)
+    lines = [f"{label}\n{indent(fill(text, 74), '  ')}" for label, text in labelled[:number]]
+    more = f'For the next hint, run hint("{exercise}", {number + 1}).' if number < len(hints) else notice
+    return Text("\n".join([*lines, more]).rstrip())
+
+
+def advice_when_stuck(lab: Lab, exercise: str) -> str:
+    """Return a message that refers the learner to an exercise's hints, or "" if there are no hints."""
+    hints, notice = _available(lab, exercise)
+    return f'Stuck? Try hint("{exercise}"). {notice}'.strip() if hints else notice
+
+
+def _available(lab: Lab, exercise: str) -> tuple[list[str], str]:
+    """Return the hints that the learner may see, and a notice if any hints are withheld."""
+    # nbgrader puts an assignment outside the course folder, so `lab` is the installed copy with all hints.
+    # The assignment's own hints file is in the working directory. Prefer that file if it withholds hints.
+    beside = Lab(lab.id, Path.cwd())
+    with suppress(CourseError, OSError):  # an unrelated file may have the hint file's name
+        if beside.withheld_hints() and exercise in beside.hints():
+            lab = beside
+    texts, withheld = lab.hints().get(exercise, ()), lab.withheld_hints()
+    hints = [text for number, text in enumerate(texts, 1) if number not in withheld]
+    if len(hints) == len(texts):
+        return hints, ""
+    return hints, f"Your instructor has withheld {'the last hint' if hints else 'the hints'} for {exercise}."
+
+
+class _Collapsed(Text):
+    """Hints as nested ``<details>`` elements, which need no widgets, scripts or kernel."""
+
+    def __init__(self, exercise: str, hints: list[tuple[str, str]], notice: str) -> None:
+        count = counted(len(hints), "hint")
+        text = f'Exercise {exercise} has {count}. To see the first, run hint("{exercise}", 1).'
+        super().__init__(f"{text} {notice}".strip())
+        self._hints, self._notice = hints, notice
+
+    def _repr_html_(self) -> str:
+        html = ""
+        for label, text in reversed(self._hints):
+            body = re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(text))
+            summary = f'<summary style="cursor: pointer">{label}</summary>'
+            html = f'<details>{summary}<p style="margin: 0.3em 0 0.6em 1.1em">{body}</p>{html}</details>'
+        notice = f"<p>{escape(self._notice)}</p>" if self._notice else ""
+        return f'<div class="tex2jax_ignore mathjax_ignore">{html}{notice}</div>'
+
+
+def solution(exercise: str) -> Any:
+    """Show the reference solution, if the solutions are installed and you have run the exercise's check."""
+    lab = lab_of(exercise)
+    if not answers.course_sources(lab):
+        raise CourseError("the reference solutions are not installed; see labs/README.md to get them")
+    if not answers.kept(lab)["attempts"].get(exercise):
+        raise CourseError(
+            f'try exercise {exercise} first: the solution is available once you have run check("{exercise}")'
+        )
+    found = answers.course_answer(lab, exercise)
+    if found is None:
+        raise CourseError(f"lab {lab.id} has no exercise {exercise!r}")
+    return Text(found)
+
+
+def progress() -> Any:
+    """Show the exercises that you have passed, and suggest a next step based on the labs' prerequisites."""
+    labs: dict[str, Lab] = {}
+    for folder in sorted((course_root() / "labs").glob("[0-9][0-9]_*/")):
+        # If the learner duplicated a lab's folder, use the original, whose name sorts first.
+        labs.setdefault(folder.name[:2], Lab(folder.name[:2], folder))
+    if not labs:
+        return Text("No labs found.")
+    places = {id: _places(lab) for id, lab in labs.items()}
+    listings = read_listings({id: lab.folder for id, lab in labs.items()})
+    lines, states = [], {id: _progress_in(lab, listings[id], places[id]) for id, lab in labs.items()}
+    for id, state in states.items():
+        bar = "".join("●" if one in state.passed else "○" for one in state.questions)
+        lines.append(f"{labs[id].folder.name:<32} {bar} {bar.count('●')} of {len(bar)}")
+    lines.append("\nTo submit a lab, save its notebooks and run: from labkit import hand_in; hand_in()")
+    if suggested := suggested_labs(states):
+        first, *others = suggested
+        if others:
+            lines.append("\nOther labs that you are ready for:")
+            lines += [f"  {id} {states[id].listing.title}" for id in others]
+        question = states[first].next_question
+        lines.append(f"\nNext: {question}, in {places[first][question][0]}")
+    return Text("\n".join(lines))
+
+
+def _progress_in(lab: Lab, listing: Listing, places: dict[str, tuple[str, int]]) -> LabProgress:
+    def position(question: str) -> tuple[float, str, int]:
+        """Return a sort key. Order notebooks by their first exercise, since file names may have changed."""
+        notebook, offset = places[question]
+        numbers = [id.partition(".")[2] for id, (name, _) in places.items() if name == notebook]
+        return min((int(n) for n in numbers if n.isdigit()), default=float("inf")), notebook, offset
+
+    questions, passed = sorted(places, key=position), answers.kept(lab)["passed"]
+    return LabProgress(listing, questions, passed, answers.saved_at(lab))
+
+
+def _places(lab: Lab) -> dict[str, tuple[str, int]]:
+    """Map each id, such as "9.1", to the location of its check cell: (notebook name, offset in the file).
+
+    If several notebooks contain the cell, use the shortest file name, since copies have longer names.
+    """
+    paths = sorted(lab.folder.glob(f"{lab.id}*.ipynb"), key=lambda path: (len(path.name), path.name))
+    paths += sorted(set(lab.folder.glob("*.ipynb")) - set(paths))  # include notebooks that were renamed
+    texts = {}
+    for path in paths:
+        with suppress(OSError):  # skip unreadable files, such as an editor's dangling lock symlink
+            texts[path.name] = path.read_text(encoding="utf-8", errors="replace")
+    places = {}
+    for id in lab.questions():
+        # Search for the cell's id, then for the check() call, whose quotes are escaped in JSON.
+        marks = f'"check-{lab.id}-{id.partition(".")[2]}"', f'check(\\"{id}\\"'
+        found = ((name, text.index(mark)) for mark in marks for name, text in texts.items() if mark in text)
+        places[id] = next(found, (lab.folder.name, 0))
+    return places

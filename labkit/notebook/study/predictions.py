@@ -1,0 +1,178 @@
+"""Predictions: ask for a guess before a run, save it, and show it next to the run's outcome.
+
+Questions and options have stable keys. A guess is saved as question key -> option key, so authors can reword
+questions and options without losing guesses. A question without a key is saved under its text, as in earlier
+releases; a lab's ``reworded_predictions.json`` maps those old texts to keys.
+"""
+
+from __future__ import annotations
+
+import html
+import json
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from labkit.notebook.course.lab import CourseError, Lab, is_strict, lab_of, load_lab
+from labkit.notebook.program import answers
+
+REWORDED_FILE = "reworded_predictions.json"
+
+
+class NotAnOption(ValueError):
+    """A guess or an outcome is not among a question's options."""
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """A prediction question. Its guess is saved under `key`; `options` maps option keys to their labels."""
+
+    lab: Lab
+    key: str
+    text: str
+    options: Mapping[Any, str]
+
+    def guess(self) -> Any:
+        """Return the saved guess, or None if there is no guess or its option has been removed."""
+        guess = _saved(self.lab, self.key)
+        is_keyed = self.key.isidentifier()
+        return None if is_keyed and self.options and guess not in list(self.options) else guess
+
+    def save(self, guess: Any) -> Any:
+        """Save a guess, given as an option's key or label, and return the stored value."""
+        if self.key.isidentifier():
+            guess = self.option(guess)
+        answers.remember(self.lab, "predictions", self.key, guess)
+        return guess
+
+    def option(self, value: Any) -> Any:
+        """Look up an option by key or label, and return its key. If there are no options, return `value`."""
+        found = [key for key in self.options if str(key) == str(value)]
+        found += [key for key, text in self.options.items() if text == str(value)]
+        if self.options and not found:
+            raise NotAnOption(f"{value!r} is not an option; use one of {', '.join(map(repr, self.options))}")
+        return found[0] if found else value
+
+    def label(self, value: Any) -> str:
+        """Return the label of the option with key `value`, or ``str(value)`` for a free-form answer."""
+        return next((text for key, text in self.options.items() if key == value), str(value))
+
+
+_asked: dict[str, Question] = {}
+"""The questions that this kernel has shown, by key, for ``reveal`` to look up."""
+
+
+def predict(
+    exercise: str,
+    question: str,
+    options: Sequence[str] | Mapping[str, str] | None = None,
+    answer: Any = None,
+    *,
+    key: str | None = None,
+) -> Any:
+    """Ask for a guess before a run, and save it. Guesses are never graded.
+
+    Click an option, or pass it as ``answer=`` if widgets are not available. `key` identifies the question
+    within its lab, so that ``reveal`` can find it. `options` is a list of labels, or a mapping from option
+    keys to labels.
+    """
+    if key is not None and not (isinstance(key, str) and re.fullmatch(r"[A-Za-z_]\w*", key, re.ASCII)):
+        raise ValueError(f'key={key!r} is not a name; use letters, digits and _, such as "stale_read"')
+    texts = options if isinstance(options, Mapping) else {option: str(option) for option in options or ()}
+    asked = Question(lab_of(exercise), key or f"{exercise} {question}", question, texts)
+    if key:
+        _asked[key] = asked
+    if answer is not None:
+        return Text(f"{question}\nyour guess: {asked.label(asked.save(answer))}")
+    return _Prediction(asked)
+
+
+def reveal(key: str, outcome: Any, detail: str = "") -> Any:
+    """Show the outcome of a run next to the saved guess for the question ``predict(..., key=key)``.
+
+    Compute `outcome` from the run: an option's key, or any value if the question has no options.
+    `detail` is a sentence with the evidence, such as "5 of 8 reads were stale."
+    """
+    asked = _asked.get(key)
+    if asked is None:
+        if is_strict():  # an automated run executes all cells in order, so the key must be wrong
+            raise CourseError(f"no question above has key={key!r}; known keys: {', '.join(_asked) or 'none'}")
+        return Text(f"Run the cell with the question ({key}) first, then run this cell again.")
+    outcome, guess = asked.option(outcome), asked.guess()
+    guessed = "none yet" if guess is None else asked.label(guess)
+    if guess is not None and asked.options:
+        guessed += " (correct)" if guess == outcome else " (the run disagrees)"
+    lines = [asked.text, f"Your guess: {guessed}", f"Outcome:    {asked.label(outcome)}", detail]
+    return _Outcome("\n".join(filter(None, lines)))
+
+
+def saved_guess(lab: str, key: str) -> Any:
+    """Return the saved guess (an option key or a free-form value) for a lab's question, or None."""
+    return _saved(load_lab(lab), key)
+
+
+def reworded(lab: Lab) -> dict[str, Any]:
+    """Load the migration table for guesses that earlier releases saved under the question's text.
+
+    It maps each old text to the question's key and option keys, or to None if the question was removed.
+    """
+    path = lab.folder / REWORDED_FILE
+    try:
+        return dict(json.loads(path.read_text(encoding="utf-8"))) if path.exists() else {}
+    except (ValueError, TypeError) as error:
+        raise CourseError(f"{path} is damaged ({error}); delete it, then run labkit lab") from None
+
+
+def _saved(lab: Lab, key: str) -> Any:
+    """Return a saved guess, or None.
+
+    Entries in the old format are converted on each read and left unchanged on disk, because old notebooks
+    still use them.
+    """
+    saved = answers.kept(lab)["predictions"]
+    if key in saved:
+        return saved[key]
+    for old, new in reworded(lab).items():
+        if new and new["key"] == key and old in saved:
+            return new.get("options", {}).get(str(saved[old]), saved[old])
+    return None
+
+
+class Text:
+    """Text that a notebook displays verbatim, without quotes."""
+
+    def __init__(self, text: str) -> None:
+        self.text = text
+
+    def __repr__(self) -> str:
+        return self.text
+
+
+class _Outcome(Text):
+    """Text that wraps at word boundaries. By default, JupyterLab may break lines in the middle of a word."""
+
+    def _repr_html_(self) -> str:
+        style = "white-space: pre-wrap; word-break: normal; overflow-wrap: anywhere; margin: 0"
+        return f'<pre class="tex2jax_ignore mathjax_ignore" style="{style}">{html.escape(self.text)}</pre>'
+
+
+class _Prediction(Text):
+    """Displays a question, with buttons for its options if widgets are available and otherwise as text."""
+
+    def __init__(self, asked: Question) -> None:
+        guess = asked.guess()
+        self._asked, self.question, self.options = asked, asked.text, tuple(asked.options.values())
+        self.before = None if guess is None else asked.label(guess)
+        choices = f"\noptions: {', '.join(self.options)}" if self.options else ""
+        last = "no guess yet: click one, or add answer=... to the call"
+        super().__init__(f"{asked.text}{choices}\n{last if guess is None else f'your guess: {self.before}'}")
+
+    def keep(self, guess: Any) -> None:
+        """Save the option that the learner clicked, or the text that they typed."""
+        self._asked.save(next((key for key, text in self._asked.options.items() if text == guess), guess))
+
+    def _repr_mimebundle_(self, **_: Any) -> Any:
+        from labkit.figures import predict_view  # imported late: only a notebook needs widgets
+
+        return predict_view(self)

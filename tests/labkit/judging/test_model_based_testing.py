@@ -1,0 +1,117 @@
+"""Many questions to one node: what outlives its call is found, and told by the shortest story."""
+
+from __future__ import annotations
+
+import pytest
+
+from labkit import expect, message, model_based_test, node_harness
+from labkit.judging.verdict import Check, Verdict, run_check
+from labkit.nodes.node import Node
+from labkit.nodes.program import LocalProgram
+
+
+@message
+class Add:
+    n: int
+
+
+@message
+class Total:
+    n: int
+
+
+class Adder(Node):
+    """Adds up within a day."""
+
+    def on_start(self):
+        self.total = 0
+
+    def on_message(self, source, message):
+        self.total += message.n
+        self.send(source, Total(self.total))
+
+    def on_timer(self, name):
+        self.total = 0
+
+
+class Forgetful(Adder):
+    """Ends a day once in its life."""
+
+    def on_start(self):
+        super().on_start()
+        self.set_timer("night", 10)
+
+    def on_timer(self, name):
+        if not getattr(self, "has_slept", False):
+            self.total, self.has_slept = 0, True
+        self.set_timer("night", 10)
+
+
+class Punctual(Forgetful):
+    def on_timer(self, name):
+        self.total = 0
+        self.set_timer("night", 10)
+
+
+class Unfinished(Punctual):
+    def on_timer(self, name):
+        raise NotImplementedError("Exercise 1.3: not written yet")
+
+
+class Days:
+    """An adder, and what it must tell."""
+
+    role = "Punctual"
+
+    def __init__(self, program):
+        self.node, self.total = node_harness(program, self.role, clients=("c1",)), 0
+
+    def add(self, draw):
+        n = draw.randint(1, 9)
+        self.total += n
+        self.node.deliver("c1", Add(n))
+        got = self.node.sent_to("c1", Total).n
+        expect(got == self.total, f"got {got}, expected {self.total}")
+
+    add_more = add
+
+    def sleep(self, _draw):
+        self.node.fire("night")
+        self.total = 0
+
+
+PROGRAM = LocalProgram.of(Forgetful, Punctual, Unfinished)
+
+
+def verdict_on(role: str, exercise: str = "1.2", seed: str = "a", **how: int) -> Verdict:
+    model = type("Days", (Days,), {"role": role})
+    check = Check(exercise, "a title", lambda program: model_based_test(program, model, **how))
+    return run_check(check, PROGRAM, seed=seed)
+
+
+@pytest.mark.parametrize("seed", ["a", "b", "c", "d"])
+def test_a_flag_that_is_never_cleared_is_told_by_the_shortest_story(seed: str) -> None:
+    verdict = verdict_on("Forgetful", seed=seed, longest=60)
+    assert verdict.status == "failed"
+    assert verdict.what.startswith("got ")
+    assert verdict.counterexample is not None
+    kinds = [told.step.kind for told in verdict.counterexample.steps]
+    assert kinds == ["timer", "deliver", "timer", "deliver"], "sleep, add, sleep: then the total is wrong"
+
+
+def test_who_answers_as_the_model_passes_whatever_is_drawn() -> None:
+    assert all(verdict_on("Punctual", seed=str(seed), nodes=3).passed for seed in range(20))
+
+
+def test_one_seed_asks_the_same_questions_each_time() -> None:
+    first, again, other = (
+        str(verdict_on("Forgetful", seed=seed, longest=60).counterexample) for seed in "aab"
+    )
+    assert first == again != other
+
+
+def test_a_story_ends_where_a_later_exercise_is_missing_and_not_before_an_earlier_one() -> None:
+    assert verdict_on("Unfinished", "1.2").passed
+    assert verdict_on("Unfinished", "1.3").status == "unwritten"
+    assert verdict_on("Unfinished", "1.4").status == "waits"
+    assert verdict_on("Unfinished", "1.A").status == "waits", "a part needs all of its exercises"

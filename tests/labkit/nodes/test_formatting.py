@@ -1,0 +1,41 @@
+"""How values appear in the steps of a counterexample."""
+
+from __future__ import annotations
+
+from labkit import message
+from labkit.nodes.formatting import brief, changes
+
+DIGEST = "0123456789abcdef" * 4
+
+
+@message
+class Signed:
+    """A message whose last field is much longer than the others."""
+
+    sender: str
+    text: str
+    signature: str
+
+
+def test_a_signature_does_not_hide_the_other_fields() -> None:
+    signed = Signed("n1", "a vote for the third block", DIGEST * 2)
+    assert brief(signed) == "Signed('n1', 'a vote for the third block', '01234567…')"
+
+
+def test_a_hash_is_abbreviated_as_a_value_and_as_a_key() -> None:
+    assert brief(DIGEST) == "01234567…"
+    assert changes({"blocks": ()}, {"blocks": ((DIGEST, 1),)}) == (("blocks[01234567…]", "None", "1"),)
+
+
+def test_other_strings_are_not_abbreviated() -> None:
+    for text in (DIGEST[:-1], DIGEST[:-1] + "x"):
+        assert brief(text) == text
+
+
+def test_only_the_changed_part_of_a_large_state_is_formatted(monkeypatch):
+    formatted = []
+    monkeypatch.setattr("labkit.nodes.formatting.words", lambda value: formatted.append(value) or repr(value))
+    log, table = tuple(range(1000)), tuple((key, key) for key in range(1000))
+    found = changes({"log": log, "table": table}, {"log": (*log, -1), "table": (*table, (-2, -3))})
+    assert found == (("log", "", "+ -1"), ("table[-2]", "None", "-3"))
+    assert formatted == [-1, None, -3]

@@ -1,0 +1,103 @@
+"""Whether any times fit a schedule: of a shorter story of a timed run, and of one made by hand."""
+
+from __future__ import annotations
+
+from labkit.nodes.counterexample import Step
+from labkit.nodes.handle import origin
+from labkit.nodes.message import message
+from labkit.nodes.node import Client, Node
+from labkit.nodes.program import LocalProgram
+from labkit.nodes.system import System
+from labkit.runs.explorer import Experiment, schedule_of
+from labkit.runs.network import Link
+from labkit.runs.shrink import counterexample, shrink
+from labkit.runs.simulation import Simulation
+from labkit.runs.timing_feasibility import Pace, fits, pace_of
+
+
+@message
+class Hello:
+    pass
+
+
+class Patient(Node):
+    """Greets after 10 ms, and breaks if a greeting comes after it has given up, at 100 ms."""
+
+    def on_start(self):
+        self.soon = self.late = False
+        self.set_timer("soon", 10)
+        self.set_timer("late", 100)
+
+    def on_timer(self, name):
+        assert name == "soon" or self.soon, "100 ms were over before 10 ms"
+        setattr(self, name, True)
+        if name == "soon":
+            self.broadcast(Hello())
+
+    def on_message(self, source, message):
+        assert not self.late, "too late"
+
+
+PROGRAM, SYSTEM = LocalProgram({"Patient": Patient, "Hello": Hello}), System.of(2, "Patient")
+PACE = Pace(1_000, 200_000, 0, 0)
+SOON, LATE = (Step("timer", "n1", None, name) for name in ("soon", "late"))
+
+
+def fitting(*steps, pace=PACE):
+    return fits(Experiment(PROGRAM, SYSTEM).replay(steps)[0].trace, pace)
+
+
+def test_timers_fire_in_the_order_of_their_limits():
+    assert fitting(SOON, LATE)
+    assert not fitting(LATE)
+    assert fitting(Step("start", "n1"), SOON), "a crash ends a timer"
+
+
+def test_a_message_takes_no_longer_than_messages_took():
+    greeted = Step("deliver", "n2", "n1", Hello())
+    other = [Step("timer", "n2", None, name) for name in ("soon", "late")]
+    assert fitting(*other[:1], SOON, LATE, other[1], greeted)
+    assert not fitting(*other[:1], SOON, LATE, other[1], greeted, pace=Pace(1_000, 50_000, 0, 0))
+
+
+def test_a_message_on_a_slow_link_takes_as_long_as_that_link():
+    run = Simulation(PROGRAM, SYSTEM, seed=1)
+    run.set_link("n1", "n2", delay_ms=(50, 60))
+    run.run(90)
+    there, back = Step("deliver", "n2", "n1", Hello()), Step("deliver", "n1", "n2", Hello())
+    greeted = SOON, Step("timer", "n2", None, "soon")
+    assert not fitting(*greeted, there, back, pace=pace_of(run.trace, run.network.channels))
+    assert fitting(*greeted, back, there, pace=pace_of(run.trace, run.network.channels))
+    assert fitting(*greeted, there, back, pace=pace_of(run.trace)), "of links, only their run can tell"
+
+
+class Caller(Client):
+    def on_invoke(self, operation):
+        self.complete(operation)
+
+
+def test_a_client_rests_between_two_calls():
+    program = LocalProgram({"Patient": Patient, "Caller": Caller, "Hello": Hello})
+    system = System.of(1, "Patient", client="Caller", workload={"c1": [("ask",), ("ask",)]}, gap_ms=50)
+    pace = pace_of(Simulation(program, system, seed=1).run(400).trace)
+    call = Step("invoke", "c1", None, ("ask", None, None))
+
+    def could_be(*steps):
+        return fits(Experiment(program, system).replay(steps)[0].trace, pace)
+
+    assert could_be(call, SOON, call, LATE)
+    assert not could_be(call, call, SOON), "the second call comes after 50 ms, and the timer fires at 10"
+
+
+def test_the_story_of_a_timed_run_could_have_happened_and_names_its_own_exception():
+    run = Simulation(PROGRAM, SYSTEM, seed=1, link=Link(delay_ms=(120, 150))).run(400)
+    pace, schedule = pace_of(run.trace), schedule_of(run.trace)
+    assert "too late" in run.violation.what
+    timed = Experiment(PROGRAM, SYSTEM, pace=pace)
+    found = counterexample(timed, schedule, run.violation, check="1.1", seed=1)
+    assert "too late" in found.what
+    assert fits(timed.replay(found.schedule)[0].trace, pace)
+    timeless = Experiment(PROGRAM, SYSTEM)
+    (other,) = shrink(timeless, schedule, run.violation.rule)
+    assert other.data == "late", "any exception is as good as another, if nobody asks for its cause"
+    assert len(shrink(timeless, schedule, run.violation.rule, origin(run.violation.what))) > 1
