@@ -61,7 +61,10 @@ class ElectionMonitor:
         self.leaders: dict[int, NodeId] = {}
         self.heard: dict[NodeId, tuple[int, int]] = dict.fromkeys(self.servers, (0, -1))
         """The term and the row of the last request that each server received from a current leader."""
-        self._asked: set[tuple[NodeId, NodeId, int]] = set()
+        self._asked: dict[tuple[NodeId, NodeId, int], int] = {}
+        """By (voter, candidate, term), the row at which the first RequestVote arrived."""
+        self._received_term = dict.fromkeys(self.servers, 0)
+        """The highest term that has reached each server. It may have adopted that term without a reply."""
         self._told: dict[NodeId, tuple[int, str, int | None]] = {}
         self._timer_reset: dict[NodeId, tuple[int, str]] = {}
         self._inaccurate: set[NodeId] = set()
@@ -104,8 +107,9 @@ class ElectionMonitor:
 
     def on_deliver(self, source: NodeId, node: NodeId, message: Any) -> None:
         kind, term = type(message), message.term
+        self._received_term[node] = max(self._received_term[node], term)
         if kind is RequestVote:  # a server with a live leader may ignore its term
-            self._asked.add((node, source, term))
+            self._asked.setdefault((node, source, term), self.row)
             return
         if term > self.term[node] and term > self._told.get(node, (0,))[0]:
             self._told[node] = term, f"{kind.__name__} from {source}", None
@@ -150,7 +154,8 @@ class ElectionMonitor:
             what = f"{node} voted for {candidate} in term {term}, but had no RequestVote of that term from it"
             self.fail("a request from an older term is rejected", what, node, candidate)
         if (node, term) not in self.votes and node not in self._restarted:
-            self._timer_reset[node] = self.row, f"voted for {candidate} in term {term}"
+            asked = self._asked[node, candidate, term]  # the reply may leave later than the vote is cast
+            self._timer_reset[node] = asked, f"voted for {candidate} in term {term}"
         self._vote(node, candidate, term)
 
     def on_leader(self, node: NodeId, term: int) -> None:
@@ -180,9 +185,7 @@ class ElectionMonitor:
 
     def _may_be_beyond(self, node: NodeId, term: int) -> bool:
         """Whether a server may have adopted a higher term than `term` without having sent it yet."""
-        if self._told.get(node, (0,))[0] > term or node in self._restarted:
-            return True
-        return any((node, other, term + 1) in self._asked for other in self.servers)
+        return self._received_term[node] > term or node in self._restarted
 
     def _check_term(self, node: NodeId, message: Any) -> None:
         term, name = message.term, type(message).__name__

@@ -13,7 +13,7 @@ from weakref import WeakKeyDictionary
 from checks import PROGRESS_MS, KeyValueModel
 from checks_common_election import ElectionMonitor
 from checks_common_service import MachineMonitor, SessionMonitor
-from given import RequestVote
+from given import ClientReply, RequestVote
 
 from labkit import (
     Link,
@@ -38,6 +38,8 @@ CLIENTS = {"c": "KVClient", "p": "PinnedClient", "o": "OneShotClient"}
 LEADER_CHANGES_MAX = 10
 
 Condition = Callable[[], object]
+Selector = Callable[[NodeId, NodeId, Any], bool]
+"""Selects messages by their source, destination and content."""
 
 
 class Driver:
@@ -169,6 +171,16 @@ class Driver:
             value = f"{client}.{self._invoked[client]} "
         self.run.invoke(client, f, key, value)
 
+    def next_reply(self, client: NodeId) -> Selector:
+        """Select the replies to the next operation that is queued for `client`.
+
+        Any server may repeat the reply to an earlier command, so the class of a message is not enough.
+        """
+        sequence = self._invoked[client] + 1
+        return lambda _, to, message: (
+            to == client and isinstance(message, ClientReply) and message.sequence == sequence
+        )
+
     def operations(self, client: NodeId) -> list[int]:
         """Return the history's ids of the operations that `client` has started."""
         for operation in self.run.history.operations[self._seen :]:
@@ -246,7 +258,7 @@ class Driver:
             )
 
 
-def _selection(kinds: Any, source: NodeId | None, to: NodeId | None) -> tuple[Callable[..., bool], str]:
+def _selection(kinds: Any, source: NodeId | None, to: NodeId | None) -> tuple[Selector, str]:
     names = " and ".join(kind.__name__ for kind in (kinds if isinstance(kinds, tuple) else (kinds,)))
     what = ("all messages" if kinds is object else names) + (f" from {source}" if source else "")
 

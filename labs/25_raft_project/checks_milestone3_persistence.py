@@ -12,16 +12,12 @@ from checks_faults import random_faults
 from checks_leader_changes import bare_majority_after_faults
 from checks_milestone2_replication import WRITES
 from checks_milestone2_safety import LONG, figure_8
-from given import AppendEntries, ClientReply, ClientRequest, RequestVote, RequestVoteReply
+from given import AppendEntries, ClientRequest, RequestVote, RequestVoteReply
 
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 
 SAVE_FIRST = "whether every change of the term, the vote and the log is saved before the next send"
-
-
-def is_reply(_source: NodeId, _destination: NodeId, message: Any) -> bool:
-    return isinstance(message, ClientReply)
 
 
 def is_vote(_source: NodeId, _destination: NodeId, message: Any) -> bool:
@@ -38,7 +34,7 @@ def restart_everything(driver: Driver) -> None:
         driver.wait(driver.random.between(0, 20))
         driver.reboot(id)
         driver.finish("c1", when=f"after {id} restarted")
-    crash = driver.run.crash_after_sending(None, is_reply)
+    crash = driver.run.crash_after_sending(None, driver.next_reply("c1"))
     driver.call("append")
     crash.lift()
     driver.reboot(*driver.servers)
@@ -238,7 +234,7 @@ def one_copy_left(driver: Driver, *, on_leader: bool) -> None:
     driver.connect([leader, follower])
     crashes = [
         crash_on_acknowledgement(driver, follower, driver.monitor.committed.place),
-        driver.run.crash_after_sending(leader, is_reply),
+        driver.run.crash_after_sending(leader, driver.next_reply("c1")),
     ]
     driver.invoke("c1", "append")
     driver.reach(

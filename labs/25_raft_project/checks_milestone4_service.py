@@ -10,8 +10,7 @@ from checks_driver import Driver, drive
 from checks_faults import random_faults
 from checks_leader_changes import overtaken_write, read_in_a_second_term
 from checks_milestone2_replication import FAST, cheap_commands, concurrent_commands
-from checks_milestone3_persistence import is_reply
-from given import AppendEntries, ClientReply, ClientRequest
+from given import AppendEntries, ClientRequest
 
 from labkit import Link, NodeId, checks
 from labkit.nodes.program import Program
@@ -34,7 +33,7 @@ def lost_reply(driver: Driver, *, then: str) -> None:
     driver.call("append")
     leader = driver.require_leader() if len(driver.servers) > 1 else driver.servers[0]
     for f in "append", "put":
-        replies = driver.drop(ClientReply, to="c1")
+        replies = driver.run.drop(driver.next_reply("c1"), "ClientReply to c1")
         driver.invoke("c1", f)
         driver.reach("a reply is lost", lambda: replies.messages)  # noqa: B023
         retries = driver.drop(ClientRequest, "c1")
@@ -199,7 +198,7 @@ def read_at_new_leader(driver: Driver) -> None:
         ),
         f"{old}'s new commit index",
     )
-    crash = driver.run.crash_after_sending(old, is_reply)
+    crash = driver.run.crash_after_sending(old, driver.next_reply("c1"))
     driver.call()
     driver.reach("a leader crashes right after its reply", lambda: crash.node, 0)
     new_entries = driver.run.drop(

@@ -15,11 +15,7 @@ from checks_milestone5_snapshots import (
     require_restored,
     set_threshold,
 )
-from given import (
-    ClientReply,
-    ClientRequest,
-    InstallSnapshot,
-)
+from given import ClientRequest, InstallSnapshot
 
 from labkit import checks
 from labkit.nodes.program import Program
@@ -49,7 +45,7 @@ def retry_after_snapshot(driver: Driver, *, installed: bool, restarted: bool) ->
     behind = driver.others(leader)[0]
     if installed:
         driver.connect(driver.others(behind))
-    replies = driver.drop(ClientReply, to="c2")
+    replies = driver.run.drop(driver.next_reply("c2"), "ClientReply to c2")
     driver.invoke("c2", "append")
     driver.reach("a reply is lost", lambda: replies.messages)
     retries = driver.drop(ClientRequest, "c2")
