@@ -86,10 +86,10 @@ def test_availability_is_the_share_of_time_and_not_of_requests(cap):
     assert (cap.cp.availability, cap.ap.availability) == (pytest.approx(0.8), 1)
 
 
-def test_a_write_that_a_later_write_knew_of_is_not_lost(cap):
+def test_a_write_that_a_later_write_observed_is_not_lost(cap):
     cap.write("Amsterdam")  # €4, which everybody sees
     cap.isolate("Singapore")
-    cap.write("Amsterdam")  # €5, which €7 replaces knowingly
+    cap.write("Amsterdam")  # €5, which €7 observes and overwrites
     cap.write("Singapore")  # €6, which €7 has not seen
     cap.write("Virginia")
     assert cap.ap.lost_values == ()  # Singapore still holds €6

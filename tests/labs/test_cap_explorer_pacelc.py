@@ -73,7 +73,7 @@ def test_each_control_moves_the_point_and_redraws():
 
 
 @pytest.mark.slow
-def test_an_own_store_gets_a_point_but_no_guarantee():
+def test_a_custom_store_gets_a_point_but_no_guarantee():
     pacelc = explorer.pacelc_explorer({"mine": explorer.CP_STORE})
     _, demonstration, mine = pacelc.references()
     assert mine.report.mean_ms == pytest.approx(demonstration.report.mean_ms, rel=0.02)

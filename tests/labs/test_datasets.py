@@ -1,4 +1,4 @@
-"""Every data set has a complete card, the right checksum, and a script that makes it again."""
+"""Every data set has a complete card, the right checksum, and a script that regenerates it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ NAMES = sorted(path.parent.name for path in (ROOT / "datasets").glob("*/README.m
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_card_tells_columns_source_licence_flaws_and_checksum(name):
+def test_a_card_lists_columns_source_licence_flaws_and_checksum(name):
     card = (ROOT / "datasets" / name / "README.md").read_text()
     header = (ROOT / "datasets" / name / f"{name}.csv").read_text().splitlines()[0]
     assert all(f"| {column} |" in card for column in header.split(","))
@@ -25,7 +25,7 @@ def test_a_card_tells_columns_source_licence_flaws_and_checksum(name):
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_its_script_makes_the_file_again_byte_for_byte(name):
+def test_its_script_regenerates_the_file_byte_for_byte(name):
     spec = importlib.util.spec_from_file_location("make", ROOT / "datasets" / name / "make.py")
     make = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(make)
@@ -41,11 +41,11 @@ def test_its_script_regenerates_the_incident_list(name):
     assert make["incidents_text"]() == (folder / "incidents.csv").read_text()
 
 
-def test_a_data_set_comes_as_a_frame():
+def test_a_data_set_loads_as_a_data_frame():
     assert len(dataset("cafe_orders")) == 120
 
 
-def test_an_unknown_name_is_answered_with_those_that_exist():
+def test_the_error_for_an_unknown_name_lists_the_available_data_sets():
     with pytest.raises(CourseError, match="available datasets: .*cafe_orders"):
         dataset("no_such_thing")
 

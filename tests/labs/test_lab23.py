@@ -142,7 +142,7 @@ def test_sizes_count_contents_and_not_names():
     assert list(map(module("checks").size_of, values)) == [1, 1, 2, 3, 4, 4, 1, 5]
 
 
-def test_any_four_of_six_fragments_give_back_the_data():
+def test_any_four_of_six_fragments_reconstruct_the_data():
     interpolate, rng = LAB.given.interpolate, Random(0)
     data = {x: b"\0" + rng.randbytes(20) for x in range(4)}
     fragments = {x: interpolate(data, x) for x in range(6)}

@@ -117,7 +117,7 @@ def test_a_backup_keeps_its_log_while_it_waits_for_state_transfer():
     assert group.applied(B, C) == ("committed",)
 
 
-def test_a_late_copy_of_start_view_does_not_shorten_the_log():
+def test_a_late_duplicate_of_start_view_does_not_shorten_the_log():
     group = Group()
     copies = group.run.hold(lambda *sent: isinstance(sent[2], given.VRStartView), copy=True)
     group.run.crash(A)

@@ -21,7 +21,7 @@ LABS = all_labs(ROOT)
 
 
 def answers_of(kind):
-    """The files of wrong or right answers, as (lab, path below its folder). Projects have their own tests."""
+    """Return the wrong or right answer files as (lab, relative path). Projects have their own tests."""
     labs = [lab for lab in map(open_lab, LABS) if not is_project(lab)]
     return [(lab.id, str(path.relative_to(lab.own))) for lab in labs for path in lab.files(kind)]
 
@@ -49,8 +49,8 @@ def test_every_lab_with_exercises_has_wrong_and_right_answers():
 
 
 @pytest.mark.parametrize("id", LABS)
-def test_no_two_checks_of_a_lab_have_one_name(id):
-    """The judge asks for checks by name: a second one would be judged along with the first."""
+def test_check_names_are_unique_within_a_lab(id):
+    """The judge selects checks by name, so a duplicate would be judged along with the first."""
     names = Counter(check.name for check in open_lab(id).checks)
     assert [name for name, count in names.items() if count > 1] == []
 
@@ -66,7 +66,7 @@ def test_every_check_rejects_some_wrong_answer(id):
 
 
 def bound_in(path):
-    """What each name of a given file means, as (file or module, name), unless another given file says it."""
+    """Map each name in a given file to (file or module, name), except imports from other given files."""
     for statement in ast.parse(path.read_text()).body:
         if isinstance(statement, ast.ImportFrom) and not (statement.module or "").startswith("given"):
             yield from ((one.asname or one.name, (statement.module, one.name)) for one in statement.names)
@@ -79,7 +79,7 @@ def bound_in(path):
 
 @pytest.mark.parametrize("id", LABS)
 def test_the_given_files_of_a_lab_agree_about_names(id):
-    """In a program they are one module, in which a later name takes an earlier one's place."""
+    """A program merges them into one module, where a later definition shadows an earlier one."""
     meanings = {}
     for path in open_lab(id).lab.files("given"):
         for name, meaning in bound_in(path):

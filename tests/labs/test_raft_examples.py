@@ -1,4 +1,4 @@
-"""The recorded runs that lab 09 shows before its exercises are what the reference solution does."""
+"""The recorded runs that lab 09 shows before its exercises match the reference solution."""
 
 from __future__ import annotations
 

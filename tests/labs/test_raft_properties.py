@@ -1,4 +1,4 @@
-"""Lab 09 watches the five properties of Raft's figure 3: a wrong answer for each breaks that very one."""
+"""Lab 09 checks the five properties of Raft's figure 3, and each has a wrong answer that violates it."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def take_entries(self, request):
 
 
 def program_with(exercise, answer):
-    """The course's program with this answer to one exercise, and the checks of part `log` over it."""
+    """Return the reference program with this answer to one exercise, and the checks of part `log` for it."""
     lab = open_lab("09")
     own = Section(f"exercise {exercise}", answer)
     program = TrustedProgram(lab.program([*lab.submitted(), own], [exercise]))
@@ -63,7 +63,7 @@ def program_with(exercise, answer):
         pytest.param("there is one command at index", "9.8", ALONE, id="state-machine safety"),
     ],
 )
-def test_random_orders_break_the_property(rule, exercise, answer):
+def test_random_schedules_violate_the_property(rule, exercise, answer):
     program, log = program_with(exercise, answer)
     derive, judge = log.RULES["derive"], log.RULES["judge"]
     experiment = Experiment(program, log.shop("LogRaft", 4, 2, 2), tuple(derive), judge)
@@ -78,8 +78,8 @@ def test_random_orders_break_the_property(rule, exercise, answer):
     raise AssertionError(f"these broke: {broken}")
 
 
-def rules_broken(log, sent):
-    """The rules that these messages break, as (sender, message) in order."""
+def violated_invariants(log, sent):
+    """Return the invariants that these messages violate. Messages are (sender, message) pairs, in order."""
     facts, broken = FactBook(), []
     for at, (node, message) in enumerate(sent):
         for key, value in log.what_leaders_send(Event(at, "send", node, "n9", message)):
@@ -88,16 +88,20 @@ def rules_broken(log, sent):
     return broken
 
 
-def by_hand_breaks(exercise, answer, story):
-    """What breaks in `story`, which is given the checks' module and the program, and returns messages."""
+def violations_in_scenario(exercise, answer, story):
+    """Return the violations in a scenario: `story` takes the checks' module and the program, and returns
+    messages.
+    """
     program, log = program_with(exercise, answer)
     broken = []
-    check = Check(exercise, "a story", lambda program: broken.extend(rules_broken(log, story(log, program))))
+    check = Check(
+        exercise, "a story", lambda program: broken.extend(violated_invariants(log, story(log, program)))
+    )
     assert run_check(check, program).status == "passed"
     return broken
 
 
-def test_a_leader_that_drops_entries_breaks_leader_append_only():
+def test_a_leader_that_drops_entries_violates_leader_append_only():
     def story(log, program):
         leader = log.leader_with(program, term=2)
         log.submit(leader, "tea")
@@ -105,10 +109,10 @@ def test_a_leader_that_drops_entries_breaks_leader_append_only():
         log.submit(leader, "jam")
         return [("n1", message) for _, message in leader.sent]
 
-    assert "there is one entry of a leader" in by_hand_breaks("9.7", YIELDING, story)
+    assert "there is one entry of a leader" in violations_in_scenario("9.7", YIELDING, story)
 
 
-def test_a_follower_that_takes_what_does_not_fit_breaks_log_matching():
+def test_a_follower_that_accepts_mismatched_entries_violates_log_matching():
     def story(log, program):
         node = log.follower_with(program, 1, term=2)
         news = log.AppendEntries(2, "n3", 1, 2, log.entries_of(2, first=2), 0)
@@ -118,4 +122,4 @@ def test_a_follower_that_takes_what_does_not_fit_breaks_log_matching():
         log.tell(node, "n2", log.AppendEntriesReply(3, False, 0, 1, 0))
         return [("n3", news), *(("n1", message) for _, message in node.sent)]
 
-    assert "there is one entry" in by_hand_breaks("9.5", TRUSTING, story)
+    assert "there is one entry" in violations_in_scenario("9.5", TRUSTING, story)

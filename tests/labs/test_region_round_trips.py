@@ -1,4 +1,4 @@
-"""The round trips between regions: what physics allows, and as delays of links."""
+"""Round-trip times between regions are physically plausible, and convert to link delays."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ import pytest
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.datasets import dataset, one_way_ms
 
-GLASS_KM_A_MS = 200
+FIBRE_KM_PER_MS = 200
 
 
 def km(row):
-    """The distance of the two cities along the ground."""
+    """Return the great-circle distance between the two cities."""
     lat, lon, to_lat, to_lon = map(
         math.radians, (row.source_lat, row.source_lon, row.destination_lat, row.destination_lon)
     )
@@ -21,13 +21,13 @@ def km(row):
     return 6371 * math.acos(cosine)
 
 
-def test_no_round_trip_is_faster_than_light_in_glass():
+def test_no_round_trip_is_faster_than_light_in_fibre():
     rows = list(dataset("region_round_trips").itertuples())
     assert len(rows) == 24 * 23
-    assert [row for row in rows if row.round_trip_ms < 2 * km(row) / GLASS_KM_A_MS] == []
+    assert [row for row in rows if row.round_trip_ms < 2 * km(row) / FIBRE_KM_PER_MS] == []
 
 
-def test_there_and_back_take_about_as_long_from_either_end():
+def test_round_trip_times_are_roughly_symmetric():
     rows = dataset("region_round_trips").itertuples()
     trips = {(row.source, row.destination): row.round_trip_ms for row in rows}
     assert max(abs(ms - trips[ends[::-1]]) for ends, ms in trips.items()) <= 7
@@ -40,6 +40,6 @@ def test_the_delay_of_a_link_is_half_of_the_measured_round_trip():
     }  # fmt: skip
 
 
-def test_a_region_without_measurements_is_refused_by_name():
+def test_the_error_for_a_region_without_measurements_names_it():
     with pytest.raises(CourseError, match="'Atlantis'"):
         one_way_ms({"n1": "UK South", "n2": "Atlantis"})

@@ -1,4 +1,4 @@
-"""Lab 05's judge of regularity agrees with the definition, tried on every small history's orders."""
+"""Lab 05's regularity checker agrees with a brute-force search over the orderings of small histories."""
 
 from __future__ import annotations
 
@@ -23,8 +23,10 @@ def irregular():
     return lab.load_checks_modules(Bundle(lab.given_source).load().given)["checks"].irregular
 
 
-def drawn(draw):
-    """A history of up to four writes and two reads by as many clients, some of them never answered."""
+def random_history(draw):
+    """Return a random history of up to four writes and two reads, each by its own client. Some never
+    complete.
+    """
     history, open_ones = History(), []
     calls = [("write", value) for value in VALUES[1 : draw.randint(2, 5)]] + [("read", None)] * draw.randint(
         1, 2
@@ -46,10 +48,10 @@ def drawn(draw):
     return history
 
 
-def fits(read, writes):
-    """By the definition: in some order of the read and some of the writes, it gives the last one before it.
+def is_regular_read(read, writes):
+    """Apply the definition: in some ordering of the read and the writes, the read returns the latest write.
 
-    A write without an answer may be left out; an order may not turn round what is ordered in time.
+    An incomplete write may be omitted. The ordering must respect real-time order.
     """
     sure = [op for op in writes if op.outcome == "ok"]
     maybe = [op for op in writes if op.outcome == "info"]
@@ -74,19 +76,19 @@ def _explains(order, read):
     return in_time and read.result == (order[place - 1].value if place else None)
 
 
-def test_the_judge_agrees_with_the_definition_on_small_histories(irregular):
+def test_the_checker_agrees_with_the_definition_on_small_histories(irregular):
     draw, verdicts = random.Random("regular 1"), {True: 0, False: 0}
     for _ in range(1_500):
-        history = drawn(draw)
+        history = random_history(draw)
         writes = [op for op in history if op.f == "write" and op.outcome != "fail"]
         answered = [op for op in history if op.f == "read" and op.outcome == "ok"]
-        regular = all(fits(read, writes) for read in answered)
+        regular = all(is_regular_read(read, writes) for read in answered)
         assert (irregular(history) is None) == regular, history.to_lines()
         verdicts[regular] += 1
     assert min(verdicts.values()) > 150
 
 
-def test_the_first_read_that_does_not_fit_is_named_with_a_reason(irregular):
+def test_the_first_irregular_read_is_reported_with_a_reason(irregular):
     history = History()
     history.ok(history.invoke("c1", "write", value="new").id)
     history.ok(history.invoke("c2", "read").id, None)
