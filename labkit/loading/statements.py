@@ -212,3 +212,6 @@ def _temporaries(statement: ast.stmt, steps: list[dis.Instruction]) -> set[str]:
     }
     names = (node.id for target in targets for node in ast.walk(target) if isinstance(node, ast.Name))
     return {name for name in names if first.get(name) == "STORE_NAME"}
+
+
+FACE = NOTEBOOK_API  # the released name

@@ -10,7 +10,7 @@ from labkit.cluster import Cluster
 from labkit.figures import spacetime
 from labkit.loading.bundle import Bundle
 from labkit.nodes.system import System
-from labkit.notebook.checking.check import check_bundle
+from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.lab import load_lab
 from labkit.runs.network import Link
 

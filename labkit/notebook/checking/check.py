@@ -1,5 +1,6 @@
 """``check`` and ``replay``: run an exercise's checks on the learner's program, and report the result.
 
+``check`` resolves the program, passes it to the runner (``runner.run_job``), and then records the result.
 A *bundle* is the source code of that program. A *part*, such as "9.E", is a group of checks on the system
 that several answers form together. A *milestone* is a graded stage of a project lab.
 
@@ -10,38 +11,36 @@ Errors in the learner's code are reported, never raised, and nothing is written 
 from __future__ import annotations
 
 import os
-import sys
-from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from functools import cache, partial
+from functools import cache
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import NoReturn
 
-from labkit.judging.verdict import Check, Verdict, run_check
 from labkit.judging.watchdog import watched
-from labkit.loading.bundle import Bundle, Loaded, is_in_file
-from labkit.nodes.counterexample import Counterexample
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.system import System
+from labkit.loading.bundle import Bundle
 from labkit.notebook.checking import failures
-from labkit.notebook.checking.blame import at_fault
 from labkit.notebook.checking.debugging import DebuggableReport, debug, debug_failure
-from labkit.notebook.checking.failures import checks_of, read_counterexample
-from labkit.notebook.checking.workers import RunCheck, listened, verdicts
-from labkit.notebook.course.changes import changed_requirements
-from labkit.notebook.course.lab import Lab, is_strict, lab_of, load_lab
+from labkit.notebook.checking.runner import (
+    Executor,
+    check_bundle,
+    in_process,
+    in_workers,
+    is_part,
+    on_ray,
+    run_job,
+)
+from labkit.notebook.checking.suite import Job
+from labkit.notebook.course.lab import Lab, is_strict, lab_of
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program import answers
-from labkit.notebook.program.exercise import current_bundle, current_code, recorder
+from labkit.notebook.program.exercise import CurrentProgram, current_bundle, current_program
 from labkit.notebook.program.not_run import mark_not_run
-from labkit.notebook.program.project import project_of
-from labkit.notebook.program.warnings import unused_return_value
 from labkit.notebook.study.help import advice_when_stuck, hint
-from labkit.runs.duplicates import saved_duplicates
-from labkit.runs.explorer import Experiment
-from labkit.runs.shrink import replay_steps
+
+STUCK_AFTER = 3
+"""From this attempt on, a failing report suggests where to get help."""
 
 
 class CheckFailed(AssertionError):
@@ -64,39 +63,54 @@ def check(
     if on not in ("here", "ray"):
         raise ValueError(f'on={on!r} is not valid; use on="here" or on="ray"')
     lab, strict = lab_of(exercise), is_strict()  # read these before the learner's code runs
-    project, code = project_of(lab), current_code(lab)
-    if code and (report := code.report(exercise)) and exercise in lab.questions():
+    program = current_program(lab)
+    if (report := program.cannot_run(exercise)) and exercise in lab.questions():
         answers.count(lab, "attempts", exercise)
         if strict:
             _fail(report)
         return report
-    bundle = current_bundle(lab)
+
+    job = Job(lab, program.bundle(), exercise, budget or os.environ.get("LABKIT_BUDGET", "public"))
     attempt = answers.count(lab, "attempts", exercise)
-    budget = budget or os.environ.get("LABKIT_BUDGET", "public")
+    executor = on_ray(address) if on == "ray" else _local_executor(program, exercise, strict=strict)
     with Ticker(exercise) as ticker:
-        if on == "ray":
-            report = check_in_shares(lab, bundle, exercise, budget, address)
-        elif (exercise[-1].isdigit() and not project) or strict:
-            report = check_bundle(lab, bundle, exercise, budget=budget, ticker=ticker)
-        else:
-            report = check_part(lab, bundle, exercise, budget, ticker)
-    unmarked, report = report, mark_not_run(report, lab, bundle)
-    counterexample = failures.note_latest(lab, exercise, report.verdicts)
+        result = run_job(job, executor, ticker)
+
+    report = mark_not_run(result, lab, job.bundle)
     as_expected = report.passed == (should == "pass")
-    if as_expected:
-        answers.remember(lab, "passed", report.exercise, bundle.digest)
-    if report.passed:
-        answers.keep_answers(lab, bundle, report.exercise)
+    counterexample = _record(job, report, as_expected=as_expected)
     if strict and not as_expected:
         _fail(report)
-    is_not_run = report.verdicts != unmarked.verdicts
-    stuck = attempt >= 3 and not (as_expected or is_not_run or report.only_waits)
-    doubts = () if code and code.file_text else recorder.doubts(project.classes if project else ())
-    more = (*doubts, *filter(None, [advice_when_stuck(lab, exercise) if stuck else ""]))
-    if shell := notebook_shell():  # define the functions that reports suggest, even if not imported
-        shell.user_ns.update({"hint": hint, "replay": replay, "debug": debug} | shell.user_ns)
-    report = replace(report, warnings=(*report.warnings, *more))
-    return _with_debugger(report, lab, bundle, counterexample) if counterexample else report
+
+    warnings = [*report.warnings, *program.warnings()]
+    is_blocked = report.only_waits or report.verdicts != result.verdicts  # by a cell not written or not run
+    if attempt >= STUCK_AFTER and not as_expected and not is_blocked:
+        warnings += filter(None, [advice_when_stuck(lab, exercise)])
+    report = replace(report, warnings=tuple(warnings))
+    _define_suggested_functions()
+    return _with_debugger(report, lab, job.bundle, counterexample) if counterexample else report
+
+
+def _local_executor(program: CurrentProgram, exercise: str, *, strict: bool) -> Executor:
+    """Choose workers for the slow checks of a part or milestone, unless a grader needs every verdict."""
+    is_slow = is_part(exercise) or program.project is not None
+    return in_workers if is_slow and not strict else in_process
+
+
+def _record(job: Job, report: Report, *, as_expected: bool) -> Path | None:
+    """Save the learner's progress and passing answers. Return the path of the first counterexample."""
+    if as_expected:
+        answers.remember(job.lab, "passed", job.exercise, job.bundle.digest)
+    if report.passed:
+        answers.keep_answers(job.lab, job.bundle, job.exercise)
+    return failures.note_latest(job.lab, job.exercise, report.verdicts)
+
+
+def _define_suggested_functions() -> None:
+    """Define the functions that reports suggest, in case the notebook has not imported them."""
+    if shell := notebook_shell():
+        for function in (hint, replay, debug):
+            shell.user_ns.setdefault(function.__name__, function)
 
 
 def _fail(report: Report) -> NoReturn:
@@ -108,146 +122,6 @@ def _with_debugger(report: Report, lab: Lab, bundle: Bundle, path: Path) -> Debu
     """Give the report a debugger for the counterexample in `path`. The debugger is created on first use."""
     open_debugger = cache(lambda: debug_failure(lab, bundle, report.exercise, path))
     return DebuggableReport(**vars(report), open_debugger=open_debugger)
-
-
-def check_bundle(
-    lab: Lab,
-    bundle: Bundle,
-    exercise: str,
-    *,
-    budget: str = "public",
-    file: Path | None = None,
-    ticker: Ticker | None = None,
-) -> Report:
-    """Run an exercise's checks on `bundle`, or replay the counterexample in `file`, and return the report."""
-    loaded = bundle.load()
-    program = LocalProgram(loaded.namespace)
-    replaying = None if file is None else read_counterexample(file, program)
-    found = checks_of(lab, loaded, exercise)
-    if replaying is not None:
-        original_check = failures.check_behind(found, program, replaying)
-        if original_check is None:
-            return Report(exercise, (_replay_hidden(program, replaying),), tuple(_warnings(loaded)))
-        found = [original_check]
-    subjects: dict[str, Any] = {"simulation": program, "cluster": bundle}
-    verdicts: tuple[Verdict, ...] = ()
-    for number, one in enumerate(found, 1):
-        if ticker:
-            ticker.running(number, len(found), one.title)
-        is_first = not any(verdict.counterexample for verdict in verdicts)  # minimize only the first
-        subject = subjects[one.runtime]
-        verdicts += (run_check(one, subject, budget=budget, replaying=replaying, minimize=is_first),)
-    for verdict in verdicts:
-        failures.save(lab, verdict)
-    if advice := unused_return_value(bundle.sections, exercise, program.classes):
-        verdicts = tuple(replace(v, check=replace(v.check, look_at=advice)) for v in verdicts)
-    return _with_change_warning(Report(exercise, verdicts, tuple(_warnings(loaded))), lab)
-
-
-def _with_change_warning(report: Report, lab: Lab) -> Report:
-    """Add a warning to a failing report if a course update has changed the exercise's requirements."""
-    project = project_of(lab)  # a project's only exercise cell uses the id of the first milestone
-    exercise = project.milestones[0] if project else report.exercise
-    changed = "" if report.passed else changed_requirements(lab.folder, exercise)
-    return replace(report, warnings=(*report.warnings, changed)) if changed else report
-
-
-def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str, ticker: Ticker | None = None) -> Report:
-    """Run the checks of a part or milestone up to the first failure, showing each verdict as it arrives."""
-    arguments = (str(lab.root), lab.id, bundle.encoded(), exercise, budget)
-    loaded = bundle.load()
-    program, found = LocalProgram(loaded.namespace), checks_of(lab, loaded, exercise)
-    subjects: dict[str, Any] = {"simulation": program, "cluster": bundle}
-    report, printed, ticker = Report(exercise, (), left=len(found)), "", ticker or Ticker()
-    ticker.running(1, len(found), found[0].title)
-    for verdict, text in verdicts(
-        found, lambda one: run_check(one, subjects[one.runtime], budget=budget), arguments, program.classes
-    ):
-        failures.save(lab, verdict)
-        report = replace(report, verdicts=(*report.verdicts, verdict), left=report.left - 1)
-        printed += text
-        if report.left and verdict.status != "failed":
-            ticker.running(len(report.verdicts) + 1, len(found), found[-report.left].title)
-        ticker.show(report)
-    warnings = [*_warnings(loaded), *_locate_fault(lab, bundle, report, budget)]
-    sys.stdout.write(printed)
-    return _with_change_warning(replace(report, warnings=tuple(warnings)), lab)
-
-
-def _locate_fault(lab: Lab, bundle: Bundle, report: Report, budget: str) -> Iterator[str]:
-    """Yield a message naming the exercise responsible for a part's failure, if it can be identified."""
-    failed = report.verdicts[-1]
-    if failed.counterexample is None or failed.passed or failed.check.runtime != "simulation":
-        # This also skips code that killed its worker process. Running that code here would kill the kernel.
-        return
-
-    def passes(changed: Bundle) -> bool:
-        found, judge = _judge(lab, changed, report.exercise, budget)
-        return listened(judge, next(one for one in found if one.name == failed.check.name))[0].passed
-
-    if not project_of(lab) and (exercise := at_fault(lab, bundle, passes)):
-        yield f"Look at exercise {exercise}: this check passes when the reference solution replaces yours."
-
-
-def check_in_shares(
-    lab: Lab, bundle: Bundle, exercise: str, budget: str, address: str | None = None
-) -> Report:
-    """Run the checks in parallel on Ray. Each task runs one *share*: a subset of the random seeds."""
-    from labkit.judging.parallel import in_shares
-
-    loaded = bundle.load()
-    program = LocalProgram(loaded.namespace)
-    found = checks_of(lab, loaded, exercise)
-    arguments = (str(lab.root), lab.id, bundle.encoded(), exercise, budget)
-    verdicts = in_shares(share_of, arguments, found, program.classes, address=address)
-    for place, verdict in [pair for pair in enumerate(verdicts) if pair[1].counterexample][:1]:
-        # The Ray tasks do not minimize counterexamples, so replay the first one here to minimize it.
-        if verdict.counterexample and verdict.counterexample.setup.get("kind") == "run":
-            again = run_check(found[place], program, budget=budget, replaying=verdict.counterexample)
-            verdicts[place] = again if again.status == "failed" else verdict
-    for verdict in verdicts:
-        failures.save(lab, verdict)
-    return _with_change_warning(Report(exercise, tuple(verdicts), tuple(_warnings(loaded))), lab)
-
-
-def share_of(root: str, id: str, bundle: Any, exercise: str, budget: str) -> list[Verdict]:
-    """Load the encoded `bundle`, run the checks and return their verdicts. This runs as a Ray task."""
-    found, judge = _judge(load_lab(id, Path(root)), Bundle.from_encoded(bundle), exercise, budget)
-    return [judge(one) for one in found]
-
-
-def judge_of(root: str, id: str, bundle: Any, exercise: str, budget: str) -> tuple[list[Check], RunCheck]:
-    """Set up a worker process: return the checks, and a function that runs one on the encoded `bundle`."""
-    return _judge(load_lab(id, Path(root)), Bundle.from_encoded(bundle), exercise, budget, minimize=True)
-
-
-def _judge(
-    lab: Lab, bundle: Bundle, exercise: str, budget: str, *, minimize: bool = False
-) -> tuple[list[Check], RunCheck]:
-    """Load `bundle`, and return the exercise's checks and a function that runs one of them."""
-    loaded = bundle.load()
-    program = LocalProgram(loaded.namespace)
-    judge = partial(run_check, program=program, budget=budget, minimize=minimize)
-    return checks_of(lab, loaded, exercise), judge
-
-
-def _replay_hidden(program: LocalProgram, example: Counterexample) -> Verdict:
-    """Replay a counterexample from one of the grader's hidden checks, on the current code if possible.
-
-    The hidden check itself is not available here, so the verdict's status is always "unknown".
-    """
-    steps, shown = example.steps, "the steps of your submitted code"
-    if example.setup.get("kind") == "schedule":
-        system = System.from_encoded(example.setup, program.classes)
-        experiment = Experiment(program, system, duplicates=saved_duplicates(example.setup))
-        steps = tuple(replay_steps(experiment, example.schedule)[0])
-        shown = "what your current code does at each step"
-    check = Check(example.check, example.rule, lambda _program: None)
-    what = (
-        f"The original failure: {example.what.rstrip('.')}. It comes from a hidden check, so this replay "
-        f"shows {shown}, but cannot tell whether it now passes."
-    )
-    return Verdict(check, "unknown", what, counterexample=replace(example, steps=steps))
 
 
 def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> DebuggableReport:
@@ -278,10 +152,16 @@ def show(report: Report) -> None:
         display(report)
 
 
-def _warnings(loaded: Loaded) -> Iterable[str]:
-    yield from loaded.omissions
-    for problem in loaded.problems:
-        yield f"{'The file' if is_in_file(problem) else 'A cell'} failed to load: {problem}"
-    missing = loaded.missing_names()
-    if missing:
-        yield f"Not defined in your program: {', '.join(missing)}. Add the definition or import."
+# Released names.
+
+
+def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str, ticker: Ticker | None = None) -> Report:
+    """Call ``run_job`` with the executor ``in_workers``."""
+    return run_job(Job(lab, bundle, exercise, budget), in_workers, ticker)
+
+
+def check_in_shares(
+    lab: Lab, bundle: Bundle, exercise: str, budget: str, address: str | None = None
+) -> Report:
+    """Call ``run_job`` with the executor ``on_ray``."""
+    return run_job(Job(lab, bundle, exercise, budget), on_ray(address))

@@ -1,6 +1,4 @@
-"""Run a group of checks in two worker processes, and stream the verdicts up to the first failure.
-
-This module runs *parts*. A part, such as "9.E", is a group of slow checks on a whole system.
+"""Run checks in worker processes, and stream the verdicts up to the first failure.
 
 Each worker loads the program from source and runs one check at a time; the kernel only dispatches and
 displays. Forking would be faster, but would copy a kernel whose other threads may hold locks. Verdicts are
@@ -13,8 +11,10 @@ import io
 import json
 import os
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, redirect_stdout, suppress
+from functools import partial
 from pathlib import Path
 from selectors import EVENT_READ, DefaultSelector
 from typing import Any
@@ -22,9 +22,10 @@ from typing import Any
 from labkit.judging import minimize
 from labkit.judging.parallel import decoded, encoded
 from labkit.judging.verdict import Check, Verdict
+from labkit.notebook.checking.suite import Job, Suite
 
 PROCESSES = 2
-PROGRAM = "from labkit.notebook.checking import check, workers; workers.serve(check.judge_of)"
+PROGRAM = "from labkit.notebook.checking import workers; workers.serve()"
 ENDED = {
     "status": "failed",
     "what": "the process running this check died: your code made it exit, or used too much memory",
@@ -32,60 +33,62 @@ ENDED = {
 }  # fmt: skip
 """The encoded verdict for a check whose worker process died."""
 
-RunCheck = Callable[[Check], Verdict]
+Task = tuple[Check, str]
+"""A check, and the base seed to run it with."""
 
 
 def verdicts(
-    checks: Sequence[Check], judge: RunCheck, given: Sequence[Any], classes: Mapping[str, type]
+    suite: Suite, tasks: Sequence[Task], processes: int | None = None
 ) -> Iterator[tuple[Verdict, str]]:
-    """Yield each check's verdict and printed output, in order, up to and including the first failure.
-
-    `given` holds the arguments for ``labkit.notebook.checking.check.judge_of``, which each worker calls to
-    load the program. `classes` holds the message classes for decoding the workers' counterexamples.
+    """Yield each task's verdict and printed output, in order, up to and including the first failure.
 
     On Windows, in a browser, or if a check needs a real cluster (which this process must manage), no workers
-    are started. Instead, `judge` runs each check in this process.
+    are started, and the checks run in this process.
     """
+    if sys.platform in ("win32", "emscripten") or any(check.runtime != "simulation" for check, _ in tasks):
+        processes = 0
+    requests = [(suite.checks.index(check), seed) for check, seed in tasks]
     with ExitStack() as stack:
-        in_process = sys.platform in ("win32", "emscripten") or any(c.runtime != "simulation" for c in checks)
-        pool = _WorkerPool(len(checks), given, stack, 0 if in_process else PROCESSES)
-        for index, check in enumerate(checks):
+        pool = _WorkerPool(suite.job, requests, stack, PROCESSES if processes is None else processes)
+        for index, (check, seed) in enumerate(tasks):
             result = pool.result(index)
             if result is None:
-                verdict, printed = listened(judge, check)
+                verdict, printed = with_output(partial(suite.run, check, seed))
             else:
-                verdict, printed = decoded(check, result, classes), result["printed"]
+                verdict, printed = decoded(check, result, suite.program.classes), result["printed"]
             yield verdict, printed
             if verdict.status == "failed":
                 return
 
 
-def listened(judge: RunCheck, check: Check) -> tuple[Verdict, str]:
+def with_output(run: Callable[[], Verdict]) -> tuple[Verdict, str]:
     """Run a check, and return its verdict and its captured stdout."""
     with redirect_stdout(io.StringIO()) as printed:
-        return judge(check), printed.getvalue()
+        return run(), printed.getvalue()
 
 
 class _WorkerPool:
     """A pool of worker processes that run checks. Closing `stack` kills all workers, even busy ones."""
 
-    def __init__(self, checks: int, given: Sequence[Any], stack: ExitStack, processes: int) -> None:
-        self._unassigned = list(range(checks))
+    def __init__(
+        self, job: Job, requests: Sequence[tuple[int, str]], stack: ExitStack, processes: int
+    ) -> None:
+        self._unassigned = deque(enumerate(requests))
         self._results: dict[int, dict[str, Any]] = {}
-        self._busy: dict[Any, int | None] = {}  # each worker's check index; None while it loads
+        self._busy: dict[Any, int | None] = {}  # each worker's task index; None while it loads
         self._ready = stack.enter_context(DefaultSelector())
-        for _ in self._unassigned[:processes]:
+        for _ in requests[:processes]:
             process = stack.enter_context(_started())
             stack.callback(process.kill)
             self._ready.register(process.stdout, EVENT_READ, process)
-            self._send(process, None, [sys.path, *given])
+            self._send(process, None, [sys.path, job.encoded()])
 
     def result(self, index: int) -> dict[str, Any] | None:
-        """Wait for check number `index` and return its encoded verdict, or None if no workers remain."""
+        """Wait for task number `index` and return its encoded verdict, or None if no workers remain."""
         while index not in self._results and self._busy:
             for key, _ in self._ready.select():
                 self._receive(key.data, index)
-        return self._results.get(index)
+        return self._results.pop(index, None)
 
     def _receive(self, process: Any, awaited: int) -> None:
         """Handle one line from a worker: a progress update, "ready", a verdict or EOF.
@@ -104,10 +107,10 @@ class _WorkerPool:
         if not line:
             self._ready.unregister(process.stdout)
         elif self._unassigned:
-            self._send(process, index := self._unassigned.pop(0), index)
+            self._send(process, *self._unassigned.popleft())
 
     def _send(self, process: Any, index: int | None, value: Any) -> None:
-        """Send `value` to a worker, and mark the worker as busy with the check at index `index`."""
+        """Send `value` to a worker, and mark the worker as busy with the task at index `index`."""
         self._busy[process] = index
         with suppress(BrokenPipeError):  # the worker has exited; _receive will read its EOF
             process.stdin.write(json.dumps(value) + "\n")
@@ -125,8 +128,8 @@ def _started() -> Any:
     )  # fmt: skip
 
 
-def serve(judge_of: Callable[..., tuple[Sequence[Check], RunCheck]]) -> None:
-    """Run a worker. Stdin supplies the program, then the index of each check. Verdicts go to stdout."""
+def serve() -> None:
+    """Run a worker. Stdin supplies the job, then the index and seed of each check. Verdicts go to stdout."""
     from queue import SimpleQueue
     from threading import Thread
 
@@ -134,8 +137,8 @@ def serve(judge_of: Callable[..., tuple[Sequence[Check], RunCheck]]) -> None:
     Thread(target=_read_requests, args=(requests,), daemon=True).start()
     responses = os.fdopen(os.dup(1), "w", encoding="utf-8")
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)  # keep other output out of the verdict stream
-    sys.path[:], *given = requests.get()
-    checks, judge = judge_of(*given)
+    sys.path[:], job = requests.get()
+    suite = Suite(Job.from_encoded(job))
 
     def report(percent: int) -> None:
         print(percent, file=responses, flush=True)
@@ -144,7 +147,8 @@ def serve(judge_of: Callable[..., tuple[Sequence[Check], RunCheck]]) -> None:
     minimize.progress.set(report)
     print("ready", file=responses, flush=True)
     while True:
-        verdict, printed = listened(judge, checks[requests.get()])
+        index, seed = requests.get()
+        verdict, printed = with_output(partial(suite.run, suite.checks[index], seed))
         print(json.dumps({**encoded(verdict), "printed": printed}), file=responses, flush=True)
 
 

@@ -260,3 +260,6 @@ def checks_in(modules: Iterable[types.ModuleType]) -> list[Check]:
         for value in vars(module).values()
         if isinstance(value, Check) and value.function.__module__ == module.__name__
     ]
+
+
+is_marked = is_under_nbgrader  # the released name

@@ -17,7 +17,7 @@ import sys
 import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import groupby, pairwise
 from pathlib import Path
 from typing import Any, TypeVar
@@ -29,11 +29,12 @@ from labkit.nodes.loading_guard import refuse_while_loading
 from labkit.nodes.node import Node
 from labkit.notebook.course.cells import OWN, Cell, answered_in, kind_of, program_cells, read_notebook
 from labkit.notebook.course.lab import CourseError, Lab, is_strict, lab_of
+from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import GivenFinder, cell_id, notebook_file, notebook_shell
 from labkit.notebook.program import answers
 from labkit.notebook.program.not_run import NOT_RUN_ADVICE, not_run
 from labkit.notebook.program.pending import Pending, replace_output
-from labkit.notebook.program.project import Code, in_dependency_order, project_of
+from labkit.notebook.program.project import Code, Project, in_dependency_order, project_of
 from labkit.notebook.program.project_file import is_embedded, saved_code
 from labkit.notebook.program.warnings import Ran, doubts
 
@@ -187,22 +188,53 @@ def _released_cells(path: Path) -> dict[str, str]:
 recorder = Recorder()
 
 
+@dataclass(frozen=True, slots=True)
+class CurrentProgram:
+    """The learner's program for `lab` in this kernel. `project` and `code` are None in a guided lab."""
+
+    lab: Lab
+    project: Project | None
+    code: Code | None
+
+    def cannot_run(self, milestone: str) -> Report | None:
+        """Return a report that explains why a project's program is missing or unusable, if it is."""
+        return self.code.report(milestone) if self.code else None
+
+    def bundle(self) -> Bundle:
+        """Bundle the program with the lab's given code, and with the earlier labs that it builds on."""
+        refuse_while_loading()
+        sections, given = recorder.sections(), self.lab.given_source
+        if not sections and notebook_shell() is None:
+            raise CourseError(
+                "check() only works inside a lab notebook; from a terminal, run: labkit check NOTEBOOK"
+            )
+        bases = answers.bases(given, self.lab.root)
+        return self.code.bundle(given, bases) if self.code else Bundle(given, sections, bases)
+
+    def warnings(self) -> tuple[str, ...]:
+        """Return a warning for each difference between the saved notebook and the executed cells."""
+        if self.code and self.code.file_text:
+            return ()
+        return recorder.doubts(self.project.classes if self.project else ())
+
+
+def current_program(lab: Lab) -> CurrentProgram:
+    """Find the learner's program: the executed cells or, in a project, possibly a source file."""
+    project = project_of(lab)
+    return CurrentProgram(lab, project, _project_code(lab, project) if project else None)
+
+
 def current_bundle(lab: Lab) -> Bundle:
     """Bundle the learner's program for `lab`, from the executed cells or a project's source file."""
-    refuse_while_loading()
-    sections = recorder.sections()
-    if not sections and notebook_shell() is None:
-        raise CourseError(
-            "check() only works inside a lab notebook; from a terminal, run: labkit check NOTEBOOK"
-        )
-    bases, code = answers.bases(lab.given_source, lab.root), current_code(lab)
-    return code.bundle(lab.given_source, bases) if code else Bundle(lab.given_source, sections, bases)
+    return current_program(lab).bundle()
 
 
 def current_code(lab: Lab) -> Code | None:
     """Return a project's code from the learner's file or executed cells, or None for a non-project lab."""
-    if (project := project_of(lab)) is None:
-        return None
+    return current_program(lab).code
+
+
+def _project_code(lab: Lab, project: Project) -> Code:
     shell, saved = notebook_shell(), []
     file = notebook_file(shell) if shell else None
     with suppress(ValueError):  # the notebook is being saved, or is too large

@@ -147,3 +147,6 @@ def _changed_since_run(program: Iterable[Ran], file: Path | None) -> Iterator[Ce
     for cell, when in program:
         if (when or 0) + CLOCKS_DIFFER_S < saved and cell.source.strip() not in saved_sources:
             yield cell
+
+
+returned_in_vain = unused_return_value  # the released name

@@ -1,4 +1,4 @@
-"""Checks in shares, and measurements in tasks: the same as in one process, wherever they are played."""
+"""Checks and measurements that are split into tasks give the same results as in one process."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ NAMED = {f"{p.name} {p.bugs[0]}": p for p in bank.PROTOCOLS}
 
 
 def judged(name, bug):
-    """Runs in whatever process: protocols are found by name, nothing is sent but text."""
+    """Run a check in any process. Only the names of the protocol and the bug are sent to it."""
     protocol = NAMED[name]
     check = Check("9.E", "the protocol keeps its promises", protocol.check(bug))
     return [run_check(check, protocol.program(bug), budget="small")]
@@ -41,7 +41,7 @@ CASES = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "bug"), CASES)
-def test_shares_find_what_one_process_finds(name, bug):
+def test_tasks_find_the_same_failure_as_one_process(name, bug):
     one = alone(name, bug)
     (found,) = in_shares(judged, (name, bug), [one.check], NAMED[name].program().classes, shares=3, on="here")
     assert one.status == found.status == "failed"
@@ -50,7 +50,7 @@ def test_shares_find_what_one_process_finds(name, bug):
 
 
 @pytest.mark.slow
-def test_shares_pass_what_one_process_passes():
+def test_tasks_pass_a_program_that_one_process_passes():
     name = "two_phase takes_no_for_yes"
     one = alone(name, "")
     (found,) = in_shares(judged, (name, ""), [one.check], NAMED[name].program().classes, shares=3, on="here")
@@ -59,17 +59,17 @@ def test_shares_pass_what_one_process_passes():
     assert found.evidence.endswith("split over 3 tasks")
 
 
-PLAYED = []
+SEEDS_RUN = []
 
 
-def judged_by_a_run_that_breaks():
+def check_whose_first_run_fails():
     def first(run):
         run.run(20)
         expect(not run.seed.endswith("/1/0"), "the first run of all breaks")
 
     def second(run):
         run.run(20)
-        PLAYED.append(run.seed)
+        SEEDS_RUN.append(run.seed)
 
     def twice(program):
         scenarios(program, bank.RAFT.system, first, runs=9)
@@ -78,13 +78,13 @@ def judged_by_a_run_that_breaks():
     return [run_check(Check("9.E", "no run breaks", twice), bank.RAFT.program())]
 
 
-def test_shares_that_begin_after_a_failure_play_nothing_that_comes_after_it():
+def test_tasks_that_start_after_a_failure_skip_later_experiments():
     check = Check("9.E", "no run breaks", expect)
     (found,) = in_shares(
-        judged_by_a_run_that_breaks, (), [check], bank.RAFT.program().classes, shares=3, on="here"
+        check_whose_first_run_fails, (), [check], bank.RAFT.program().classes, shares=3, on="here"
     )
     assert found.what == "the first run of all breaks"
-    assert PLAYED == []
+    assert SEEDS_RUN == []
 
 
 @pytest.mark.ray
@@ -95,11 +95,11 @@ def test_a_check_on_ray_gives_the_verdicts_of_one_process(capsys):
     alone = check_bundle(lab.lab, wrong, "1.A", budget="small")
     shared = check_in_shares(lab.lab, wrong, "1.A", "small")
     assert "failed" in [verdict.status for verdict in alone.verdicts]
-    assert [said(v) for v in shared.verdicts] == [said(v) for v in alone.verdicts]
+    assert [outcome(v) for v in shared.verdicts] == [outcome(v) for v in alone.verdicts]
     assert f"{SHARES} of {SHARES} shares completed" in capsys.readouterr().out
 
 
-def said(verdict):
+def outcome(verdict):
     found = verdict.counterexample
     return verdict.status, verdict.what, found and found.encoded()
 
@@ -114,12 +114,12 @@ def test_a_measurement_gives_its_rows_in_the_order_of_the_settings():
     assert measure(PROGRAM, "doubled", [], on="here") == []
 
 
-def test_a_mistake_in_a_measurement_shows_at_once():
+def test_an_error_in_a_measurement_is_raised_immediately():
     with pytest.raises(ProgramError, match="no function 'halved'"):
         measure(PROGRAM, "halved", SETTINGS)
 
 
-def test_where_ray_cannot_start_the_way_out_is_one_that_works(monkeypatch):
+def test_the_error_suggests_a_valid_alternative_if_ray_cannot_start(monkeypatch):
     def refuse(*_given):
         raise ClusterError("Ray needs more memory.", alternative=WITHOUT)
 

@@ -1,4 +1,4 @@
-"""A part judged while somebody waits: the same verdicts in order, up to the first failure, nothing left."""
+"""Checks in worker processes: the same verdicts in order, up to the first failure, and no process left."""
 
 from __future__ import annotations
 
@@ -17,6 +17,8 @@ from nbclient import NotebookClient
 
 from labkit.judging import parallel
 from labkit.notebook.checking.check import check_bundle, check_in_shares, check_part
+from labkit.notebook.checking.runner import in_process, in_workers, run_job
+from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.changes import changes_text
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program.project import program_bundle, project_of
@@ -28,7 +30,7 @@ WRONG = "one client at a time", "AtMostOnceServer"
 
 @pytest.fixture(autouse=True)
 def course(tmp_path, monkeypatch):
-    """Counterexamples are kept elsewhere."""
+    """Save counterexamples outside the repository."""
     (tmp_path / "labs").symlink_to(ROOT / "labs")
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
     monkeypatch.setenv("LABKIT_BUDGET", "small")
@@ -47,14 +49,14 @@ def test_a_part_ends_with_its_first_failure_and_says_how_much_is_left(monkeypatc
     whole = check_bundle(lab, bundle_with(*WRONG), "1.A", budget="small")
     soon = check_part(lab, bundle_with(*WRONG), "1.A", "small")
     first = next(n for n, verdict in enumerate(whole.verdicts, 1) if verdict.status == "failed")
-    assert [said(v) for v in soon.verdicts] == [said(v) for v in whole.verdicts[:first]]
+    assert [outcome(v) for v in soon.verdicts] == [outcome(v) for v in whole.verdicts[:first]]
     assert soon.left == len(whole.verdicts) - first > 0
     assert f"{soon.left} more check" in str(soon)
     assert not soon.passed
 
 
 @pytest.mark.slow
-def test_a_failed_part_names_the_exercise_at_fault_where_the_course_s_answers_are(tmp_path):
+def test_a_failed_part_names_the_exercise_at_fault_if_the_solutions_are_available(tmp_path):
     wrong, lab = bundle_with(*WRONG), load_lab("01")
     assert "exercise 1." not in "".join(check_part(lab, wrong, "1.A", "small").warnings)
     (tmp_path / "grading").symlink_to(ROOT / "grading")
@@ -73,7 +75,19 @@ def test_only_a_failure_points_to_changed_requirements(run, tmp_path, monkeypatc
     assert (passing.passed, passing.warnings) == (True, ())
 
 
-def said(verdict):
+@pytest.mark.parametrize("executor", [in_process, in_workers])
+def test_a_failing_part_points_to_the_changed_requirements_of_its_exercises(executor, tmp_path, monkeypatch):
+    monkeypatch.setattr("labkit.notebook.checking.workers.PROCESSES", 0)
+    shutil.copytree(load_lab("01").folder, tmp_path / "copy" / "labs" / "01_lab")
+    lab = load_lab("01", tmp_path / "copy")
+    (lab.folder / "01-changes.md").write_text(changes_text("01.ipynb", {"ex-01-7": "pass"}))
+    report = run_job(Job(lab, bundle_with(*WRONG), "1.A", "small"), executor)
+    assert report.warnings == (
+        "the requirements of exercise 1.7 changed after you wrote it: see 01-changes.md.",
+    )
+
+
+def outcome(verdict):
     found = verdict.counterexample
     return verdict.check.name, verdict.status, verdict.what, verdict.evidence, found and found.name
 
@@ -85,7 +99,7 @@ def with_answer(text):
 
 
 @pytest.mark.slow
-def test_a_program_that_ends_its_process_has_failed_and_this_one_lives_on():
+def test_a_program_that_exits_its_worker_fails_and_the_kernel_survives():
     ends = "import os\nclass AtMostOnceServer(AtMostOnceServer):\n    def on_start(self): os._exit(3)"
     report = check_part(load_lab("01"), with_answer(ends), "1.A", "small")
     assert report.verdicts[-1].status == "failed"
@@ -97,11 +111,11 @@ import sys
 from labkit.notebook.checking import workers
 from tests.labkit.notebook.test_part import with_answer, check_part, load_lab
 started = workers._started
-def told():
+def report_pid():
     process = started()
     print(process.pid, flush=True)
     return process
-workers._started = told
+workers._started = report_pid
 loops = "class AtMostOnceServer(AtMostOnceServer):\\n    def on_start(self):\\n        while True: pass"
 check_part(load_lab("01"), with_answer(loops), "1.A", "small")
 """
@@ -122,7 +136,7 @@ def test_nothing_is_left_running_when_the_kernel_is_interrupted_or_killed(how):
 
 
 def gone(pids):
-    """Whether all of them end: they hear of it at once, and only a busy machine keeps them."""
+    """Whether all of the processes exit. The long limit is only for a busy machine."""
     return any(not any(map(is_running, pids)) or time.sleep(0.1) for _ in range(600))
 
 
@@ -133,8 +147,8 @@ def is_running(pid):
         return False
 
 
-class Typing(NotebookClient):
-    """Executes cells as JupyterLab does, for somebody who could answer."""
+class Interactive(NotebookClient):
+    """Executes cells as JupyterLab does, with stdin allowed."""
 
     async def async_start_new_kernel_client(self):
         client = await super().async_start_new_kernel_client()
@@ -142,21 +156,21 @@ class Typing(NotebookClient):
         return client
 
 
-class Keeping(NotebookClient):
-    """Keeps all that was ever shown."""
+class Recording(NotebookClient):
+    """Records every output, including those that are cleared later."""
 
     def output(self, outs, message, *place):
         self.shown = [*getattr(self, "shown", []), str(message["content"].get("data"))]
         return super().output(outs, message, *place)
 
 
-class KeepingAndTyping(Keeping, Typing):
+class RecordingInteractive(Recording, Interactive):
     pass
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("client", "grows"), [(Keeping, False), (KeepingAndTyping, True)])
-def test_a_report_grows_for_who_waits_and_the_saved_output_is_one_report(client, grows, tmp_path):
+@pytest.mark.parametrize(("client", "grows"), [(Recording, False), (RecordingInteractive, True)])
+def test_an_interactive_report_grows_and_the_saved_output_is_one_report(client, grows, tmp_path):
     cells = [nbformat.v4.new_code_cell(section.source) for section in bundle_with().sections]
     cells.append(nbformat.v4.new_code_cell('check("1.A")'))
     notebook = nbformat.v4.new_notebook(cells=cells)

@@ -1,0 +1,58 @@
+"""Load a program together with the checks to run on it. Every process that runs checks does this once."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from labkit.judging.verdict import Check, Verdict, run_check
+from labkit.loading.bundle import Bundle
+from labkit.nodes.counterexample import Counterexample
+from labkit.nodes.program import LocalProgram
+from labkit.notebook.checking.failures import checks_of
+from labkit.notebook.course.lab import Lab
+
+
+@dataclass(frozen=True, slots=True)
+class Job:
+    """A request to run the checks of an exercise, part or milestone on the program in `bundle`."""
+
+    lab: Lab
+    bundle: Bundle
+    exercise: str
+    budget: str = "public"
+    seed: str = "public"
+    names: tuple[str, ...] = ()
+    """The names of the checks to run. If it is empty, all checks of the exercise run."""
+
+    def encoded(self) -> list[Any]:
+        """Convert the job to JSON values, for another process."""
+        lab = [self.lab.id, str(self.lab.folder)]
+        return [lab, self.bundle.encoded(), self.exercise, self.budget, self.seed, self.names]
+
+    @classmethod
+    def from_encoded(cls, encoded: list[Any]) -> Job:
+        """Rebuild a job from the output of ``encoded``."""
+        (id, folder), bundle, exercise, budget, seed, names = encoded
+        return cls(Lab(id, Path(folder)), Bundle.from_encoded(bundle), exercise, budget, seed, tuple(names))
+
+
+class Suite:
+    """A job's loaded `program`, and its `checks` in order."""
+
+    def __init__(self, job: Job) -> None:
+        self.job = job
+        self.loaded = job.bundle.load()
+        self.program = LocalProgram(self.loaded.namespace)
+        checks = checks_of(job.lab, self.loaded, job.exercise)
+        self.checks = [check for check in checks if not job.names or check.name in job.names]
+
+    def run(
+        self, check: Check, seed: str = "", *, replaying: Counterexample | None = None, minimize: bool = True
+    ) -> Verdict:
+        """Run one check in this process. `seed` overrides the job's seed."""
+        # A check on real processes gets the source code, which each of those processes loads.
+        subject: Any = self.job.bundle if check.runtime == "cluster" else self.program
+        seed, budget = seed or self.job.seed, self.job.budget
+        return run_check(check, subject, seed=seed, budget=budget, replaying=replaying, minimize=minimize)
