@@ -1,4 +1,4 @@
-"""A new learner installs the wheel, opens 07a with no answers at all, and clicks through CAP."""
+"""A new student installs the wheel, opens 07a without any saved answers, and uses the CAP explorer."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def notebook(lab):
     handed_out = path.read_bytes()
     with chromium() as browser:
         opened = open_notebook(browser, lab, NOTEBOOK, width=800)
-        opened.console_errors.clear()  # from JupyterLab's own start, before any cell has run
+        opened.console_errors.clear()  # messages from JupyterLab's startup, before any cell has run
         try:
             yield opened
             assert (opened.errors(), opened.console_errors, opened.foreign_requests) == ([], [], [])
@@ -121,7 +121,7 @@ def partition_write_read_and_heal(view):
     assert view.texts("[data-figure='lost writes'] b") == ["0", "0"]
 
 
-def test_in_the_simulator(notebook, environment):
+def test_the_explorer_runs_in_the_simulator(notebook, environment):
     view = View(notebook, "cap_explorer()")
     assert str(environment) in evaluate(notebook, "__import__('labkit').__file__")
     assert evaluate(notebook, "__import__('importlib.util').util.find_spec('grading')") == "None"
@@ -148,7 +148,7 @@ def test_in_the_simulator(notebook, environment):
 
 
 @pytest.mark.ray
-def test_on_ray(notebook):
+def test_the_explorer_runs_on_ray(notebook):
     view = View(notebook, 'cap_explorer(on="ray")')
     members = "(m for side in cap.session.sides for m in side.deployment.run._fleet.members.values())"
     pids = evaluate(notebook, f"' '.join(str(m.pid) for m in {members})").strip("'").split()

@@ -1,4 +1,4 @@
-"""A notebook over several days: run, opened and saved, opened again, exported.  Something is always there."""
+"""A notebook's outputs stay visible when it is run, saved, reopened on later days and exported."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ CELLS = (
     "import ipywidgets\nipywidgets.Button(description='an old widget')",
 )
 PICTURES = ("img", "b", "canvas")
-"""What stays of the panel, the question and the linked figure."""
+"""Selectors for the static versions of the panel, the question and the linked figure."""
 
 
 @pytest.fixture(scope="module")
@@ -42,7 +42,7 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
     shutil.copy(LABS / "00_start_here" / "given.py", folder)
     write_notebook(folder / "days.ipynb", *CELLS)
     notebook = json.loads((folder / "days.ipynb").read_text())
-    notebook["cells"][0]["id"] = "setup-00-days"  # only course notebooks lose their dead widgets
+    notebook["cells"][0]["id"] = "setup-00-days"  # dead widgets are removed only from course notebooks
     (folder / "days.ipynb").write_text(json.dumps(notebook))
     with jupyterlab(folder) as server:
         yield server
@@ -55,13 +55,13 @@ def browser() -> Iterator[Browser]:
 
 
 def save(notebook: Notebook) -> list[list[str]]:
-    """Save it; what each output is in the file."""
+    """Save the notebook, and return the MIME types of each output in the file."""
     notebook.page.evaluate("() => jupyterapp.commands.execute('docmanager:save')")
     saved = json.loads((notebook.lab.root / notebook.path).read_text())
     return [sorted(output["data"]) for cell in saved["cells"] for output in cell["outputs"]]
 
 
-def test_what_was_live_is_live_again_while_its_kernel_is_and_then_a_picture(
+def test_reopened_widgets_are_live_while_the_kernel_runs_and_static_afterwards(
     browser: Browser, lab: Lab
 ) -> None:
     first = open_notebook(browser, lab, "days.ipynb")
@@ -70,7 +70,7 @@ def test_what_was_live_is_live_again_while_its_kernel_is_and_then_a_picture(
     output_of(first, 2).get_by_role("button", name="nobody").click()
     output_of(first, 2).get_by_text("your guess: nobody").wait_for()
     save(first)
-    first.page.close()  # its kernel lives on
+    first.page.close()  # the kernel keeps running
 
     again = open_notebook(browser, lab, "days.ipynb")
     output_of(again, 1).get_by_role("button", name="Split 2-3").click()
@@ -80,7 +80,7 @@ def test_what_was_live_is_live_again_while_its_kernel_is_and_then_a_picture(
     save(again)
     again.close()
 
-    for _ in range(3):  # days on which it is opened, saved and closed
+    for _ in range(3):  # open, save and close the notebook on three later days
         later = open_notebook(browser, lab, "days.ipynb")
         for number, shown in enumerate(PICTURES, 1):
             output_of(later, number).locator(shown).first.wait_for()
@@ -97,8 +97,10 @@ def test_what_was_live_is_live_again_while_its_kernel_is_and_then_a_picture(
     later.close()
 
 
-def test_an_exported_page_has_every_picture_and_loads_nothing(browser: Browser, lab: Lab) -> None:
-    """By the command and by JupyterLab's menu; executed by another tool, its outputs are widgets."""
+def test_an_exported_page_has_every_picture_and_loads_no_external_resources(
+    browser: Browser, lab: Lab
+) -> None:
+    """Export by command and by JupyterLab's menu, after nbconvert has saved the outputs as widgets."""
     shutil.copy(lab.root / "days.ipynb", lab.root / "page.ipynb")
     convert(lab.root, "notebook", "--execute", "--inplace")
     assert "widget-view+json" in (lab.root / "page.ipynb").read_text()
@@ -121,7 +123,7 @@ def test_an_exported_page_has_every_picture_and_loads_nothing(browser: Browser, 
 
 
 def convert(folder: Path, to: str, *how: str) -> None:
-    """Run nbconvert on the page's notebook, with the course's settings and nobody else's."""
+    """Run nbconvert on the page's notebook, with only the course's settings."""
     ours = {"JUPYTER_CONFIG_DIR": str(folder / "none")}
     config = f"--config={SETTINGS / 'jupyter_lab_config.json'}"
     command = [sys.executable, "-m", "nbconvert", config, "--to", to, *how, "page.ipynb"]

@@ -30,7 +30,7 @@ debug(run)
 """
 
 
-def test_the_debugger_in_a_narrow_dark_notebook(tmp_path):
+def test_the_debugger_works_in_a_narrow_dark_notebook(tmp_path):
     folder = shutil.copytree(ROOT / "labs" / "00_start_here", tmp_path / "labs" / "00_start_here")
     write_notebook(folder / "try.ipynb", "from labkit import check\nfrom given import *", 'check("0.C")', RUN)
     with jupyterlab(tmp_path, {**DARK, **WHOLE}) as lab, chromium() as browser:

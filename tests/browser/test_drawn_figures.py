@@ -1,4 +1,4 @@
-"""The figures in JupyterLab: each is drawn, obeys mouse and keyboard, and asks nobody else."""
+"""Figures in JupyterLab render, respond to mouse and keyboard, and make no requests to other hosts."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ NUMBERS = {name: number for number, name in enumerate(CELLS)}
 
 
 def write_notebook(folder: Path) -> None:
-    """The notebook of all figures, and beside it what it imports."""
+    """Write a notebook with all figures, and the modules that it imports."""
     cells = [nbformat.v4.new_code_cell(source, id=name) for name, source in CELLS.items()]
     kernel = {"name": "python3", "display_name": "Python 3"}
     made = nbformat.v4.new_notebook(cells=cells, metadata={"kernelspec": kernel})
@@ -85,12 +85,12 @@ def notebook(lab: Lab, browser: Browser) -> Iterator[Notebook]:
 
 
 def output(notebook: Notebook, name: str) -> Locator:
-    """The output of a cell, scrolled into view and drawn."""
+    """Return a cell's output, once it is scrolled into view and rendered."""
     return output_of(notebook, NUMBERS[name])
 
 
 class TestSpaceTime:
-    def test_the_arrow_keys_step_through_the_events_and_light_their_past(self, notebook: Notebook) -> None:
+    def test_the_arrow_keys_step_through_the_events_and_show_their_details(self, notebook: Notebook) -> None:
         figure = output(notebook, "steps")
         press(figure.locator("canvas[tabindex]"), "ArrowRight", "ArrowRight")
         assert "n2 → n1" in figure.locator(".lk-what").inner_text()
@@ -114,7 +114,7 @@ class TestSpaceTime:
             assert figure.locator(".lk-place").inner_text() == f"{step} of 3, step {step}"
             assert changes[step - 1] in figure.locator(".lk-words").inner_text()
 
-    def test_who_walks_by_the_tab_key_sees_where_the_focus_is(self, notebook: Notebook) -> None:
+    def test_tab_navigation_shows_a_focus_outline(self, notebook: Notebook) -> None:
         figure = output(notebook, "steps")
         first = figure.get_by_role("button", name="First event")
         for target in ("button[title='Last event']", "input[type=range]", "canvas[tabindex]"):
@@ -122,7 +122,7 @@ class TestSpaceTime:
             rim = figure.locator(target).evaluate("element => getComputedStyle(element).outline")
             assert "solid 2px" in rim, f"{target} has {rim}"
 
-    def test_a_click_on_an_event_chooses_it(self, notebook: Notebook) -> None:
+    def test_clicking_an_event_selects_it(self, notebook: Notebook) -> None:
         figure = output(notebook, "steps")
         canvas = figure.locator("canvas[tabindex]")
         box = canvas.bounding_box()
@@ -131,7 +131,7 @@ class TestSpaceTime:
         canvas.click(position={"x": 84 + share * (box["width"] - 98), "y": 54 + 76})
         assert "n2 timer election" in figure.locator(".lk-what").inner_text()
 
-    def test_a_search_counts_what_it_finds(self, notebook: Notebook) -> None:
+    def test_a_search_shows_the_number_of_matches(self, notebook: Notebook) -> None:
         figure = output(notebook, "diagram")
         figure.locator("input[type=search]").fill("term = 2")
         assert int(figure.locator(".lk-found").inner_text().split()[0]) > 0
@@ -149,7 +149,7 @@ class TestSpaceTime:
         node.click()
         chip.click()
 
-    def test_scrubbing_says_where_it_is(self, notebook: Notebook) -> None:
+    def test_scrubbing_shows_the_current_position(self, notebook: Notebook) -> None:
         figure = output(notebook, "diagram")
         press(figure.locator("input[type=range]"), "Home", "ArrowRight")
         assert figure.locator(".lk-place").inner_text().startswith("2 of")
@@ -159,21 +159,21 @@ class TestSpaceTime:
         press(output(notebook, "steps").locator("canvas[tabindex]"), "b", "a", "x")
         assert notebook.page.locator(".jp-Cell").count() == before
 
-    def test_a_linked_view_tells_python_what_was_chosen(self, notebook: Notebook) -> None:
+    def test_a_linked_view_sends_the_selection_to_python(self, notebook: Notebook) -> None:
         figure = output(notebook, "widget")
         press(figure.locator("canvas[tabindex]"), "ArrowRight", "ArrowRight")
         wait_for(notebook, "linked.chosen", "1")
 
 
 class TestHistory:
-    def test_the_operation_that_cannot_be_placed_is_told(self, notebook: Notebook) -> None:
+    def test_the_operation_that_cannot_be_linearized_is_explained(self, notebook: Notebook) -> None:
         figure = output(notebook, "history")
         press(figure.locator("canvas[tabindex]"), *["ArrowRight"] * 4)
         assert "cannot be ordered" in figure.locator(".lk-words").inner_text()
 
 
 class TestPanel:
-    def test_a_link_is_cut_by_the_keyboard_and_mended_by_a_click(self, notebook: Notebook) -> None:
+    def test_a_link_is_cut_by_keyboard_and_healed_by_a_click(self, notebook: Notebook) -> None:
         figure = output(notebook, "panel")
         link = figure.get_by_role("button", name="link n1 to n2")
         press(link, "Enter")
@@ -182,7 +182,7 @@ class TestPanel:
         figure.get_by_role("button", name="Heal every link").click()
         wait_for(notebook, "len(live.cuts)", "0")
 
-    def test_the_newest_entry_of_a_log_is_in_sight(self, notebook: Notebook) -> None:
+    def test_the_newest_log_entry_is_visible(self, notebook: Notebook) -> None:
         figure = output(notebook, "panel")
         figure.locator(".lk-entries .lk-entry").first.wait_for()
         assert figure.evaluate("""element => {
@@ -208,23 +208,25 @@ class TestPanel:
         wait_for(notebook, "len(live.cuts)", "8")
         figure.get_by_role("button", name="Heal every link").click()
 
-    def test_a_slider_changes_the_links_and_the_click_becomes_code(self, notebook: Notebook) -> None:
+    def test_a_slider_changes_the_links_and_the_action_is_recorded_as_code(self, notebook: Notebook) -> None:
         figure = output(notebook, "panel")
         press(figure.locator("label", has_text="Loss").locator("input"), "ArrowRight")
         wait_for(notebook, "live.link['loss']", "0.05")
         wait_for(notebook, "'set_link(loss=0.05)' in live.actions[-1]", "True")
 
-    def test_time_goes_on_while_a_cell_awaits(self, notebook: Notebook) -> None:
+    def test_time_advances_while_a_cell_awaits(self, notebook: Notebook) -> None:
         wait_for(notebook, "live.cluster.now_ms > 100", "True")
 
 
 class TestAnswers:
-    def test_a_prediction_is_kept_by_a_click(self, notebook: Notebook) -> None:
+    def test_a_click_records_a_prediction(self, notebook: Notebook) -> None:
         output(notebook, "predict").get_by_role("button", name="two").click()
         wait_for(notebook, "asked.before", "'two'")
 
     @pytest.mark.parametrize("width", [1280, 800])
-    def test_charts_are_drawn_by_the_notebook_and_fit_its_page(self, notebook: Notebook, width: int) -> None:
+    def test_charts_are_rendered_by_the_notebook_and_fit_the_page(
+        self, notebook: Notebook, width: int
+    ) -> None:
         notebook.page.set_viewport_size({"width": width, "height": 1400})
         chart = output(notebook, "wide").locator(".jp-RenderedVegaCommon5")
         chart.locator("svg.marks").wait_for()
@@ -232,7 +234,7 @@ class TestAnswers:
         notebook.page.set_viewport_size({"width": 1280, "height": 1400})
 
 
-def test_no_figure_asks_another_host_and_none_complains(notebook: Notebook) -> None:
+def test_figures_make_no_external_requests_and_cause_no_errors(notebook: Notebook) -> None:
     for name in list(NUMBERS)[1:]:
         output(notebook, name)
     assert notebook.foreign_requests == []
@@ -242,7 +244,7 @@ def test_no_figure_asks_another_host_and_none_complains(notebook: Notebook) -> N
 
 @pytest.mark.skipif(not AXE.exists(), reason="needs axe-core, which .ci/run installs")
 @pytest.mark.parametrize("name", ["diagram", "steps", "history", "panel", "predict"])
-def test_axe_finds_nothing_to_say(notebook: Notebook, name: str) -> None:
+def test_axe_finds_no_accessibility_violations(notebook: Notebook, name: str) -> None:
     output(notebook, name).evaluate("element => element.setAttribute('data-judged', '')")
     notebook.page.evaluate(AXE.read_text(encoding="utf-8"))
     found = notebook.page.evaluate("""async () => {
@@ -254,7 +256,7 @@ def test_axe_finds_nothing_to_say(notebook: Notebook, name: str) -> None:
     assert found[1] > 0, "axe looked at nothing"
 
 
-def test_a_saved_notebook_is_read_without_a_kernel(notebook: Notebook, browser: Browser) -> None:
+def test_a_saved_notebook_is_readable_without_a_kernel(notebook: Notebook, browser: Browser) -> None:
     exported = export_html(notebook)
     page = browser.new_page()
     asked: list[Any] = []
@@ -268,7 +270,7 @@ def test_a_saved_notebook_is_read_without_a_kernel(notebook: Notebook, browser: 
 
 
 def export_html(notebook: Notebook) -> Path:
-    """The notebook as it would be saved now, as a page, by nbconvert without any network."""
+    """Export the notebook's current state to HTML with nbconvert, without network access."""
     from nbconvert import HTMLExporter
 
     notebook.page.evaluate("() => jupyterapp.commands.execute('docmanager:save')")

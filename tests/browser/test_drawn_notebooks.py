@@ -1,6 +1,6 @@
-"""The notebooks as they are when they have run: all that they show is drawn, in a real JupyterLab.
+"""Every output of the executed notebooks renders in a real JupyterLab.
 
-test_build.py runs them, in kernels; the copies that this leaves are only looked at here.
+test_build.py runs the notebooks in kernels. These tests only open the executed copies.
 """
 
 from __future__ import annotations
@@ -68,12 +68,12 @@ def readers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Iterator[Noteb
 
 @pytest.fixture
 def reader(readers: Iterator[Notebook]) -> Notebook:
-    """A page that notebooks are opened in, one after the other."""
+    """A browser page that is reused to open one notebook after another."""
     return next(readers)
 
 
 def show(reader: Notebook, notebook: Path) -> None:
-    """Open a copy of a notebook, as trusted as it is to whoever has run it."""
+    """Open a copy of a notebook, trusted as it would be for the user who ran it."""
     shutil.copy(notebook, reader.lab.root)
     NotebookNotary(data_dir=str(reader.lab.data)).sign(nbformat.read(notebook, as_version=4))
     reader.turn_to(notebook.name)
@@ -98,13 +98,14 @@ def show_with_widgets(reader: Notebook, notebook: Path) -> None:
         reader.foreign_requests += requests
 
 
-def complaints(reader: Notebook, notebook: Path) -> Iterator[str]:
+def rendering_problems(reader: Notebook, notebook: Path) -> Iterator[str]:
     """Yield the rendering faults of a notebook in a normal window, a narrow one and the dark theme."""
     show_with_widgets(reader, notebook)
     yield from reader.errors()
     views = [(1280, LIGHT), (800, LIGHT), (1280, DARK)]
     current = tuple(reader.page.evaluate("[innerWidth, document.body.dataset.jpThemeName]"))
-    for width, theme in sorted(views, key=lambda view: view != current):  # saves a switch
+    # start with the current view, to avoid one switch
+    for width, theme in sorted(views, key=lambda view: view != current):
         reader.page.set_viewport_size({"width": width, "height": 1400})
         set_theme(reader.page, theme)
         yield from (f"{fault} ({width} pixels, {theme})" for fault in faults(reader.page))
@@ -113,7 +114,7 @@ def complaints(reader: Notebook, notebook: Path) -> Iterator[str]:
 
 
 def executed(name: str, way: str) -> Path:
-    """A notebook as it was when it had run; it runs now if it has not, or has been changed since."""
+    """Return the executed copy of a notebook. Run it first if the copy is missing or out of date."""
     kept = ROOT / "build" / "executed" / way / name
     folders = [ROOT / "labkit", *ROOT.glob(f"labs/{name[:2]}_*"), *ROOT.glob(f"grading/{name[:2]}_*")]
     files = (path for folder in folders for path in folder.rglob("*") if path.suffix in SOURCES)
@@ -126,8 +127,8 @@ def executed(name: str, way: str) -> Path:
 @pytest.mark.parametrize("way", ["solved", "released"])
 @pytest.mark.slow
 @pytest.mark.parametrize("name", NOTEBOOKS)
-def test_all_that_a_notebook_shows_is_drawn(reader: Notebook, name: str, way: str) -> None:
-    assert list(complaints(reader, executed(name, way))) == []
+def test_every_output_of_a_notebook_is_rendered(reader: Notebook, name: str, way: str) -> None:
+    assert list(rendering_problems(reader, executed(name, way))) == []
 
 
 # Once, make the sleep in get_model end 2 s after the restore's last request, the second comm_info.
@@ -172,7 +173,7 @@ def test_a_widget_that_is_restored_during_the_last_poll_causes_a_warning(
     assert reader.console_errors == []
 
 
-def test_a_theme_is_applied_before_the_page_is_judged(reader: Notebook) -> None:
+def test_a_theme_is_applied_before_the_page_is_inspected(reader: Notebook) -> None:
     reader.console_errors.clear()
     for theme in [DARK, LIGHT] * 2:
         set_theme(reader.page, theme)
@@ -209,17 +210,17 @@ SHOWN: list[tuple[dict[str, Any], str]] = [
 
 
 @pytest.mark.parametrize(("data", "said"), SHOWN)
-def test_a_picture_that_is_not_drawn_is_found(
+def test_a_picture_that_fails_to_render_is_detected(
     reader: Notebook, tmp_path: Path, data: dict[str, Any], said: str
 ) -> None:
     cell = nbformat.v4.new_code_cell("figure", outputs=[nbformat.v4.new_output("display_data", data)])
     nbformat.write(nbformat.v4.new_notebook(cells=[cell]), tmp_path / "figure.ipynb")
     show(reader, tmp_path / "figure.ipynb")
-    if said in ("", "blank"):  # seen once all is drawn
+    if said in ("", "blank"):  # known only after rendering has finished
         found = faults(reader.page)
     else:  # a chart may have no size yet, and then no points
         awaited = f"said => ({FAULTS})().some(fault => fault.includes(said))"
-        with suppress(TimeoutError):  # what is found instead is told below
+        with suppress(TimeoutError):  # the assertions below report the faults that were found instead
             reader.page.wait_for_function(awaited, arg=said, timeout=30_000, polling=100)
         found = faults(reader.page, patience_s=0.5)
     assert len(found) == bool(said), found
@@ -238,7 +239,9 @@ def test_a_static_figure_shrinks_to_fit_a_narrow_window(reader: Notebook, tmp_pa
     assert found == []
 
 
-def test_the_charts_of_others_keep_their_menu_small_beside_ours(reader: Notebook, tmp_path: Path) -> None:
+def test_third_party_charts_keep_a_small_menu_next_to_the_kits_charts(
+    reader: Notebook, tmp_path: Path
+) -> None:
     drawn = [
         nbformat.v4.new_output("display_data", chart(1, 2), metadata=metadata) for metadata in (EMBEDDED, {})
     ]

@@ -111,7 +111,7 @@ FIGURES = {
     "broadcasts": (lambda: spacetime(cluster(nodes=5, calls=1, loss=0.2).run(120)), ["Put"]),
     "counterexample": (lambda: spacetime(counterexample()), ["tries 0→1", "orders 0→1", "orders 1→2"]),
 }
-"""Each figure, and labels that it must have at every width: leaving all of them out is no solution."""
+"""Each figure, and labels that it must have at every width, so that a figure without labels fails."""
 
 
 @pytest.fixture(scope="module")

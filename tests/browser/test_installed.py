@@ -1,4 +1,4 @@
-"""The course without a clone: the built package in its own environment, and what ``labkit lab`` opens."""
+"""The course works without a clone: install the built package in a new environment and run ``labkit lab``."""
 
 from __future__ import annotations
 

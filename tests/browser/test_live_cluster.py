@@ -1,6 +1,6 @@
-"""The panel of a cluster of real processes, started by Ray, with the mouse and with the keyboard alone.
+"""The panel controls a cluster of real processes on Ray, with the mouse and with only the keyboard.
 
-Each test waits for what the processes do, and never for a time.
+Each test waits for the processes to make progress, never for a fixed time.
 """
 
 from __future__ import annotations
@@ -55,13 +55,13 @@ def by_mouse(target: Locator) -> None:
 
 
 def by_keyboard(target: Locator) -> None:
-    """From the first thing in the panel that takes the focus, with Tab and Enter."""
+    """Use only Tab and Enter, starting from the panel's first focusable element."""
     walk_to(target.locator("xpath=ancestor::*[contains(@class, 'lk-panel')]//*[@tabindex='0']").first, target)
     target.page.keyboard.press("Enter")
 
 
 @pytest.mark.parametrize("use", [by_mouse, by_keyboard])
-def test_real_processes_obey_the_panel(notebook: Notebook, use: Callable[[Locator], None]) -> None:
+def test_the_panel_controls_real_processes(notebook: Notebook, use: Callable[[Locator], None]) -> None:
     panel = output_of(notebook, 1)
 
     def push(name: str) -> None:

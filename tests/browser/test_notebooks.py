@@ -1,4 +1,4 @@
-"""Notebooks that run in a real JupyterLab, with the course's answers and with their clusters on Ray.
+"""Notebooks run in a real JupyterLab, with the reference solutions and with their clusters on Ray.
 
 They also run in kernels (test_build.py), and test_drawn_notebooks.py inspects those outputs.
 """
@@ -44,8 +44,8 @@ def browser() -> Iterator[Browser]:
         yield running
 
 
-def checked(cells: list[dict[str, Any]]) -> dict[str, str]:
-    """What each check has said, by the cell's id; without those that are meant to fail."""
+def check_outputs(cells: list[dict[str, Any]]) -> dict[str, str]:
+    """Map the id of each check cell to its output, except for checks that are expected to fail."""
     found = {}
     for cell in cells:
         if cell["id"].startswith("check-") and 'should="fail"' not in "".join(cell["source"]):
@@ -62,8 +62,8 @@ def live(name: str) -> Any:
 
 
 @pytest.mark.parametrize("name", list(map(live, NOTEBOOKS)))
-def test_a_notebook_runs_with_the_answers(browser: Browser, lab: Lab, name: str) -> None:
-    """From top to bottom, every check passes, and nothing is to complain about."""
+def test_a_notebook_runs_with_the_reference_solutions(browser: Browser, lab: Lab, name: str) -> None:
+    """When run from top to bottom, the notebook passes every check and causes no errors."""
     source = next(path for path in solved_notebook(name[:2]) if path.name == name)
     (home,) = lab.root.glob(f"{name[:2]}_*")
     copy = home / f"solved_{name}"
@@ -72,7 +72,7 @@ def test_a_notebook_runs_with_the_answers(browser: Browser, lab: Lab, name: str)
     ran = notebook.run_all()
     assert notebook.errors() == []
     assert ran, "not all cells ran"
-    said = checked(notebook.cells())
+    said = check_outputs(notebook.cells())
     assert said or name.startswith("00")  # lab 00 has no check that should pass
     assert {id: text for id, text in said.items() if not text.startswith("✓")} == {}
     assert notebook.foreign_requests == []
@@ -80,7 +80,7 @@ def test_a_notebook_runs_with_the_answers(browser: Browser, lab: Lab, name: str)
     notebook.close()
 
 
-def test_the_harness_sees_what_goes_wrong(browser: Browser, lab: Lab) -> None:
+def test_the_harness_detects_errors_and_external_requests(browser: Browser, lab: Lab) -> None:
     """A cell that raises, text on stderr, a request to another host, an error in the console."""
     script = "fetch('http://example.invalid/news').catch(() => 0); console.error('broken')"
     write_notebook(
@@ -101,8 +101,8 @@ def test_the_harness_sees_what_goes_wrong(browser: Browser, lab: Lab) -> None:
     notebook.close()
 
 
-def test_a_widget_and_a_long_page_are_drawn(browser: Browser, lab: Lab, tmp_path: Path) -> None:
-    """Live widgets come up without a network; a page longer than the window is shot whole."""
+def test_a_widget_and_a_long_page_are_rendered(browser: Browser, lab: Lab, tmp_path: Path) -> None:
+    """Live widgets load without a network, and screenshots cover a page taller than the window."""
     write_notebook(
         lab.root / "long.ipynb",
         "import ipywidgets; ipywidgets.IntSlider(description='loss')",

@@ -248,13 +248,13 @@ QUORUM = Protocol(
 # -- gossip -----------------------------------------------------------------------------------
 
 
-TOLD = {
+GOSSIP_WORKLOAD = {
     f"c{i}": [("add", f"n{i}", i), ("put", f"n{i}", f"text {i}"), ("add", f"n{i}", 10 * i)] for i in (1, 2, 3)
 }
 
 GOSSIP = Protocol(
     gossip,
-    System.of(4, "Gossiper", client="Teller", workload=TOLD, gap_ms=40),
+    System.of(4, "Gossiper", client="Teller", workload=GOSSIP_WORKLOAD, gap_ms=40),
     (
         "stamps_are_shared", "tells_news_once", "tells_only_the_first", "stops_after_a_while",
         "adds_what_it_hears", "takes_the_last_it_heard", "keeps_the_first", "forgets_in_a_crash",

@@ -66,12 +66,12 @@ def _nothing(_):
     return ()
 
 
-def _reassuring(_):
+def _made_up_facts(_):
     yield ("leader of term", 0), "n1"
     yield "all is well", True
 
 
-CLAIMS = {"own": {}, "none": {"facts": _nothing}, "false": {"facts": _reassuring}}
+CLAIMS = {"own": {}, "none": {"facts": _nothing}, "false": {"facts": _made_up_facts}}
 
 
 def within(**limits):

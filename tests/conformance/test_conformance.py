@@ -1,7 +1,7 @@
-"""The same small systems keep the same promises on every runtime, and a real run can be replayed.
+"""Every runtime gives the same guarantees on the same small systems, and a real run can be replayed.
 
-A run on real processes is recorded, turned into an untimed schedule (what each node was
-told, in order), and played on the explorer's world: all nodes must end in the same state.
+A run on real processes is recorded, converted to an untimed schedule (the events that each node handled, in
+order), and replayed in the model checker's `World`. All nodes must end in the same state as in the real run.
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ SETTLED_MS = 2_000
 every_scenario = pytest.mark.parametrize("scenario", SCENARIOS, ids=[s.name for s in SCENARIOS])
 
 
-def judge(scenario: Scenario, look: Look, violation: Violation | None, history: History) -> None:
-    """What every runtime must show at the end of a scenario."""
+def assert_outcome(scenario: Scenario, look: Look, violation: Violation | None, history: History) -> None:
+    """Assert the outcome that every runtime must produce at the end of a scenario."""
     if scenario.broken:
         assert violation is not None
         assert scenario.broken in violation.what
@@ -42,7 +42,7 @@ def judge(scenario: Scenario, look: Look, violation: Violation | None, history: 
 
 
 @every_scenario
-def test_the_simulator_keeps_the_promise(scenario: Scenario) -> None:
+def test_the_simulator_conforms(scenario: Scenario) -> None:
     run = Simulation(PROGRAM, scenario.system, link=scenario.link)
     if scenario.cut is not None:
         run.at(400, run.crash_within, "n1", scenario.cut)
@@ -53,11 +53,11 @@ def test_the_simulator_keeps_the_promise(scenario: Scenario) -> None:
         run.crash(scenario.restart)
         run.restart(scenario.restart)
         run.run(2 * SETTLED_MS)
-    judge(scenario, run.observe, run.violation, run.history)
+    assert_outcome(scenario, run.observe, run.violation, run.history)
 
 
 @every_scenario
-def test_the_untimed_world_keeps_the_promise(scenario: Scenario) -> None:
+def test_the_untimed_world_conforms(scenario: Scenario) -> None:
     world = World(PROGRAM, scenario.system)
     if scenario.cut is not None:
         assert world.perform(scenario.crash_step)
@@ -66,20 +66,20 @@ def test_the_untimed_world_keeps_the_promise(scenario: Scenario) -> None:
         assert scenario.done(world.observe)
         world.perform(Step("start", scenario.restart))
         exhaust(world)
-    judge(scenario, world.observe, world.violation, world.history)
+    assert_outcome(scenario, world.observe, world.violation, world.history)
 
 
 def exhaust(world: World) -> None:
-    """Take steps, messages first and timers last, until none is left but time-outs."""
+    """Take steps, messages before timers, until only timeouts remain."""
     while not world.violation:
-        steps = [s for s in world.steps() if s.data not in ("late", "old") or world_waits_for(s, world)]
+        steps = [s for s in world.steps() if s.data not in ("late", "old") or should_fire(s, world)]
         if not steps:
             return
         world.perform(steps[0])
 
 
-def world_waits_for(step: Step, world: World) -> bool:
-    """A client's time-out is due once nothing else can happen; a long timer never is."""
+def should_fire(step: Step, world: World) -> bool:
+    """Return whether to fire a timer: a client's timeout once nothing else is enabled, a long timer never."""
     return step.data == "late" and not any(other.data != "late" for other in world.steps())
 
 
@@ -89,8 +89,8 @@ def running(scenario: Scenario, launcher: str) -> Iterator[Cluster]:
         yield cluster
 
 
-async def play(scenario: Scenario, cluster: Cluster) -> None:
-    """The scenario, on real processes."""
+async def run_scenario(scenario: Scenario, cluster: Cluster) -> None:
+    """Run the scenario on real processes."""
     if scenario.cut is not None:
         cluster.crash_within("n1", scenario.cut)
         await cluster.until(lambda: not cluster.is_up("n1"), 20)
@@ -106,19 +106,19 @@ async def play(scenario: Scenario, cluster: Cluster) -> None:
     await cluster.until(lambda: cluster.finished or cluster.violation, 20)
 
 
-def conforms(scenario: Scenario, launcher: str, path: Path) -> None:
+def assert_conforms(scenario: Scenario, launcher: str, path: Path) -> None:
     with running(scenario, launcher) as cluster:
-        asyncio.run(play(scenario, cluster))
-        judge(scenario, cluster.observe, cluster.violation, cluster.history)
+        asyncio.run(run_scenario(scenario, cluster))
+        assert_outcome(scenario, cluster.observe, cluster.violation, cluster.history)
         cluster.save_recording(path)
         cluster.close()
-        replayed_alike(scenario, path)
+        assert_replay_matches(scenario, path)
 
 
-def replayed_alike(scenario: Scenario, path: Path) -> None:
-    """The recording, read back, is the same run; replayed untimed, it ends in the same states."""
+def assert_replay_matches(scenario: Scenario, path: Path) -> None:
+    """Assert that the recording has the same outcome, and an untimed replay ends in the same states."""
     recording = load_recording(path, PROGRAM.classes)
-    judge(scenario, recording.observe, recording.violation, recording.history)
+    assert_outcome(scenario, recording.observe, recording.violation, recording.history)
     schedule = schedule_of(recording.trace)
     world, taken, _ = Experiment(PROGRAM, scenario.system).replay(schedule)
     if not scenario.broken:
@@ -129,27 +129,27 @@ def replayed_alike(scenario: Scenario, path: Path) -> None:
 
 @pytest.mark.slow
 @every_scenario
-def test_child_processes_keep_the_promise(scenario: Scenario, tmp_path: Path) -> None:
-    conforms(scenario, "subprocess", tmp_path / "run.json")
+def test_the_subprocess_cluster_conforms(scenario: Scenario, tmp_path: Path) -> None:
+    assert_conforms(scenario, "subprocess", tmp_path / "run.json")
 
 
 @pytest.mark.ray
 @pytest.mark.slow
 @every_scenario
-def test_ray_keeps_the_promise(scenario: Scenario, tmp_path: Path) -> None:
-    conforms(scenario, "ray", tmp_path / "run.json")
+def test_the_ray_cluster_conforms(scenario: Scenario, tmp_path: Path) -> None:
+    assert_conforms(scenario, "ray", tmp_path / "run.json")
 
 
-def test_dice_fall_alike_everywhere() -> None:
+def test_random_numbers_are_the_same_in_the_simulator_and_on_real_processes() -> None:
     (scenario,) = (s for s in SCENARIOS if s.role is programs.Dicing)
     run = Simulation(PROGRAM, scenario.system).run(100)
     with running(scenario, "subprocess") as cluster:
-        asyncio.run(play(scenario, cluster))
+        asyncio.run(run_scenario(scenario, cluster))
         assert cluster.observe("n2") == run.observe("n2")
         assert cluster.observe("n1") != run.observe("n1"), "a new life has new dice"
 
 
-def test_a_print_is_an_effect_in_its_place() -> None:
+def test_prints_are_traced_in_order_with_other_effects() -> None:
     (scenario,) = (s for s in SCENARIOS if s.role is programs.Speaking)
     with running(scenario, "subprocess") as cluster:
         asyncio.run(cluster.until(lambda: cluster.trace.of_kind("save"), 20))

@@ -1,7 +1,7 @@
-"""The in-process host and the separate-process host show a check the same node.
+"""A check observes the same node behaviour on the in-process host and on the separate-process host.
 
-Each small system runs in both: same trace, same history, same attributes, same violation, same
-shrunk counterexample, in timed runs with faults and in untimed walks.
+Each small system runs on both hosts, in timed runs with faults and in untimed random walks. The traces,
+histories, attributes, violations and shrunk counterexamples must be equal.
 """
 
 from __future__ import annotations
@@ -40,14 +40,14 @@ def small(request: pytest.FixtureRequest) -> Small:
 
 
 @contextmanager
-def both(small: Small, host: Template) -> Iterator[tuple[Program, Program]]:
+def on_both_hosts(small: Small, host: Template) -> Iterator[tuple[Program, Program]]:
     bundle = Bundle(GIVEN, (Section("cell 1", HEAD), Section("cell 2", small.text)))
     here = TrustedProgram(bundle)
     with closing(remote_program(host, bundle, here.given)) as there:
         yield here, there
 
 
-def play(small: Small) -> Callable[[Simulation], None]:
+def fault_schedule(small: Small) -> Callable[[Simulation], None]:
     def faults(run: Simulation) -> None:
         for id in small.crash:
             run.at(15, run.crash, id).at(40, run.restart, id)
@@ -56,31 +56,33 @@ def play(small: Small) -> Callable[[Simulation], None]:
     return faults
 
 
-def seen(program: Program, small: Small, seed: int) -> list[object]:
+def observations(program: Program, small: Small, seed: int) -> list[object]:
     run = Simulation(program, small.system, seed=seed, link=LINK, events_max=400)
-    play(small)(run)
+    fault_schedule(small)(run)
     looks = [(id, run.observe(id), run.handle(id).attributes()) for id in small.system.node_ids]
     run.close()
     plain = canonical(encode(view(looks)))  # the order of a set depends on the hash seed
     return [run.trace.encoded(), run.history.to_lines(), run.violation, run.faults, plain]
 
 
-def test_a_timed_run_with_faults_is_the_same_run_in_both(small: Small, host: Template) -> None:
-    with both(small, host) as (here, there):
+def test_a_timed_run_with_faults_is_identical_on_both_hosts(small: Small, host: Template) -> None:
+    with on_both_hosts(small, host) as (here, there):
         for seed in (1, 2):
-            one, other = seen(here, small, seed), seen(there, small, seed)
+            one, other = observations(here, small, seed), observations(there, small, seed)
             assert len(one[0]) > 2, "nothing happened"
             assert one == other
 
 
-def test_a_check_gives_the_same_verdict_and_counterexample_in_both(small: Small, host: Template) -> None:
+def test_a_check_gives_the_same_verdict_and_counterexample_on_both_hosts(
+    small: Small, host: Template
+) -> None:
     def whole(program: Program) -> None:
         limits = Walk(steps_max=25, restarts=1, cuts=1, duplicates=True)
         walks(program, small.system, count=3, limits=limits)
-        scenarios(program, small.system, play(small), runs=2, link=LINK)
+        scenarios(program, small.system, fault_schedule(small), runs=2, link=LINK)
 
     check = Check("1.E", "rules hold", whole)
-    with both(small, host) as programs:
+    with on_both_hosts(small, host) as programs:
         one, other = (run_check(check, program) for program in programs)
     assert (one.status, one.what, one.evidence) == (other.status, other.what, other.evidence)
     assert _encoded(one.counterexample) == _encoded(other.counterexample)
@@ -96,14 +98,14 @@ def _encoded(found: object) -> object:
     return found.encoded() if found is not None else None  # type: ignore[attr-defined]
 
 
-def test_another_hash_seed_in_the_process_changes_nothing(small: Small) -> None:
+def test_a_run_does_not_depend_on_the_hosts_hash_seed(small: Small) -> None:
     with (
         Template(hash_seed=1) as one,
         Template(hash_seed=2) as other,
-        both(small, one) as (_, first),
-        both(small, other) as (_, second),
+        on_both_hosts(small, one) as (_, first),
+        on_both_hosts(small, other) as (_, second),
     ):
-        assert seen(first, small, 3) == seen(second, small, 3)
+        assert observations(first, small, 3) == observations(second, small, 3)
 
 
 COUNTERS = {
@@ -116,12 +118,12 @@ COUNTERS = {
     "a closure": "def counter():\n    seen = 0\n    def count():\n        nonlocal seen\n        seen += 1\n"
     "        return seen\n    return count\ncount = counter()",
 }
-"""Ways to keep a number outside a node."""
+"""Ways to store a counter outside a node."""
 COUNTING = "\nclass Server(Server):\n    def on_start(self):\n        self.count = count()"
 
 
 @pytest.mark.parametrize("text", COUNTERS.values(), ids=COUNTERS)
-def test_nothing_outside_a_node_gets_from_run_to_run_or_over_a_crash(text: str, host: Template) -> None:
+def test_global_state_does_not_persist_across_runs_or_crashes(text: str, host: Template) -> None:
     bundle = Bundle(GIVEN, (Section("cell 1", HEAD), Section("cell 2", text + COUNTING)))
     with closing(remote_program(host, bundle, TrustedProgram(bundle).given)) as program:
         for _ in range(3):
@@ -132,7 +134,7 @@ def test_nothing_outside_a_node_gets_from_run_to_run_or_over_a_crash(text: str, 
             run.close()
 
 
-def test_a_node_that_keeps_to_itself_lives_on_in_its_process(
+def test_the_process_of_a_node_without_global_state_is_reused_across_runs(
     host: Template, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     forks, fork = [], Zygote.fork

@@ -30,7 +30,7 @@ WRONG, RIGHT = answers_of("wrong"), answers_of("right")
 
 GRADED = sorted({id for id, _ in WRONG})
 KNOWN_WITNESSES = json.loads((ROOT / "tests" / "data" / "witnesses.json").read_text(encoding="utf-8"))
-"""For checks that no wrong answer names, one that they reject. An outdated entry only costs time."""
+"""For each check that no wrong answer names, an answer that it rejects. A stale entry only costs time."""
 
 
 @pytest.mark.slow

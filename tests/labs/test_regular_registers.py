@@ -14,7 +14,7 @@ from labkit.notebook.course.lab import load_lab
 pytestmark = pytest.mark.lab("05")
 
 VALUES = (None, "v0", "v1", "v2", "v3")
-"""What a read may say: of these values, some are written later, and some never."""
+"""The values that a read may return. Some are written only later, and some are never written."""
 
 
 @pytest.fixture(scope="module")

@@ -1,4 +1,4 @@
-"""No message or page leads to installing the bare name: on PyPI it belongs to an unrelated project."""
+"""No message or page suggests installing by bare name: on PyPI, that name belongs to an unrelated project."""
 
 from __future__ import annotations
 

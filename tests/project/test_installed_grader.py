@@ -67,8 +67,8 @@ def test_the_kit_alone_fails_unsolved_checks_even_if_they_are_edited_and_tagged(
     assert "for points, install labkit-grader" in text
 
 
-def test_unsolved_checks_fail_even_where_pytest_loads_no_plugin_of_the_course(kit, tmp_path):
-    """As when pytest and the kernel are in different environments."""
+def test_unsolved_checks_fail_even_if_pytest_does_not_load_the_course_plugin(kit, tmp_path):
+    """This happens when pytest and the kernel are in different environments."""
     notebooks = solved(0)
     for notebook in notebooks.values():
         notebook["cells"] = [c for c in notebook["cells"] if c["id"].startswith(("setup", "check-01-1"))]
@@ -76,7 +76,7 @@ def test_unsolved_checks_fail_even_where_pytest_loads_no_plugin_of_the_course(ki
     assert "1 failed, 1 passed" in text, text
 
 
-def test_the_grader_never_asks_an_index_for_the_kit(tmp_path):
+def test_the_grader_never_fetches_the_kit_from_a_package_index(tmp_path):
     with zipfile.ZipFile(grader_wheel(tmp_path)) as wheel:
         (metadata,) = (wheel.read(name).decode() for name in wheel.namelist() if name.endswith("/METADATA"))
         names = wheel.namelist()
@@ -113,7 +113,7 @@ def test_the_installed_grader_grades_and_hides_its_own_solutions(grader, tmp_pat
     assert "No such file" in eve["questions"]["1.1"]["checks"][0]["what"]
 
 
-def test_a_grader_of_another_release_than_the_kit_refuses_to_grade(monkeypatch, capsys):
+def test_the_grader_refuses_to_grade_with_a_kit_from_another_release(monkeypatch, capsys):
     from grading.__main__ import main
     from grading.content import installation
 

@@ -104,7 +104,7 @@ def test_verify_accepts_a_unit_test_and_a_partial_function():
 
 
 @pytest.mark.parametrize("error", [AssertionError("mine"), KeyError("mine"), NameError("mine")])
-def test_verify_passes_on_an_exception_from_the_test_itself(error):
+def test_verify_propagates_an_exception_from_the_test_itself(error):
     def play(run):
         raise error
 
@@ -124,7 +124,7 @@ def test_verify_accepts_model_based_testing():
     assert verify(lambda program: model_based_test(program, Actions), Ticker) == ""
 
 
-def test_a_mistaken_system_is_explained():
+def test_an_invalid_system_gives_a_clear_error():
     with pytest.raises(TypeError, match='pass "Node", in quotes'):
         System.of(2, Node)
     with pytest.raises(TypeError, match="expected a system such as"):

@@ -1,4 +1,4 @@
-"""What ``pip install`` of the built package gives: the kit, the learners' tree, and no answer to anything."""
+"""The built package contains the kit and the student-facing course files, but no solutions."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ ROOT = Path(__file__).resolve().parents[2]
 COURSE = "labkit/course/"
 
 
-def built(project: Path, folder: Path) -> dict[str, bytes]:
-    """The files of a project's wheel, by name."""
+def build_wheel(project: Path, folder: Path) -> dict[str, bytes]:
+    """Build a project's wheel, and return its files by name."""
     build = [sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", str(folder)]
     subprocess.run(build, cwd=project, check=True, capture_output=True)
     (wheel,) = folder.glob("*.whl")
@@ -33,17 +33,17 @@ def built(project: Path, folder: Path) -> dict[str, bytes]:
 
 @pytest.fixture(scope="module")
 def package(tmp_path_factory: pytest.TempPathFactory) -> dict[str, bytes]:
-    """What learners install."""
-    return built(ROOT, tmp_path_factory.mktemp("wheel"))
+    """The files of the wheel that students install."""
+    return build_wheel(ROOT, tmp_path_factory.mktemp("wheel"))
 
 
-def squeezed(text: str) -> str:
-    """Without what differs between a source, a notebook and a text within JSON."""
+def normalized(text: str) -> str:
+    """Remove the whitespace and punctuation that differ between source files, notebooks and JSON."""
     return re.sub(r'\\n|[\s"\\,]', "", text)
 
 
 def solutions() -> dict[str, str]:
-    """What each exercise's author wrote, by exercise; a line or two may stand elsewhere."""
+    """Return each exercise's reference solution, except one- or two-liners, which may occur elsewhere."""
     found = {}
     for id in all_labs():
         for exercise, cell in open_lab(id).exercises.items():
@@ -51,47 +51,47 @@ def solutions() -> dict[str, str]:
             lines = [line for line in rest.partition("# END SOLUTION")[0].splitlines() if not is_mark(line)]
             lines = cell.solved.splitlines()[-12:] if cell.project else lines
             if len(lines) > 2:
-                found[exercise] = squeezed("\n".join(lines))
+                found[exercise] = normalized("\n".join(lines))
     return found
 
 
 @pytest.mark.slow
-def test_the_package_holds_the_learners_tree_and_the_kit(package: dict[str, bytes]) -> None:
+def test_the_package_contains_the_student_files_and_the_kit(package: dict[str, bytes]) -> None:
     tree = {name.removeprefix(COURSE) for name in package if name.startswith(COURSE)}
     assert tree == set(learners_files(ROOT))
     assert {re.sub(r"-[\d.]+", " ", name.split("/")[0]) for name in package} == {"labkit", "labkit dist-info"}
 
 
-def test_the_package_holds_the_jupyter_settings_of_labkit_lab(package: dict[str, bytes]) -> None:
+def test_the_package_contains_the_jupyter_settings_of_labkit_lab(package: dict[str, bytes]) -> None:
     settings = {path.relative_to(ROOT).as_posix() for path in SETTINGS.rglob("*.json")}
     assert len(settings) == 3
     assert settings <= package.keys()
 
 
-def test_the_package_holds_the_scripts_and_styles_of_all_views(package: dict[str, bytes]) -> None:
+def test_the_package_contains_the_scripts_and_styles_of_all_views(package: dict[str, bytes]) -> None:
     files = [path for kind in ("js", "css") for path in (ROOT / "labkit" / "figures").rglob(f"*.{kind}")]
     assert {"debugger.js", "debugger.css"} <= {path.name for path in files}
     assert {path.relative_to(ROOT).as_posix() for path in files} <= package.keys()
 
 
-def test_no_file_of_the_graders_is_in_the_package(package: dict[str, bytes]) -> None:
+def test_the_package_contains_no_grader_files(package: dict[str, bytes]) -> None:
     names = {Path(name).name for name in package}
     assert not names & {"source.py", "hidden.py", "wrong.py", "right.py", "answers.json"}
     assert not any("grading" in Path(name).parts for name in package)
 
 
-def test_no_solution_is_in_any_file_of_the_package(package: dict[str, bytes]) -> None:
-    """Nor in a recorded run of a lab that builds on earlier ones."""
+def test_the_package_contains_no_solutions(package: dict[str, bytes]) -> None:
+    """This includes the recorded runs of labs that build on earlier ones."""
     written = solutions()
     assert len(written) > 60
     for name, body in package.items():
-        if name.endswith("hints.json"):  # a third hint comes near
+        if name.endswith("hints.json"):  # a third hint is close to the solution
             continue
-        text = squeezed(body.decode(errors="replace"))
+        text = normalized(body.decode(errors="replace"))
         assert [exercise for exercise, solution in written.items() if solution in text] == [], name
 
 
-def test_pytest_loads_the_kits_own_plugin_where_there_is_no_grader(package: dict[str, bytes]) -> None:
+def test_pytest_loads_the_kits_plugin_if_the_grader_is_not_installed(package: dict[str, bytes]) -> None:
     entries = next(body.decode() for name, body in package.items() if name.endswith("entry_points.txt"))
     module = re.search(r"\[pytest11\]\nlabkit = (\S+)", entries)
     assert module is not None
@@ -101,11 +101,11 @@ def test_pytest_loads_the_kits_own_plugin_where_there_is_no_grader(package: dict
     assert names["pytest_plugins"] == ["labkit.command.nbval_plugin"]
 
 
-def test_the_courses_answers_are_a_package_of_their_own(
+def test_the_reference_solutions_are_a_separate_package(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """For people who learn alone: beside the kit, they are found as in a clone."""
-    files = built(ROOT / "grading", tmp_path)
+    """For self-study: when they are installed next to the kit, it finds them as it does in a clone."""
+    files = build_wheel(ROOT / "grading", tmp_path)
     projects = [lab.name for lab in map(open_lab, all_labs()) if lab.project]
     others = [name for name in files if "dist-info" not in name and Path(name).name != "source.py"]
     assert sorted(others) == [f"labkit_solutions/{name}/programs/reference.py" for name in projects]

@@ -41,7 +41,7 @@ def leaks(paths):
 
 
 def letters(text):
-    """Drop what differs between Markdown, a comment and a notebook's JSON."""
+    """Remove the characters that differ between Markdown, a comment and a notebook's JSON."""
     return text.replace(b"\\n", b"").translate(None, b' \r\n#\\",')
 
 

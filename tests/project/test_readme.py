@@ -1,4 +1,4 @@
-"""The pages that people read first show and name what is there."""
+"""The READMEs and the docs agree with the repository: pictures, links, counts and the API reference."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ TARGETS = {
 }
 
 
-def test_its_picture_is_what_the_kit_draws_today():
+def test_the_readme_picture_is_up_to_date():
     spec = importlib.util.spec_from_file_location("make", ROOT / "labs" / "figures" / "make.py")
     make = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(make)
@@ -50,7 +50,7 @@ def test_links_lead_to_files_headings_or_web_pages(page, link):
     assert is_valid_link(page, link)
 
 
-def test_the_link_test_tells_good_links_from_broken_ones():
+def test_the_link_check_distinguishes_valid_links_from_broken_ones():
     good = ["#quick-start", "docs/updating.md#which-folder", "https://example.org/a#b", "LICENSE"]
     broken = ["#slow-start", "docs/updating.md#quick-start", "docs/none.md#limits", "htps://example.org"]
     assert [link for link in good + broken if is_valid_link(ROOT / "README.md", link)] == good
@@ -62,7 +62,7 @@ def test_the_readme_lists_every_page_of_the_docs():
 
 
 @pytest.mark.slow
-def test_the_readme_counts_what_the_course_has():
+def test_the_readme_has_the_current_counts_of_labs_notebooks_and_exercises():
     labs = [open_lab(id) for id in all_labs()]
     counts = len(labs), sum(len(lab.parts) for lab in labs), sum(len(lab.exercises) for lab in labs)
     assert "{} labs, {} notebooks, {} exercises".format(*counts) in (ROOT / "README.md").read_text()
@@ -73,22 +73,22 @@ def test_make_targets_exist(target):
     assert re.search(rf"^{target}:", (ROOT / "Makefile").read_text(), flags=re.MULTILINE)
 
 
-def test_every_notebook_is_on_the_first_page():
+def test_the_labs_readme_links_to_every_notebook():
     labs = ROOT / "labs"
     notebooks = {str(path.relative_to(labs)) for path in labs.glob("*/*.ipynb")}
     assert notebooks == set(re.findall(r"\]\(([^)]+\.ipynb)\)", (labs / "README.md").read_text()))
 
 
-def test_the_kits_reference_says_what_the_docstrings_say():
-    """Made by ``python -m grading build``."""
+def test_the_kit_reference_matches_the_docstrings():
+    """``python -m grading build`` generates the reference."""
     assert (ROOT / "docs" / "kit.md").read_text() == reference()
 
 
-def test_the_kits_reference_names_everything():
+def test_the_kit_reference_lists_every_public_name():
     named = [name for names in GROUPS.values() for name in names]
     assert sorted([*named, "NodeId"]) == labkit.__all__
 
 
 @pytest.mark.parametrize("call", ["System.of(nodes, ", "sent_to(peer, kind=None)", "handle(id)"])
-def test_the_kits_reference_has_class_methods_test_node_methods_and_inherited_methods(call):
+def test_the_kit_reference_has_class_methods_test_node_methods_and_inherited_methods(call):
     assert f"| `{call}" in reference()

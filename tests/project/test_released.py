@@ -1,4 +1,4 @@
-"""Released means kept: what the first release wrote, and programs written for it, still work.
+"""Backward compatibility: files that the first release wrote, and programs written for it, still work.
 
 The files are described in ``tests/data/released/README.md``.
 """
@@ -31,7 +31,7 @@ NAMES = (RELEASED / "names.txt").read_text().splitlines()
 
 @pytest.fixture
 def course(tmp_path: Path) -> Path:
-    """Today's course in the hands of somebody who began with the first release."""
+    """The current course, with the files that a student saved under the first release."""
     copy_released("kept", tmp_path / ".labkit")
     for name in ("labs", "datasets"):
         (tmp_path / name).symlink_to(ROOT / name)
@@ -40,11 +40,11 @@ def course(tmp_path: Path) -> Path:
 
 @pytest.fixture(scope="session")
 def old_course(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The labs as they were, with their sources, checks and answers."""
+    """The labs of the first release, with their sources, checks and answers."""
     return unpack(RELEASED / "course.tar.xz", tmp_path_factory.mktemp("course"))
 
 
-def test_every_name_can_be_imported_from_where_it_was() -> None:
+def test_every_released_import_path_still_works() -> None:
     missing = []
     for line in NAMES:
         module, _, name = line.partition(" ")
@@ -58,7 +58,7 @@ def test_every_name_can_be_imported_from_where_it_was() -> None:
 
 
 @pytest.mark.parametrize(("id", "exercises"), [("01", 9), ("05", 5), ("09", 4)])
-def test_kept_answers_are_the_learners_own(course: Path, id: str, exercises: int) -> None:
+def test_saved_answers_load_as_the_students_own(course: Path, id: str, exercises: int) -> None:
     lab = load_lab(id, course)
     kept = answers.kept(lab)
     assert len(kept["answers"]) == exercises
@@ -71,7 +71,7 @@ def test_kept_answers_are_the_learners_own(course: Path, id: str, exercises: int
     assert answers.program(lab).load().problems == []
 
 
-def test_a_guess_is_remembered(course: Path) -> None:
+def test_a_saved_prediction_is_loaded(course: Path) -> None:
     guesses = answers.kept(load_lab("01", course))["predictions"]
     assert guesses == {"1.2 Does a restart repeat an id?": "no"}
 
@@ -80,8 +80,8 @@ COUNTEREXAMPLES = [*released_names("graded/counterexamples"), *released_names("k
 
 
 @pytest.mark.parametrize("name", COUNTEREXAMPLES, ids=lambda name: Path(name).stem)
-def test_a_counterexample_is_played_on_todays_code(course: Path, name: str) -> None:
-    """On the course's own answers: the check that it broke passes, or cannot be judged here."""
+def test_a_counterexample_replays_on_the_current_code(course: Path, name: str) -> None:
+    """On the reference solution, the check that originally failed passes or is inconclusive."""
     path = copy_released(name, course / Path(name).name)
     exercise = json.loads(path.read_text())["check"]
     lab = lab_of(exercise, course)
@@ -92,7 +92,7 @@ def test_a_counterexample_is_played_on_todays_code(course: Path, name: str) -> N
 
 
 @pytest.mark.parametrize(("kind", "status"), [("solved", 0), ("handed_out", 1)])
-def test_a_saved_notebook_is_judged_as_before(
+def test_a_saved_notebook_gets_the_same_verdict(
     course: Path, kind: str, status: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = course / "01_messages_and_failures.ipynb"
@@ -103,7 +103,7 @@ def test_a_saved_notebook_is_judged_as_before(
 
 
 @pytest.mark.parametrize("name", released_names("recorded"), ids=lambda name: Path(name).stem)
-def test_a_recorded_run_opens_whole(name: str, tmp_path: Path) -> None:
+def test_a_recording_loads_with_its_trace(name: str, tmp_path: Path) -> None:
     recording = load_recording(copy_released(name, tmp_path / name))
     assert len(recording.trace) > 50
 
@@ -118,7 +118,7 @@ def test_released_answers_are_found(course: Path) -> None:
     assert '@exercise("4.1"' in cells[-1].source
 
 
-def test_settings_and_grades_are_read_and_shown_as_before(tmp_path: Path) -> None:
+def test_settings_and_grades_load_and_export_unchanged(tmp_path: Path) -> None:
     copy_released("course.toml", tmp_path / "grading" / "course.toml")
     settings = read_settings(tmp_path)
     assert (settings.late, settings.is_secret) == ("none", False)
@@ -140,7 +140,7 @@ LABS = [id for id in all_labs(ROOT) if id != "00" and id <= "10"]
     "id", [pytest.param(id, marks=() if id in ("01", "05") else pytest.mark.slow) for id in LABS]
 )
 def test_labs_written_for_the_first_release_run_on_this_kit(old_course: Path, id: str) -> None:
-    """Given code, public and hidden checks, one right and one wrong answer of each notebook."""
+    """Run the released given code and all checks on each notebook's first right and wrong answers."""
     lab = open_lab(id, old_course)
     for path in [*lab.files("right")[:1], *lab.files("wrong")[:1]]:
         tried = try_answers(lab, path, host="local", budget="small", only_named=True)

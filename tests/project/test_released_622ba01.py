@@ -87,7 +87,7 @@ def test_recordings_load_with_all_their_events(released_course: Path, id: str) -
 @pytest.mark.slow
 @pytest.mark.parametrize("id", LABS[1:])
 def test_released_labs_are_graded_by_the_current_kit(released_course: Path, id: str) -> None:
-    """The first right and the first wrong answer of each notebook meet the public and hidden checks."""
+    """Run the public and hidden checks on the first right and the first wrong answer of each notebook."""
     lab = open_lab(id, released_course)
     paths = [*lab.files("right"), *lab.files("wrong")]
     assert paths

@@ -39,7 +39,7 @@ def run(command):
 
 
 def values(path):
-    """The contents of a table or of Gradescope's results, without the sentences."""
+    """The contents of a table or of Gradescope's results, without the prose."""
     if path.is_file():
         return [{key: row[key] for key in row if key not in PROSE} for row in csv.DictReader(lines(path))]
     results = {file.relative_to(path): json.loads(file.read_bytes()) for file in path.rglob("results.json")}

@@ -51,7 +51,7 @@ def test_every_name_can_be_imported() -> None:
 
 
 def accepts_all_calls(old: str, new: str) -> bool:
-    """Whether every call that fits the `old` parameters fits the `new` ones, with the same meaning."""
+    """Whether every call that is valid for the `old` parameters is valid for `new`, with the same meaning."""
     before, after = (ast.parse(f"def f{text}: pass").body[0].args for text in (old, new))
 
     def positional(one: ast.arguments) -> list[str]:
@@ -92,7 +92,9 @@ def accepts_all_calls(old: str, new: str) -> bool:
         ("(**rest)", "()", False),
     ],
 )
-def test_the_comparison_of_signatures(old: str, new: str, is_compatible: bool) -> None:
+def test_the_signature_comparison_detects_incompatible_changes(
+    old: str, new: str, is_compatible: bool
+) -> None:
     assert accepts_all_calls(old, new) == is_compatible
 
 

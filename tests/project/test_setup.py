@@ -1,6 +1,6 @@
-"""The set-up: one list of packages in three files, all pinned, and an environment that is quiet.
+"""Installation: three files agree on the dependencies, all are pinned, and Jupyter fetches no updates.
 
-The files are read, not trusted; what is installed here is compared with what they say.
+The tests also compare the installed packages with these files.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ from labkit.command.server import SETTINGS
 ROOT = Path(__file__).resolve().parents[2]
 PROJECT: dict[str, Any] = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 CONSTRAINTS = (ROOT / "constraints.txt").read_text()
-OURS = "labkit"
+PACKAGE_NAME = "labkit"
 
 
 def pins() -> dict[str, str]:
-    """Package -> version, as constraints.txt has it for this Python."""
+    """Map each package to the version that constraints.txt pins for this Python."""
     return dict(pins_for("{}.{}".format(*sys.version_info)))
 
 
@@ -43,7 +43,7 @@ def pins_for(python: str) -> list[tuple[str, str]]:
 
 
 def requirements() -> list[Requirement]:
-    """All that pyproject.toml asks for: to run the labs, to grade, to develop."""
+    """Return all requirements in pyproject.toml: for running the labs, grading and development."""
     lists = [PROJECT["dependencies"], *PROJECT["optional-dependencies"].values()]
     wanted = [Requirement(line) for lines in lists for line in lines]
     return [item for item in wanted if item.marker is None or item.marker.evaluate()]
@@ -60,21 +60,21 @@ def requirements() -> list[Requirement]:
     ],
     ids=["Linux", "Mac", "Intel Mac", "Python 3.15", "Windows"],
 )
-def test_ray_is_asked_for_only_where_one_is_made(machine: dict[str, str], has_ray: bool) -> None:
+def test_ray_is_required_only_on_supported_platforms(machine: dict[str, str], has_ray: bool) -> None:
     """PyPI has no ray 2.60 for Intel Macs or Python 3.15, so pip would fail. Windows does not use it."""
     (ray,) = (one for one in map(Requirement, PROJECT["dependencies"]) if one.name == "ray")
     assert ray.marker is not None
     assert ray.marker.evaluate(machine) == has_ray
 
 
-def needed(wanted: list[Requirement]) -> set[str]:
-    """The packages that `wanted` brings here, all the way down."""
+def transitive_dependencies(wanted: list[Requirement]) -> set[str]:
+    """Return the packages in `wanted` and their transitive dependencies on this machine."""
     found: set[str] = set()
     waiting = [(item, extra) for item in wanted for extra in item.extras | {""}]
     while waiting:
         item, extra = waiting.pop()
         name = canonicalize_name(item.name)
-        if name == OURS or (name in found and not extra):
+        if name == PACKAGE_NAME or (name in found and not extra):
             continue
         found.add(name)
         for line in distribution(name).requires or []:
@@ -85,26 +85,28 @@ def needed(wanted: list[Requirement]) -> set[str]:
 
 
 @pytest.mark.slow
-def test_each_package_is_installed_in_the_version_that_is_pinned() -> None:
+def test_each_package_is_installed_at_its_pinned_version() -> None:
     pinned = pins()
-    unpinned = {name for name in needed(requirements()) if name not in pinned}
+    unpinned = {name for name in transitive_dependencies(requirements()) if name not in pinned}
     assert not unpinned, "constraints.txt has no version for these"
-    installed = {name: distribution(name).version for name in needed(requirements())}
+    installed = {name: distribution(name).version for name in transitive_dependencies(requirements())}
     assert installed == {name: pinned[name] for name in installed}
 
 
-def test_each_pin_is_within_what_the_project_asks_for() -> None:
+def test_each_pin_satisfies_the_projects_requirement() -> None:
     pinned = pins()
     for item in requirements():
-        if item.name != OURS:
+        if item.name != PACKAGE_NAME:
             version = pinned[canonicalize_name(item.name)]
             assert item.specifier.contains(version), f"{item}, but pinned to {version}"
 
 
-def test_each_pin_can_be_had_on_the_oldest_python() -> None:
-    """Some releases ask for a late patch of 3.11, which Debian 12 does not have."""
+def test_each_pin_supports_the_oldest_python() -> None:
+    """Some releases require a later patch release of 3.11 than Debian 12 has."""
     oldest = PROJECT["requires-python"].removeprefix(">=") + ".0"
-    packages = needed(requirements()) & {name for name, _ in set(pins_for("3.11")) & set(pins().items())}
+    packages = transitive_dependencies(requirements()) & {
+        name for name, _ in set(pins_for("3.11")) & set(pins().items())
+    }
     asked = {name: distribution(name).metadata.get("Requires-Python") for name in packages}
     late = {
         name: python
@@ -121,7 +123,7 @@ def test_the_dev_extra_includes_the_other_extras(extra: str) -> None:
 
 
 def test_constraints_name_no_host() -> None:
-    """Names and versions only: where packages come from is the business of pip's own settings."""
+    """The file has only names and versions. The package index is chosen by pip's own settings."""
     lines = [line for line in CONSTRAINTS.splitlines() if line and not line.startswith("#")]
     pin = r'[A-Za-z0-9._-]+==[0-9][A-Za-z0-9.]*(; [a-z0-9_ <>=!."]+)?'
     assert not [line for line in lines if not re.fullmatch(pin, line)]
@@ -131,13 +133,13 @@ def test_constraints_name_no_host() -> None:
 
 
 def conda_lists() -> tuple[list[str], list[str]]:
-    """environment.yml's own list, and the list below its ``pip:``."""
+    """Return the conda dependencies in environment.yml, and those under its ``pip:`` key."""
     entries = yaml.safe_load((ROOT / "environment.yml").read_text())["dependencies"]
     (below_pip,) = (entry["pip"] for entry in entries if isinstance(entry, dict))
     return [entry for entry in entries if isinstance(entry, str)], below_pip
 
 
-def test_conda_gives_python_and_pip_and_pip_gives_the_rest() -> None:
+def test_conda_installs_python_and_pip_and_pip_installs_the_rest() -> None:
     conda, below_pip = conda_lists()
     assert [entry.split("=")[0] for entry in conda] == ["python", "pip"]
     grading = PROJECT["optional-dependencies"]["grading"]
@@ -169,7 +171,7 @@ def test_binder_gets_the_settings_and_other_machines_are_refused(tmp_path: Path)
 
 
 def run_python(*arguments: str, home: Path, **environment: str) -> str:
-    """What this environment's Python prints, with another home directory."""
+    """Run this environment's Python with another home directory, and return its output."""
     bare = {"PATH": os.environ["PATH"], "HOME": str(home), "JUPYTER_PREFER_ENV_PATH": "1"}
     return subprocess.run(
         [sys.executable, *arguments],
@@ -181,7 +183,7 @@ def run_python(*arguments: str, home: Path, **environment: str) -> str:
     ).stdout
 
 
-def test_the_kernel_is_this_environment_even_beside_one_of_the_same_name(tmp_path: Path) -> None:
+def test_the_kernel_uses_this_environment_even_if_another_kernel_has_the_same_name(tmp_path: Path) -> None:
     other = tmp_path / ".local/share/jupyter/kernels/python3"
     other.mkdir(parents=True)
     spec = {"argv": ["/nowhere/python"], "display_name": "Other", "language": "python"}
@@ -192,7 +194,7 @@ def test_the_kernel_is_this_environment_even_beside_one_of_the_same_name(tmp_pat
     assert kernel["spec"]["argv"][0] in ("python", "python3", sys.executable)
 
 
-def test_jupyterlab_asks_nobody_for_news_or_updates() -> None:
+def test_jupyterlab_does_not_check_for_news_or_updates() -> None:
     overrides = json.loads((SETTINGS / "labconfig/default_setting_overrides.json").read_text())
     notification = overrides["@jupyterlab/apputils-extension:notification"]
     assert notification == {"fetchNews": "false", "checkForUpdates": False}
@@ -206,13 +208,13 @@ def test_jupyterlab_asks_nobody_for_news_or_updates() -> None:
     reason="about the environment that make makes",
 )
 def test_make_installs_the_kit_and_no_jupyter_settings(tmp_path: Path) -> None:
-    (installed,) = distributions(name=OURS, path=[sysconfig.get_path("purelib")])
+    (installed,) = distributions(name=PACKAGE_NAME, path=[sysconfig.get_path("purelib")])
     assert [file for file in installed.files or () if "jupyter" in file.parts] == []
     where = run_python("-P", "-c", "import labkit; print(labkit.__path__[0])", home=tmp_path)
     assert Path(where.strip()) == ROOT / "labkit"
 
 
-def test_make_knows_its_targets() -> None:
+def test_make_targets_run_the_expected_commands() -> None:
     targets = ["lab", "test", "check-all", "lint", "bench", "soak", "build"]
     done = subprocess.run(
         ["make", "--dry-run", "PYTHON=python3", *targets, "LAB=05"],
