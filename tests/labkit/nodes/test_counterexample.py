@@ -1,4 +1,4 @@
-"""A counterexample is a value with a name; it can be kept, read back, and read aloud."""
+"""A counterexample is a named value that can be saved, loaded and formatted as text."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ STEPS = (
 EXAMPLE = Counterexample("9.E", "there is one leader", "two leaders", STEPS, 90, "seed", {"kind": "schedule"})
 
 
-def test_equal_counterexamples_have_one_name():
+def test_equal_counterexamples_have_the_same_name():
     again = Counterexample(
         "9.E", "there is one leader", "two leaders", STEPS, 90, "seed", {"kind": "schedule"}
     )
@@ -39,7 +39,7 @@ def test_equal_counterexamples_have_one_name():
     assert len(EXAMPLE.name) == 8
 
 
-def test_it_is_kept_whole_and_read_back(tmp_path):
+def test_a_saved_counterexample_round_trips(tmp_path):
     import json
 
     path = EXAMPLE.save(tmp_path / "deep")
@@ -49,12 +49,12 @@ def test_it_is_kept_whole_and_read_back(tmp_path):
 
 
 @pytest.mark.parametrize("raw", [{}, [], None, {"steps": [[1]]}, {**EXAMPLE.encoded(), "steps": [["x"]]}])
-def test_anything_else_is_refused_in_one_sentence(raw):
+def test_malformed_data_is_rejected_with_a_clear_error(raw):
     with pytest.raises(ValueError, match="not a counterexample"):
         Counterexample.from_encoded(raw, {"Vote": Vote})
 
 
-def test_the_text_tells_each_step_on_a_line():
+def test_the_text_shows_one_step_per_line():
     lines = EXAMPLE.text().splitlines()
     assert lines[0].strip() == "counterexample: 4 steps (shrunk from 90)"
     assert "n1  timer election" in lines[1]
@@ -65,21 +65,21 @@ def test_the_text_tells_each_step_on_a_line():
     assert all(len(line) <= 110 for line in lines)
 
 
-def test_only_the_keys_of_a_map_that_changed_are_named():
+def test_only_the_changed_keys_of_a_map_are_listed():
     before, after = {"log": (("a", 1), ("b", 2))}, {"log": (("a", 1), ("b", 3), ("c", 4))}
     assert changes(before, after) == (("log[b]", "2", "3"), ("log[c]", "None", "4"))
 
 
-def test_equal_messages_are_told_together():
+def test_identical_messages_are_grouped():
     assert sendings([("n2", Vote(1, "n1")), ("n3", Vote(1, "n1"))]) == ("sends n2, n3 Vote(1, 'n1')",)
 
 
-def test_a_long_value_is_cut_in_its_middle():
+def test_a_long_value_is_truncated_in_the_middle():
     assert brief("x" * 50 + "y" * 50) == "x" * 32 + "…" + "y" * 31
     assert len(brief(("x" * 100,), 20)) == 20
 
 
-def test_of_a_long_log_only_the_new_entries_are_told():
+def test_only_the_changed_entries_of_a_long_log_are_shown():
     log = tuple(Vote(term, f"n{term}") for term in range(9))
     (grown,) = changes({"log": log}, {"log": (*log, Vote(9, "n9"))})
     (cut_off,) = changes({"log": log}, {"log": log[:7]})
@@ -87,8 +87,8 @@ def test_of_a_long_log_only_the_new_entries_are_told():
     assert as_words(cut_off) == "log - Vote(7, 'n7'), Vote(8, 'n8')"
 
 
-def test_a_message_that_was_sent_is_not_told_again_as_state():
+def test_a_sent_message_is_not_repeated_as_a_state_change():
     vote = Vote(1, "n1")
     new = changes({}, {"last": vote, "term": 1})
-    told = FormattedStep(Step("timer", "n1", None, "t"), new, sendings([("n2", vote)]))
-    assert told.details == ["term = 1", "sends n2 Vote(1, 'n1')"]
+    formatted = FormattedStep(Step("timer", "n1", None, "t"), new, sendings([("n2", vote)]))
+    assert formatted.details == ["term = 1", "sends n2 Vote(1, 'n1')"]

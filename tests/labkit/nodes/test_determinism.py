@@ -1,4 +1,4 @@
-"""Guards: what reading the code finds, what a second process shows, and that right nodes pass both."""
+"""Nondeterminism is detected by static analysis and by a second process. Correct nodes pass both."""
 
 from __future__ import annotations
 
@@ -80,14 +80,14 @@ class UsesGlobal(Node):
 
 
 class SharesAList(Node):
-    log = []  # noqa: RUF012 - the mistake that is looked for
+    log = []  # noqa: RUF012 - the mistake under test
 
     def on_message(self, source, message):
         self.log.append(message)
 
 
 class HasATable(Node):
-    PRICES = {"espresso": 2}  # noqa: RUF012 - nobody changes it
+    PRICES = {"espresso": 2}  # noqa: RUF012 - never modified
 
     def on_start(self):
         self.price = self.PRICES["espresso"]
@@ -114,7 +114,7 @@ class LoopsOverASet(Node):
     ],
     ids=lambda p: p.__name__ if isinstance(p, type) else "",
 )  # fmt: skip
-def test_reading_the_code_says_what_where_and_what_instead(cls, what, instead):
+def test_static_analysis_reports_the_problem_its_location_and_an_alternative(cls, what, instead):
     found = findings_in(cls)
     assert len(found) == 1
     assert what in str(found[0])
@@ -123,18 +123,18 @@ def test_reading_the_code_says_what_where_and_what_instead(cls, what, instead):
     assert found[0].line > 20
 
 
-def test_a_loop_over_a_set_is_told_and_fails_nothing():
-    (told,) = advice_on(LoopsOverASet.on_timer)
-    assert "loops over a set" in str(told)
-    assert "sorted" in str(told)
+def test_a_loop_over_a_set_gives_advice_but_no_failure():
+    (report,) = advice_on(LoopsOverASet.on_timer)
+    assert "loops over a set" in str(report)
+    assert "sorted" in str(report)
     assert findings_in(LoopsOverASet) == []
 
 
-def test_a_table_that_is_only_read_is_no_shared_state():
+def test_a_read_only_table_is_not_shared_state():
     assert findings_in(HasATable) == []
 
 
-def test_an_answer_is_told_when_it_is_defined(capsys):
+def test_an_answer_is_analyzed_when_it_is_defined(capsys):
     class Given(Node):
         pass
 
@@ -142,19 +142,19 @@ def test_an_answer_is_told_when_it_is_defined(capsys):
     def on_timer(self, name):
         self.set_timer("election", uniform(150, 300))
 
-    said = capsys.readouterr().out
-    assert said.startswith("Exercise 9.1: on_timer uses uniform of random (line ")
-    assert "Use a timer range, or self.random." in said
+    output = capsys.readouterr().out
+    assert output.startswith("Exercise 9.1: on_timer uses uniform of random (line ")
+    assert "Use a timer range, or self.random." in output
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS, ids=lambda p: f"{p.name} {p.bugs[0]}")
-def test_right_protocols_are_not_accused(protocol):
+def test_correct_protocols_have_no_findings(protocol):
     program = protocol.program()
     for _, role in protocol.system.members:
         assert findings_in(program.role(role)) == []
 
 
-def test_a_portfolio_refuses_what_reading_finds():
+def test_a_portfolio_fails_on_static_analysis_findings():
     program = LocalProgram({"UsesTime": UsesTime})
     check = Check("1.1", "t", lambda _: portfolio(program, System.of(2, "UsesTime")))
     verdict = run_check(check, program)
@@ -188,13 +188,13 @@ UNSORTED = SORTED.replace("sorted(self.heard)[0]", "next(iter(self.heard))")
 SYSTEM = System.of(["alice", "bob", "carol", "dave", "eve"], "Teller")
 
 
-def test_a_second_process_shows_the_order_of_a_set_that_reached_the_state():
-    told = differs_in_another_process(Bundle(sections=(Section("cell 1", UNSORTED),)), SYSTEM)
-    assert told is not None
-    assert "did something else in another process" in told
-    assert "save" in told
-    assert "Use sorted(...)" in told
+def test_a_second_process_detects_state_that_depends_on_set_order():
+    report = differs_in_another_process(Bundle(sections=(Section("cell 1", UNSORTED),)), SYSTEM)
+    assert report is not None
+    assert "did something else in another process" in report
+    assert "save" in report
+    assert "Use sorted(...)" in report
 
 
-def test_a_second_process_agrees_with_a_right_program():
+def test_a_second_process_agrees_with_a_deterministic_program():
     assert differs_in_another_process(Bundle(sections=(Section("cell 1", SORTED),)), SYSTEM) is None

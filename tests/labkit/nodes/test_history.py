@@ -1,4 +1,4 @@
-"""A history is the order in which clients asked and were answered, and how each operation ended."""
+"""A history records the order of clients' invocations and responses, and each operation's outcome."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ def test_an_operation_runs_from_its_invocation_to_its_response():
     assert (done.outcome, done.invoked, done.returned, done.returned_us) == ("ok", 1, 2, 30)
 
 
-def test_an_unanswered_operation_is_unknown():
+def test_an_operation_without_a_response_has_an_unknown_outcome():
     history = History()
     history.invoke("c1", "put", "x", 1)
     assert [(op.outcome, op.returned) for op in history] == [("info", None)]
 
 
-def test_after_an_unknown_end_the_client_goes_on_as_a_new_process():
+def test_after_an_unknown_outcome_the_client_continues_as_a_new_process():
     history = History()
     first = history.invoke("c1", "put", "x", 1)
     history.info(first.id)
@@ -33,7 +33,7 @@ def test_after_an_unknown_end_the_client_goes_on_as_a_new_process():
 
 
 @pytest.mark.parametrize("again", ["ok", "fail", "info"])
-def test_an_operation_ends_once(again):
+def test_an_operation_cannot_end_twice(again):
     history = History()
     id = history.invoke("c1", "get", "x").id
     history.ok(id, 1)
@@ -41,7 +41,7 @@ def test_an_operation_ends_once(again):
         getattr(history, again)(id)
 
 
-def test_an_unknown_end_is_an_end():
+def test_an_operation_with_an_unknown_outcome_cannot_complete_later():
     history = History()
     id = history.invoke("c1", "get", "x").id
     history.info(id)
@@ -49,7 +49,7 @@ def test_an_unknown_end_is_an_end():
         history.ok(id, 1)
 
 
-def test_the_end_of_an_operation_that_never_began_is_one_sentence():
+def test_ending_an_operation_that_was_never_invoked_is_an_error():
     with pytest.raises(ValueError, match="operation 3 was never invoked"):
         History().ok(3)
 
@@ -61,7 +61,7 @@ def test_keys_come_in_order_of_first_use():
     assert {key: len(ops) for key, ops in history.by_key().items()} == {"b": 2, "a": 1}
 
 
-def test_lines_are_events_in_order():
+def test_to_lines_writes_one_event_per_line_in_order():
     history = History()
     one, two = history.invoke("c1", "put", "x", 1), history.invoke("c2", "get", "x")
     history.ok(two.id, 1)
@@ -72,7 +72,7 @@ def test_lines_are_events_in_order():
     ]  # fmt: skip
 
 
-def test_a_frame_has_a_row_for_each_operation():
+def test_the_data_frame_has_one_row_per_operation():
     history = History()
     history.ok(history.invoke("c1", "put", "x", 1, time_us=1000).id, time_us=3500)
     frame = history.to_frame()

@@ -1,4 +1,4 @@
-"""Messages are frozen plain data, with one canonical encoding that round-trips."""
+"""Messages are immutable plain data, with a canonical encoding that round-trips."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ values = st.recursive(
 
 @pytest.mark.slow
 @given(values)
-def test_decode_gives_back_what_encode_was_given(value):
+def test_decode_inverts_encode(value):
     again = decode(encode(value), CLASSES)
     assert again == value
     assert type(again) is type(value)
@@ -55,15 +55,15 @@ def test_decode_gives_back_what_encode_was_given(value):
 
 @pytest.mark.slow
 @given(values)
-def test_equal_values_have_one_text(value):
+def test_equal_values_have_the_same_encoding(value):
     assert canonical(encode(value)) == canonical(encode(decode(encode(value), CLASSES)))
 
 
-def test_a_set_has_one_text_whatever_its_order():
+def test_the_encoding_of_a_set_is_independent_of_its_order():
     assert encode(frozenset("abc")) == encode(frozenset("cba"))
 
 
-def test_true_and_one_are_different_texts():
+def test_true_and_one_have_different_encodings():
     assert len({canonical(encode(v)) for v in (1, True, 1.0, "1", b"1")}) == 5
 
 
@@ -72,7 +72,7 @@ def test_messages_compare_and_hash_by_value():
     assert Point(1, 2) != (1, 2)
 
 
-def test_a_message_cannot_be_changed():
+def test_a_message_is_immutable():
     with pytest.raises(AttributeError):
         Point(1, 2).x = 3
 
@@ -95,13 +95,13 @@ def test_a_message_cannot_be_changed():
         (lambda: plain((1,) and [1], "a fact's key"), r"a fact's key holds a list"),
     ],
 )
-def test_anything_but_plain_data_of_the_declared_type_is_refused_in_one_sentence(make, sentence):
+def test_non_plain_or_mistyped_data_is_rejected_with_a_one_line_error(make, sentence):
     with pytest.raises(NotPlainData, match=sentence) as refused:
         make()
     assert "\n" not in str(refused.value)
 
 
-def test_an_int_is_good_enough_where_a_float_is_declared():
+def test_an_int_is_accepted_for_a_float_field():
     assert Parcel("n1", weight=2).weight == 2
 
 
@@ -116,12 +116,12 @@ def test_an_int_is_good_enough_where_a_float_is_declared():
         {"a": 1, "b": 2}, {}, 1.5, {"message": "Point"}, {"set": [[{"set": []}], 3, {"x": 1}]},
     ],
 )  # fmt: skip
-def test_decode_refuses_what_encode_cannot_have_made(raw):
+def test_decode_rejects_malformed_input(raw):
     with pytest.raises(ValueError, match=r"\w"):
         decode(raw, CLASSES)
 
 
-def test_decode_refuses_what_is_nested_too_deep():
+def test_decode_rejects_excessive_nesting():
     raw = []
     for _ in range(5_000):
         raw = [raw]
@@ -129,7 +129,7 @@ def test_decode_refuses_what_is_nested_too_deep():
         decode(raw, CLASSES)
 
 
-def test_a_message_with_its_own_post_init_is_refused():
+def test_a_message_with_its_own_post_init_is_rejected():
     with pytest.raises(TypeError, match="__post_init__"):
 
         @message
@@ -140,7 +140,7 @@ def test_a_message_with_its_own_post_init_is_refused():
                 pass
 
 
-def test_a_message_says_the_same_in_every_process():
+def test_a_message_is_formatted_identically_in_every_process():
     tags = frozenset({"b", "a", "c"})
     assert str(Parcel("n1", colour=Colour.RED, tags=tags, path=(Point(1, 2),))) == (
         "Parcel(to='n1', weight=0, colour=RED, path=(Point(x=1, y=2),), tags={'a', 'b', 'c'}, content=None)"

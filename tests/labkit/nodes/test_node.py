@@ -1,4 +1,4 @@
-"""A node is told what happened and answers with ordered effects, and nothing else."""
+"""A node receives events, and its only output is an ordered list of effects."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ class Ping:
 
 
 class Recorder(Node):
-    """Runs the function that the test puts into `act`."""
+    """Runs the function that the test assigns to `act`."""
 
     act = None
 
@@ -30,7 +30,7 @@ class Recorder(Node):
 
 
 def effects_of(act, *, storage=None):
-    """What a handler that does `act(node)` asks for."""
+    """Return the effects of a handler that calls `act(node)`."""
 
     class Acting(Recorder):
         pass
@@ -61,14 +61,14 @@ def test_effects_come_in_program_order():
     ]  # fmt: skip
 
 
-def test_peers_are_sorted_and_leave_oneself_out():
+def test_peers_are_sorted_and_exclude_the_node_itself():
     def act(node):
         node.storage.save(peers=node.peers)
 
     assert effects_of(act) == [("save", {"peers": ("n2", "n3")})]
 
 
-def test_what_a_saved_log_grows_by_must_be_plain_too():
+def test_entries_appended_to_a_saved_log_must_be_plain_data():
     def act(node):
         node.storage.save(log=(Ping(1), Ping(2)))
         node.storage.save(log=(Ping(1), Ping(2), []))
@@ -77,7 +77,7 @@ def test_what_a_saved_log_grows_by_must_be_plain_too():
     assert kinds == ["save", "error"]
 
 
-def test_what_was_saved_can_be_read_in_the_same_handler():
+def test_a_saved_value_can_be_read_in_the_same_handler():
     def act(node):
         node.storage.save(x=node.storage.get("x", 0) + 1)
         node.storage.save(x=node.storage.get("x") + 1)
@@ -85,14 +85,14 @@ def test_what_was_saved_can_be_read_in_the_same_handler():
     assert effects_of(act, storage={"x": 5}) == [("save", {"x": 6}), ("save", {"x": 7})]
 
 
-def test_the_clock_is_the_one_that_the_runtime_gives():
+def test_the_runtime_supplies_the_clock():
     def act(node):
         node.storage.save(now=node.now_ms)
 
     assert effects_of(act) == [("save", {"now": 1.5})]
 
 
-def test_effects_before_an_exception_are_kept_and_the_traceback_is_the_last():
+def test_effects_before_an_exception_are_kept_and_followed_by_the_traceback():
     def act(node):
         node.send("n2", Ping(1))
         raise KeyError("missing")
@@ -124,11 +124,11 @@ def test_effects_before_an_exception_are_kept_and_the_traceback_is_the_last():
         (lambda n: n.on_timer("t"), "n1's timer 't' fired, but its on_timer does not handle it"),
     ],
 )
-def test_a_wrong_call_is_one_sentence_with_the_node_and_the_values(act, sentence):
+def test_an_invalid_call_gives_an_error_that_names_the_node_and_the_values(act, sentence):
     assert sentence in error_of(act)
 
 
-def test_time_raises_a_sentence_where_schedules_have_none():
+def test_reading_the_clock_in_an_untimed_schedule_is_an_error():
     handle = LocalHandle(Recorder, "n1", (), ("n1",), "seed")
     handle.start({}, 1, None)
     Recorder.act = lambda node: node.now_ms
@@ -138,7 +138,7 @@ def test_time_raises_a_sentence_where_schedules_have_none():
         Recorder.act = None
 
 
-def test_init_is_refused_because_a_restart_would_leak_it():
+def test_defining_init_is_rejected_in_favor_of_on_start():
     with pytest.raises(TypeError, match="on_start"):
 
         class Leaky(Node):
@@ -146,14 +146,14 @@ def test_init_is_refused_because_a_restart_would_leak_it():
                 self.x = 1
 
 
-def test_an_unwritten_exercise_is_its_own_effect():
+def test_an_unwritten_exercise_has_its_own_effect_kind():
     def act(node):
         raise NotImplementedError("Exercise 9.1: use voted_for")
 
     assert effects_of(act) == [("unwritten", "Exercise 9.1: use voted_for")]
 
 
-def test_a_restart_keeps_storage_and_nothing_else():
+def test_only_storage_survives_a_restart():
     class Counting(Node):
         def on_start(self):
             self.seen = self.storage.get("seen", 0)
@@ -170,7 +170,7 @@ def test_a_restart_keeps_storage_and_nothing_else():
     assert handle.observe() == {"seen": 1}
 
 
-def test_facts_are_asked_after_every_event_and_stated_when_new():
+def test_facts_are_evaluated_after_every_event_and_reported_when_new():
     class Stating(Node):
         def on_start(self):
             self.count = 0
@@ -187,16 +187,16 @@ def test_facts_are_asked_after_every_event_and_stated_when_new():
     assert handle.deliver("n1", Ping(2), 0) == [("fact", "count of", 2)]
 
 
-def test_dice_repeat_for_a_seed_and_differ_between_lives():
+def test_random_numbers_repeat_for_a_seed_and_differ_between_incarnations():
     draws = [NodeRandom(seed).randrange(1 << 60) for seed in ("a/1", "a/1", "a/2")]
     assert draws[0] == draws[1] != draws[2]
 
 
-def test_dice_can_be_continued_from_their_count():
-    dice = NodeRandom("a")
-    dice.random()
-    again = NodeRandom("a", dice.count)
-    assert dice.random() == again.random()
+def test_a_random_generator_can_resume_from_its_draw_count():
+    generator = NodeRandom("a")
+    generator.random()
+    again = NodeRandom("a", generator.count)
+    assert generator.random() == again.random()
 
 
 def test_observing_changes_nothing_and_hides_private_attributes():
@@ -211,7 +211,7 @@ def test_observing_changes_nothing_and_hides_private_attributes():
     assert handle.node.log == [1]
 
 
-class Asking(Client):
+class ScriptedClient(Client):
     def on_start(self):
         self.end = "complete"
 
@@ -230,13 +230,13 @@ class Asking(Client):
     ("f", "effect"), [("complete", ("ok", 3, "x")), ("fail", ("fail", 3)), ("give_up", ("info", 3))]
 )
 def test_a_client_ends_an_operation_in_one_of_three_ways(f, effect):
-    handle = LocalHandle(Asking, "c1", ("n1",), ("n1", "c1"), "seed")
+    handle = LocalHandle(ScriptedClient, "c1", ("n1",), ("n1", "c1"), "seed")
     handle.start({}, 1, 0)
     assert handle.invoke(Operation(3, "c1", "c1", f, None, "x"), 0) == [effect]
 
 
-def test_ending_something_else_is_one_sentence():
-    handle = LocalHandle(Asking, "c1", ("n1",), ("n1", "c1"), "seed")
+def test_completing_something_other_than_an_operation_is_an_error():
+    handle = LocalHandle(ScriptedClient, "c1", ("n1",), ("n1", "c1"), "seed")
     handle.start({}, 1, 0)
     assert "Store the operation that on_invoke" in handle.invoke(Operation(3, "c1", "c1", "odd"), 0)[0][1]
 

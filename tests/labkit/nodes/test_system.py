@@ -1,4 +1,4 @@
-"""A system is a value: who takes part, and what clients are asked for."""
+"""A system is a value that describes the nodes, the clients and their workload."""
 
 from __future__ import annotations
 
@@ -7,29 +7,29 @@ import pytest
 from labkit.nodes.system import System
 
 
-def test_nodes_may_be_a_number_names_or_roles():
+def test_nodes_can_be_given_as_a_count_names_or_roles():
     assert System.of(2, "Raft").nodes == (("n1", "Raft"), ("n2", "Raft"))
     assert System.of(["a"], "Raft").nodes == (("a", "Raft"),)
     assert System.of({"a": "Boss", "b": "Worker"}).nodes == (("a", "Boss"), ("b", "Worker"))
 
 
-def test_two_members_with_one_id_are_one_sentence():
+def test_duplicate_ids_are_rejected():
     with pytest.raises(ValueError, match="two nodes have the id 'n1'; give each node and client a unique id"):
         System.of(2, "Raft", client="Asker", workload={"n1": [("get",)]})
 
 
-def test_a_system_without_nodes_is_one_sentence():
+def test_a_system_without_nodes_is_rejected():
     with pytest.raises(ValueError, match="at least one node"):
         System.of(0, "Raft")
 
 
-def test_a_call_may_leave_out_what_is_none():
+def test_an_omitted_key_or_value_defaults_to_none():
     system = System.of(1, "S", client="C", workload={"c1": [("get", "x"), ("stop",)]})
     assert system.calls("c1") == (("get", "x", None), ("stop", None, None))
 
 
 @pytest.mark.parametrize("call", [("put", "x", [1]), (1, "x")])
-def test_a_call_is_plain_data_with_a_name_first(call):
+def test_a_call_must_be_plain_data_that_starts_with_a_name(call):
     with pytest.raises(TypeError):
         System.of(1, "S", client="C", workload={"c1": [call]})
 
@@ -39,6 +39,6 @@ def test_a_system_round_trips_as_json():
     assert System.from_encoded(system.encoded(), {}) == system
 
 
-def test_a_call_may_be_a_name_alone():
+def test_a_call_can_be_just_a_name():
     system = System.of(1, "Server", client="Caller", workload={"c1": ["lock", ("put", "x")]})
     assert system.calls("c1") == (("lock", None, None), ("put", "x", None))
