@@ -1,5 +1,5 @@
 # The same as `make lab`, for conda, mamba, Binder and repo2docker: Python from conda, the rest by pip.
-# The last seven are for instructors: `pytest --nbval-lax NOTEBOOK`, and the grader.
+# The last six are for instructors: `pytest --nbval-lax NOTEBOOK`, and the grader.
 # On Binder, postBuild then adds the course's JupyterLab settings (docs/jupyter.md).
 name: labkit
 channels:
@@ -21,13 +21,13 @@ dependencies:
       - nbconvert<7.18; sys_platform == 'darwin' and platform_machine == 'x86_64'
       - pandas>=3,<4
       - psutil>=7,<8; sys_platform == 'win32'
+      - pytest>=9.2,<10
       - ray>=2.59,<3; python_version < '3.15' and sys_platform != 'win32' and (sys_platform != 'darwin' or platform_machine != 'x86_64')
       - vl-convert-python>=1.9,<2
       - jinja2>=3.1,<4
       - nbclient>=0.11,<1
       - nbformat>=5.11,<6
       - nbval>=0.11,<1
-      - pytest>=9.2,<10
       - pyyaml>=6,<7
       - tqdm>=4.67,<5
       - -e .

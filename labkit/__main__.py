@@ -11,7 +11,11 @@ from pathlib import Path
 from labkit.notebook.course.lab import CourseError, course_around, renamed_course
 from labkit.notebook.display.console import print_anything
 
-OF_THEIR_OWN = {"lab": "labkit.command.open", "check-history": "labkit.command.history"}
+OF_THEIR_OWN = {
+    "lab": "labkit.command.open",
+    "check": "labkit.command.check",
+    "check-history": "labkit.command.history",
+}
 """The subcommands that have their own argument parsers, as a map from command name to module."""
 
 
@@ -29,10 +33,6 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _run(arguments: argparse.Namespace) -> int:
-    if arguments.command == "check":
-        from labkit.command.saved import check_notebook
-
-        return check_notebook(arguments.notebook, arguments.budget)
     if arguments.command == "hand-in":
         from labkit.command.hand_in import write_and_check
 
@@ -57,8 +57,7 @@ def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="labkit", description="Distributed systems by building them.")
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("lab", help="copy the course to a folder, or update it there, and open it")
-    one = commands.add_parser("check", help="run the public checks on the answers in a saved notebook")
-    one.add_argument("notebook", type=Path, help="the .ipynb file to check, or a project's .py file")
+    commands.add_parser("check", help="run the public checks of a lab, an exercise or a milestone")
     upload = commands.add_parser(
         "hand-in", help="write the file to upload for a lab, and check what is in it"
     )
@@ -71,13 +70,9 @@ def _parser() -> argparse.ArgumentParser:
     upload.add_argument(
         "--to", type=Path, help="the .zip file or folder to write to (default: the lab's folder)"
     )
-    for command in (one, upload):
-        command.add_argument(
-            "--budget",
-            choices=("small", "public"),
-            default="public",
-            help="small is faster but less thorough",
-        )
+    upload.add_argument(
+        "--budget", choices=("small", "public"), default="public", help="small is faster but less thorough"
+    )
     commands.add_parser("progress", help="show what you have passed and what comes next")
     commands.add_parser("doctor", help="diagnose problems with this machine and suggest fixes")
     tour = commands.add_parser("demo", help="run lab 00's demo in the terminal, on real processes")

@@ -1,7 +1,6 @@
-"""The architecture of labkit: which package may import which, and import cost.
+"""The architecture of labkit: which package may import which, and the cost of importing it.
 
-A room is a folder.  Its modules import each other, as long as no circle closes, and the rooms
-below theirs.
+A module may import from its own package, without cycles, and from the packages below it.
 """
 
 from __future__ import annotations
@@ -13,15 +12,18 @@ import sys
 from collections.abc import Iterator
 from functools import cache
 from graphlib import CycleError, TopologicalSorter
+from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 
+from labkit.released_paths import MOVED, current_path
+
 ROOT = Path(__file__).resolve().parents[2]
 KIT = ROOT / "labkit"
 
-ROOMS = {
+PACKAGES = {
     "nodes": (),
     "loading": ("nodes",),
     "runs": ("nodes",),
@@ -43,7 +45,9 @@ ROOMS = {
         "nodes",
     ),
 }
-"""Each room, and those that it imports from.  The package's own face stands above all."""
+"""Each package, and those that it may import from. The top-level modules are above all of them."""
+
+NOTEBOOK_PACKAGES = ("course", "display", "program", "study", "checking")
 
 GRADER_PACKAGES = {
     "content": (),
@@ -96,14 +100,14 @@ GRADER = {
 }
 
 
-def room_of(module: str) -> str:
-    """The room of a module; the package's own files have none.
+def package_of(module: str) -> str:
+    """Return the package of a module, or "" for a top-level module.
 
-    >>> room_of("nodes.node"), room_of("cluster.host.life"), room_of("__main__")
+    >>> package_of("nodes.node"), package_of("cluster.host.incarnation"), package_of("__main__")
     ('nodes', 'cluster', '')
     """
     first = module.split(".")[0]
-    return first if first in ROOMS else ""
+    return first if first in PACKAGES else ""
 
 
 def _targets(node: ast.stmt, package: list[str]) -> Iterator[str]:
@@ -132,7 +136,7 @@ def imports_of(module: str) -> tuple[Import, ...]:
 
 
 def kit_imports(module: str) -> Iterator[tuple[str, Import]]:
-    """Imports from within labkit, by module below labkit; the face is the empty name."""
+    """Imports from within labkit, by module below labkit; labkit itself has the empty name."""
     for imported in imports_of(module):
         first, _, inner = imported.name.partition(".")
         if first == "labkit":
@@ -150,51 +154,80 @@ def foreign_imports(module: str) -> Iterator[tuple[str, Import]]:
 
 def _allowed(module: str) -> tuple[set[str], set[str]]:
     """(importable at the top, importable lazily) for a module."""
-    room = room_of(module)
-    if room == "figures":
+    package = package_of(module)
+    if package == "figures":
         return PLOTTING | {"IPython", "ipywidgets"}, LAZY_EVERYWHERE
     lazy = set(LAZY_EVERYWHERE)
-    if room in ("notebook", ""):
+    if package in ("notebook", ""):
         lazy |= LAZY_IN_NOTEBOOK
-    if room == "consistency":
+    if package == "consistency":
         lazy |= LAZY_IN_CONSISTENCY
-    if room == "cluster":
+    if package == "cluster":
         lazy |= LAZY_IN_CLUSTER
     if module.startswith("command.nbval_"):  # a pytest plugin, loaded only where nbval is installed
         return {"nbformat", "nbval", "pytest"}, set()
-    if room == "command":
+    if package == "command":
         lazy |= LAZY_IN_COMMAND
     return set(), lazy
 
 
-def test_every_folder_is_a_room_and_every_module_is_in_one() -> None:
+def test_every_folder_is_a_known_package_and_every_module_is_in_one() -> None:
     folders = {path.name for path in KIT.iterdir() if path.is_dir() and path.name != "__pycache__"}
-    assert folders == ROOMS.keys()
-    assert {name for name in MODULES if not room_of(name)} == {"", "__main__", "released_paths"}
+    assert folders == PACKAGES.keys()
+    assert {name for name in MODULES if not package_of(name)} == {"", "__main__", "released_paths"}
 
 
-@pytest.mark.parametrize("module", [module for module in MODULES if room_of(module)])
-def test_a_module_imports_from_its_room_and_from_those_below(module: str) -> None:
-    room = room_of(module)
+@pytest.mark.parametrize("module", [module for module in MODULES if package_of(module)])
+def test_a_module_imports_from_its_package_and_from_those_below(module: str) -> None:
+    package = package_of(module)
     wrong = [
         f"line {found.line}: {target or 'labkit itself'}"
         for target, found in kit_imports(module)
-        if room_of(target) not in (room, *ROOMS[room])
+        if package_of(target) not in (package, *PACKAGES[package])
     ]
-    assert not wrong, f"labkit.{module} imports from beside or above its room: {wrong}"
+    assert not wrong, f"labkit.{module} imports from beside or above its package: {wrong}"
+
+
+@pytest.mark.parametrize("position", range(len(NOTEBOOK_PACKAGES)))
+def test_a_notebook_subpackage_imports_only_from_those_before_it(position: int) -> None:
+    modules = [module for module in MODULES if module.startswith(f"notebook.{NOTEBOOK_PACKAGES[position]}.")]
+    targets = {target for module in modules for target, _ in kit_imports(module)}
+    imported = {target.split(".")[1] for target in targets if target.startswith("notebook.")}
+    assert modules
+    assert imported <= set(NOTEBOOK_PACKAGES[: position + 1])
+
+
+def test_the_kit_and_the_grader_import_no_released_alias() -> None:
+    """An alias would hide an import from the tests in this file."""
+    found = [
+        one.name
+        for path in (*MODULES.values(), *GRADER.values())
+        for one in _walk(ast.parse(path.read_text()), [])
+    ]
+    modules = [name.rpartition(".")[0] if name.count(".") == 1 else name for name in found]
+    assert [name for name in modules if current_path(name) != name] == []
+
+
+@pytest.mark.parametrize("old", MOVED)
+def test_a_released_import_path_gives_the_current_module(old: str) -> None:
+    current = current_path(old)
+    assert current.removeprefix("labkit.") in MODULES
+    assert import_module(old) is import_module(current)
 
 
 def test_the_kit_has_no_import_cycle() -> None:
     """Imports inside functions count too."""
-    below = {module: {target for target, _ in kit_imports(module)} for module in MODULES if room_of(module)}
+    below = {
+        module: {target for target, _ in kit_imports(module)} for module in MODULES if package_of(module)
+    }
     try:
         TopologicalSorter(below).prepare()
     except CycleError as error:
-        pytest.fail(f"modules import each other in a circle: {' -> '.join(error.args[1])}")
+        pytest.fail(f"modules import each other in a cycle: {' -> '.join(error.args[1])}")
 
 
 @pytest.mark.parametrize("module", MODULES)
-def test_a_module_imports_only_packages_allowed_in_its_room(module: str) -> None:
+def test_a_module_imports_only_packages_allowed_in_its_package(module: str) -> None:
     top, lazy = _allowed(module)
     wrong = [
         f"line {found.line}: {name}{'' if found.lazy else ' (at the top)'}"
@@ -205,7 +238,8 @@ def test_a_module_imports_only_packages_allowed_in_its_room(module: str) -> None
 
 
 @pytest.mark.parametrize(
-    "module", [module for module in MODULES if room_of(module) in ("nodes", "runs", "consistency", "figures")]
+    "module",
+    [module for module in MODULES if package_of(module) in ("nodes", "runs", "consistency", "figures")],
 )
 def test_no_threads_below_the_cluster(module: str) -> None:
     used = [found for found in imports_of(module) if found.name.split(".")[0] in THREADS]
@@ -243,7 +277,7 @@ def test_code_in_the_sandbox_imports_nothing_that_is_hidden_from_it() -> None:
 
 
 def test_the_tests_mirror_the_packages() -> None:
-    for top, packages in (("labkit", ROOMS), ("grading", GRADER_PACKAGES)):
+    for top, packages in (("labkit", PACKAGES), ("grading", GRADER_PACKAGES)):
         folders = {path.parent.name for path in (ROOT / "tests" / top).glob("*/test_*.py")}
         assert folders == packages.keys()
     assert list((ROOT / "tests").glob("test_*.py")) == []
@@ -251,13 +285,13 @@ def test_the_tests_mirror_the_packages() -> None:
 
 def test_the_architecture_page_names_every_package() -> None:
     page = (ROOT / "docs" / "architecture.md").read_text(encoding="utf-8")
-    assert [name for name in (*ROOMS, *GRADER_PACKAGES) if f"`{name}`" not in page] == []
+    assert [name for name in (*PACKAGES, *GRADER_PACKAGES) if f"`{name}`" not in page] == []
 
 
-def test_no_module_is_named_after_nothing_in_particular() -> None:
+def test_no_module_is_named_too_generically() -> None:
     files = [*KIT.rglob("*.py"), *GRADER.values(), *(ROOT / "tests").rglob("*.py")]
     banned = [str(path.relative_to(ROOT)) for path in files if path.stem in BANNED_NAMES]
-    assert not banned, f"name these after what is in them: {banned}"
+    assert not banned, f"name these after their contents: {banned}"
 
 
 def test_importing_labkit_is_light() -> None:
@@ -273,7 +307,7 @@ def test_importing_labkit_is_light() -> None:
 
 @pytest.mark.slow
 def test_no_loop_follows_the_order_of_a_set() -> None:
-    """It differs from process to process, and so would the story that a check tells."""
+    """A set's order differs between processes, and so would a check's counterexample."""
     files = [*KIT.rglob("*.py"), *GRADER.values()]
     files += [*(ROOT / "labs").glob("*/*.py"), *(ROOT / "grading").rglob("hidden.py")]
     loops = [
