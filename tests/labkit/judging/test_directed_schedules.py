@@ -126,7 +126,7 @@ def test_a_crash_between_saves_waits_for_a_handler_with_more_saves(saves, stored
     assert run.is_up("n1")
 
 
-def test_invalid_rules_are_refused():
+def test_invalid_rules_are_rejected():
     with pytest.raises(ValueError, match="pass 1 or more"):
         Simulation(PROGRAM, SYSTEM).crash_between_saves("n1", 0)
     with pytest.raises(ValueError, match="FIFO"):
@@ -203,12 +203,12 @@ def test_a_missed_goal_is_reported_but_is_no_failure():
 
 
 @pytest.mark.parametrize(("safety", "status"), [(True, "failed"), (False, "passed")])
-def test_after_a_missed_goal_only_safety_is_judged(safety, status):
+def test_after_a_missed_goal_only_safety_is_checked(safety, status):
     check = check_of(out_of_reach, judge=lambda run: Violation("a rule", "it is violated", safety=safety))
     assert run_check(check, PROGRAM).status == status
 
 
-def test_a_violation_on_the_way_to_a_goal_fails_the_check():
+def test_a_violation_before_a_goal_is_reached_fails_the_check():
     def one_value(event):
         return [("count", event.data.value)] if event.kind == "send" else []
 

@@ -1,4 +1,4 @@
-"""Many questions to one node: what outlives its call is found, and told by the shortest story."""
+"""Model-based testing of one node finds stale state and reports the shortest failing sequence."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Total:
 
 
 class Adder(Node):
-    """Adds up within a day."""
+    """Keeps a running total, which a timer resets."""
 
     def on_start(self):
         self.total = 0
@@ -35,7 +35,7 @@ class Adder(Node):
 
 
 class Forgetful(Adder):
-    """Ends a day once in its life."""
+    """Resets the total only the first time that its timer fires."""
 
     def on_start(self):
         super().on_start()
@@ -59,7 +59,7 @@ class Unfinished(Punctual):
 
 
 class Days:
-    """An adder, and what it must tell."""
+    """A model of an adder, which tracks the expected total."""
 
     role = "Punctual"
 
@@ -90,27 +90,27 @@ def verdict_on(role: str, exercise: str = "1.2", seed: str = "a", **how: int) ->
 
 
 @pytest.mark.parametrize("seed", ["a", "b", "c", "d"])
-def test_a_flag_that_is_never_cleared_is_told_by_the_shortest_story(seed: str) -> None:
+def test_a_flag_that_is_never_cleared_gives_the_shortest_counterexample(seed: str) -> None:
     verdict = verdict_on("Forgetful", seed=seed, longest=60)
     assert verdict.status == "failed"
     assert verdict.what.startswith("got ")
     assert verdict.counterexample is not None
-    kinds = [told.step.kind for told in verdict.counterexample.steps]
+    kinds = [formatted.step.kind for formatted in verdict.counterexample.steps]
     assert kinds == ["timer", "deliver", "timer", "deliver"], "sleep, add, sleep: then the total is wrong"
 
 
-def test_who_answers_as_the_model_passes_whatever_is_drawn() -> None:
+def test_a_node_that_matches_the_model_passes_for_every_seed() -> None:
     assert all(verdict_on("Punctual", seed=str(seed), nodes=3).passed for seed in range(20))
 
 
-def test_one_seed_asks_the_same_questions_each_time() -> None:
+def test_the_same_seed_generates_the_same_operations() -> None:
     first, again, other = (
         str(verdict_on("Forgetful", seed=seed, longest=60).counterexample) for seed in "aab"
     )
     assert first == again != other
 
 
-def test_a_story_ends_where_a_later_exercise_is_missing_and_not_before_an_earlier_one() -> None:
+def test_an_unwritten_exercise_is_tolerated_only_if_it_comes_later_than_the_checked_one() -> None:
     assert verdict_on("Unfinished", "1.2").passed
     assert verdict_on("Unfinished", "1.3").status == "unwritten"
     assert verdict_on("Unfinished", "1.4").status == "waits"

@@ -1,4 +1,4 @@
-"""How runs are judged: what a judge may look at, and when."""
+"""How runs are evaluated: which state a judge can inspect, and when."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ class Counter(Node):
         self.boots = 1
 
 
-class Mortal(LocalHandle):
-    """A node that can be asked nothing once it was let go, like one in another process."""
+class ClosableHandle(LocalHandle):
+    """A handle that cannot be observed after it is closed, like that of a node in another process."""
 
     __slots__ = ("_is_closed",)
 
@@ -34,14 +34,14 @@ class Mortal(LocalHandle):
         self._is_closed = True
 
 
-class MortalProgram(LocalProgram):
+class ClosableProgram(LocalProgram):
     def handle(self, role, id, peers, system, seed):
-        return Mortal(self.role(role), id, peers, system, seed)
+        return ClosableHandle(self.role(role), id, peers, system, seed)
 
 
-def test_a_judge_looks_at_nodes_before_they_are_let_go():
+def test_a_judge_observes_nodes_before_they_are_closed():
     seen = []
-    program, system = MortalProgram({"Counter": Counter}), System.of(1, "Counter")
+    program, system = ClosableProgram({"Counter": Counter}), System.of(1, "Counter")
 
     def judge(run):
         seen.append(run.observe("n1"))
@@ -51,7 +51,7 @@ def test_a_judge_looks_at_nodes_before_they_are_let_go():
     assert seen == [{"boots": 1}, {"boots": 1}]
 
 
-def test_a_history_that_nobody_could_judge_is_no_pass(monkeypatch):
+def test_an_undecided_history_does_not_pass(monkeypatch):
     unknown = Judgement("unknown", "too many operations at once")
     monkeypatch.setattr(rules, "check_linearizable", lambda _history, _model: unknown)
 
@@ -63,8 +63,8 @@ def test_a_history_that_nobody_could_judge_is_no_pass(monkeypatch):
     assert (verdict.status, verdict.what) == ("unknown", "too many operations at once")
 
 
-def orders_of(bug, stages=(), unreached="", role=None):
-    """What a check comes to that goes through all orders of a two-phase commit, or of one `role`."""
+def model_check_verdict(bug, stages=(), unreached="", role=None):
+    """Return the verdict of model checking two-phase commit, or a single node of class `role`."""
     system = System.of(1, "Role") if role else TWO_PHASE.more["small"].system
     program = LocalProgram({"Role": role}) if role else TWO_PHASE.program(bug)
 
@@ -78,30 +78,30 @@ def orders_of(bug, stages=(), unreached="", role=None):
 NEVER = (Stage(lambda _views: False),)
 
 
-def test_all_orders_are_evidence_or_a_counterexample():
-    assert "a round: " in orders_of("").evidence
-    found = orders_of(next(iter(TWO_PHASE.bugs)))
+def test_model_checking_gives_evidence_or_a_counterexample():
+    assert "a round: " in model_check_verdict("").evidence
+    found = model_check_verdict(next(iter(TWO_PHASE.bugs)))
     assert found.status == "failed"
     assert found.counterexample.steps
 
 
-def test_a_story_that_does_not_get_so_far_fails_only_where_it_has_to():
-    assert orders_of("", NEVER, "nobody can get there").evidence == "nobody can get there"
-    assert "model checking skipped: " in orders_of("", NEVER).evidence
-    assert orders_of("", NEVER, None).what.startswith("the scenario cannot make progress: ")
+def test_an_unreachable_stage_fails_only_if_it_is_required():
+    assert model_check_verdict("", NEVER, "nobody can get there").evidence == "nobody can get there"
+    assert "model checking skipped: " in model_check_verdict("", NEVER).evidence
+    assert model_check_verdict("", NEVER, None).what.startswith("the scenario cannot make progress: ")
 
 
-def test_nodes_that_cannot_be_compared_are_left_to_other_checks():
+def test_model_checking_is_skipped_for_states_that_cannot_be_compared():
     class Odd(Node):
         def on_start(self):
             self.asked = (n for n in range(3))
 
-    verdict = orders_of("", role=Odd)
+    verdict = model_check_verdict("", role=Odd)
     assert verdict.passed
     assert verdict.evidence.startswith("model checking skipped: ")
 
 
-def test_a_check_plays_on_until_the_faults_that_it_needs_have_happened():
+def test_a_check_adds_runs_until_the_required_faults_have_occurred():
     def play(run):
         run.run(10)
         if run.seed.endswith("/5"):

@@ -1,4 +1,4 @@
-"""A stored counterexample of any kind gives back its complete run."""
+"""A stored counterexample of any kind reproduces its complete run."""
 
 from __future__ import annotations
 
@@ -124,7 +124,7 @@ def test_the_run_is_complete_before_and_after_a_fix(check, kind):
     failing, fixed = (reproduce(check, program, example) for program in (FORGETFUL, DURABLE))
     assert (failing.kind, failing.violation.what, failing.verdict.status) == (kind, example.what, "failed")
     assert (fixed.kind, fixed.violation, fixed.verdict.status) == (kind, None, "passed")
-    assert failing.verdict.counterexample.steps == example.steps  # also with the seed of a grader
+    assert failing.verdict.counterexample.steps == example.steps  # also with a grader's seed
     assert failing.trace.of_kind("crash")
     assert fixed.trace.of_kind("save")
     assert failing.trace[failing.focus].kind in ("start", "deliver", "timer", "invoke")
@@ -137,7 +137,7 @@ def test_the_run_is_complete_before_and_after_a_fix(check, kind):
         assert len(failing.history.operations) >= 2
 
 
-def test_a_schedule_needs_no_check():
+def test_a_schedule_can_be_reproduced_without_its_check():
     example = stored(untimed)
     assert (
         reproduce(None, FORGETFUL, example).trace.digest()
@@ -145,14 +145,14 @@ def test_a_schedule_needs_no_check():
     )
 
 
-def test_what_cannot_be_repeated_is_a_clear_error():
+def test_an_unreproducible_counterexample_is_a_clear_error():
     with pytest.raises(NotReproducible, match="hidden check"):
         reproduce(None, FORGETFUL, stored(stepwise))
     with pytest.raises(NotReproducible, match="damaged"):
         reproduce(None, FORGETFUL, replace(stored(untimed), setup={"kind": "schedule"}))
 
 
-def stormy(run):
+def run_with_faults(run):
     swarm(run, 600, kinds=sorted(KINDS))
     for client in run.system.client_ids:
         run.run_until(lambda: len(run.history.operations) % 7 == 0, run.now_ms + 100)
@@ -170,8 +170,8 @@ def test_recording_changes_nothing_and_the_script_repeats_the_run(seed):
     given = {"system": system(10, fifo=seed % 4 == 0), "seed": seed}
     link = Link((5, 5) if seed % 2 else (0, 9))  # equal delays give many events at the same instant
     omitted = [("crash", 0, 200_000), ("loss", 0, 300_000), ("operations of c2", 0, 50_000)] * (seed % 3 == 0)
-    recorded = stormy(ScriptedSimulation(DURABLE, **given, link=link, omitted=omitted))
-    plain = stormy(Simulation(DURABLE, **given, link=link))
+    recorded = run_with_faults(ScriptedSimulation(DURABLE, **given, link=link, omitted=omitted))
+    plain = run_with_faults(Simulation(DURABLE, **given, link=link))
     assert (recorded.trace.rows == plain.trace.rows) == (not omitted)
     script = json.loads(json.dumps(recorded.script()))
     again = ScriptedSimulation(DURABLE, **given, link=link_of(script), omitted=omitted)

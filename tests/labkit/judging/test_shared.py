@@ -1,4 +1,4 @@
-"""What all simulated nodes could share must look the same after a check as before it."""
+"""A check fails if a node modifies state that all simulated nodes share."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ class Server(Node):
 
 
 def verdict_on(line: str, ends: Exception | None = None) -> Verdict:
-    """What is found on a server that does `line` when it is asked; the check may end with an error."""
+    """Return the verdict for a server whose handler runs `line`. The check then raises `ends`, if given."""
     program = LocalProgram(Bundle(sections=(Section("a cell", COUNTER.format(line=line)),)).load().namespace)
 
     def ask(program):
@@ -72,18 +72,18 @@ def verdict_on(line: str, ends: Exception | None = None) -> Verdict:
         ("more.n = 1", "more.n"),
     ],
 )
-def test_what_nodes_share_is_named(line: str, name: str) -> None:
+def test_modified_shared_state_is_named(line: str, name: str) -> None:
     verdict = verdict_on(line)
     assert verdict.status == "failed"
     assert verdict.what.startswith(f"a node modified {name}, which all simulated nodes share")
 
 
 @pytest.mark.parametrize("line", ["self.mine.append(1)", "self.total += 1", "known('one')", "past = [1]"])
-def test_what_a_node_keeps_for_itself_is_its_own(line: str) -> None:
+def test_a_node_may_modify_its_own_state(line: str) -> None:
     assert verdict_on(line).passed
 
 
-def test_sharing_is_told_before_what_comes_of_it_but_not_of_an_unwritten_exercise() -> None:
+def test_shared_state_takes_precedence_over_a_violation_but_not_over_an_unwritten_exercise() -> None:
     failing = CheckViolation("no reply")
     assert "a node modified number" in verdict_on("global number; number += 1", failing).what
     assert verdict_on("pass", failing).what == "no reply"

@@ -1,4 +1,4 @@
-"""A check passes by returning; whatever else happens has a verdict of its own, and a sentence."""
+"""A check passes by returning. Every other outcome has its own verdict and message."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Total:
 
 
 class Adder(Node):
-    """Adds up; forgets in a crash, which it claims it never does."""
+    """Keeps a total, which a crash loses, and states as a fact that the total is never negative."""
 
     def on_start(self):
         self.total = 0
@@ -66,7 +66,7 @@ def verdict_of(function, **how):
     return run_check(checks("1.2", "the title", source="the paper")(function), PROGRAM, **how)
 
 
-def test_returning_is_passing():
+def test_a_check_that_returns_passes():
     assert verdict_of(lambda program: None).passed
 
 
@@ -81,7 +81,7 @@ def test_returning_is_passing():
         (TypeError("int and str"), "failed", "a value that this check cannot interpret"),
     ],
 )
-def test_each_way_to_end_has_a_verdict(raised, status, what):
+def test_each_exception_maps_to_a_verdict(raised, status, what):
     def function(program):
         raise raised
 
@@ -95,7 +95,7 @@ def missing_name(program):
     return undefined  # noqa: F821
 
 
-OWN_FAULTS = [
+BROKEN_CHECKS = [
     missing_name,
     lambda program: random.dice(),
     lambda program: node_harness(program, "Adder").delivers,
@@ -105,29 +105,29 @@ OWN_FAULTS = [
 ]
 
 
-@pytest.mark.parametrize("broken", OWN_FAULTS)
-def test_a_check_that_breaks_by_itself_is_no_verdict_on_the_answer(broken):
+@pytest.mark.parametrize("broken", BROKEN_CHECKS)
+def test_a_bug_in_the_check_does_not_reject_the_answer(broken):
     verdict = verdict_of(broken)
     assert (verdict.status, verdict.rejects) == ("unknown", False)
     assert "the check itself crashed in test_verdict.py, line " in verdict.what
     assert verdict.what.endswith("this is not a bug in your code")
 
 
-ODD_ANSWERS = {
+MALFORMED_ANSWERS = {
     "got None, expected an object with the attribute 'text'": lambda answer: answer.text,
     "TypeError: cannot unpack": lambda answer: [left for left, right in answer or [None]],
     "missing 1 required positional argument": lambda answer: Add(*(answer or ())),
 }
 
 
-@pytest.mark.parametrize("told", ODD_ANSWERS)
-def test_an_answer_of_an_odd_form_has_failed_but_proves_no_check(told):
-    verdict = verdict_of(lambda program: ODD_ANSWERS[told](None))
+@pytest.mark.parametrize("told", MALFORMED_ANSWERS)
+def test_a_malformed_answer_fails_but_does_not_count_as_a_rejection(told):
+    verdict = verdict_of(lambda program: MALFORMED_ANSWERS[told](None))
     assert (verdict.status, verdict.rejects) == ("failed", False)
     assert told in verdict.what
 
 
-def test_expect_fails_with_its_sentence_and_the_steps_so_far():
+def test_expect_fails_with_its_message_and_the_steps_so_far():
     def function(program):
         node = node_harness(program, "Adder", clients=("c1",))
         node.deliver("c1", Add(3))
@@ -140,35 +140,35 @@ def test_expect_fails_with_its_sentence_and_the_steps_so_far():
     assert told.sent == ("sends c1 Total(3)",)
 
 
-def story_of(function):
+def counterexample_of(function):
     return verdict_of(function).counterexample
 
 
-def test_what_comes_a_thousand_times_is_told_once():
+def test_repeated_steps_are_collapsed():
     def add_up(program):
         node = node_harness(program, "Adder", clients=("c1",))
         for _ in range(1_000):
             node.deliver("c1", Add(1))
         expect(False, "that was enough")
 
-    found = story_of(add_up)
+    found = counterexample_of(add_up)
     assert (len(found.steps), found.events) == (2, 1_000)
     first, last = found.text().splitlines()[1:]
     assert "total 0→1; sends c1 Total(1); 998 more steps like this one" in first
     assert "total 999→1000" in last
 
 
-def test_only_the_case_that_failed_is_told():
+def test_only_the_failing_case_is_shown():
     def cases(program):
         for add in (3, 4, 5):
             node = node_harness(program, "Adder", clients=("c1",))
             node.deliver("c1", Add(add))
             expect(node.sent_to("c1", Total).n < 5, "too much")
 
-    assert [told.changes for told in story_of(cases).steps] == [(("total", "0", "5"),)]
+    assert [told.changes for told in counterexample_of(cases).steps] == [(("total", "0", "5"),)]
 
 
-def test_two_nodes_that_talk_are_one_case_and_a_node_with_the_old_disk_has_crashed():
+def test_communicating_nodes_form_one_case_and_reused_storage_counts_as_a_restart():
     def together(program):
         for _ in range(2):
             one, other = (node_harness(program, "Adder", id, clients=("c1", "n2")) for id in ("n1", "n2"))
@@ -178,12 +178,12 @@ def test_two_nodes_that_talk_are_one_case_and_a_node_with_the_old_disk_has_crash
         node_harness(program, "Adder", "n1", clients=("c1",), storage=one.storage).deliver("c1", Add(9))
         expect(False, "no")
 
-    assert [str(told.step) for told in story_of(together).steps] == [
+    assert [str(told.step) for told in counterexample_of(together).steps] == [
         "c1 → n2  Add(1)", "n2 → n1  Add(2)", "n1 crashes and restarts", "c1 → n1  Add(9)"
     ]  # fmt: skip
 
 
-def test_by_hand_names_the_message_that_is_missing():
+def test_the_harness_names_the_missing_message():
     def function(program):
         node_harness(program, "Adder", clients=("c1",)).sent_to("c1", Total)
 
@@ -204,7 +204,7 @@ def test_an_operation_that_ends_twice_fails_the_check():
     assert "end each operation only once" in verdict.what
 
 
-def test_by_hand_names_the_timers_that_are_set():
+def test_the_harness_lists_the_pending_timers():
     assert (
         "n1 has not set the timer 'x'; pending timers: none"
         in verdict_of(lambda p: node_harness(p, "Adder").fire("x")).what
@@ -218,14 +218,14 @@ def test_an_exception_in_a_handler_is_a_failure_with_its_traceback():
     assert "its on_message has no case for Total" in verdict_of(function).what
 
 
-def test_a_walk_finds_a_broken_fact_and_shows_a_short_way():
+def test_a_random_walk_finds_a_violated_fact_and_a_short_counterexample():
     verdict = verdict_of(lambda program: walks(program, SYSTEM, count=20))
     assert verdict.status == "failed"
     assert verdict.what == "total of n1 at least is first 0 and then -1, according to n1"
     assert len(verdict.counterexample.steps) == 2, "the first call is not needed"
 
 
-def test_a_scenario_finds_it_too_and_both_say_the_same_each_time():
+def test_a_scenario_finds_the_same_counterexample_each_time():
     def function(program):
         scenarios(program, SYSTEM, lambda run: run.run(1000), runs=3)
 
@@ -233,7 +233,7 @@ def test_a_scenario_finds_it_too_and_both_say_the_same_each_time():
     assert first.counterexample.name == second.counterexample.name
 
 
-def test_faults_that_never_happened_are_not_exercised_and_not_a_pass():
+def test_a_check_whose_required_faults_never_occur_is_not_exercised():
     system = System.of(1, "Adder", client="Asker", workload={"c1": [("add", None, 2)]})
 
     def function(program):
@@ -254,7 +254,7 @@ def test_budgets_scale_the_number_of_schedules():
     assert verdict_of(function, budget="public").evidence.startswith("40 runs")
 
 
-def test_another_seed_plays_other_schedules():
+def test_a_different_seed_runs_different_schedules():
     def function(program):
         scenarios(program, SYSTEM, lambda run: expect(False, f"{run.run(20).trace.digest()}"), runs=1)
 
@@ -263,7 +263,7 @@ def test_another_seed_plays_other_schedules():
 
 
 class Late(Node):
-    """Breaks its rule by the clock alone, so that no schedule without times can show it."""
+    """Violates its invariant based on the clock alone, so no untimed schedule can expose it."""
 
     def on_start(self):
         self.set_timer("t", 10)
@@ -273,7 +273,7 @@ class Late(Node):
         self.set_timer("t", 10)
 
 
-def test_a_failure_that_needs_its_times_is_told_by_its_end_and_replays_as_a_whole():
+def test_a_timing_dependent_failure_is_shown_as_an_excerpt_and_replays_in_full():
     program = LocalProgram({"Late": Late})
     check = Check("1.1", "never late", lambda p: scenarios(p, System.of(1, "Late"), lambda run: run.run(500)))
     found = run_check(check, program).counterexample
@@ -281,7 +281,7 @@ def test_a_failure_that_needs_its_times_is_told_by_its_end_and_replays_as_a_whol
     assert run_check(check, program, replaying=found).status == "failed", "nothing has been mended"
 
 
-def test_dice_that_are_not_the_nodes_own_fall_alike_each_time():
+def test_the_global_random_generator_is_seeded_for_a_check_and_restored_afterwards():
     def function(_):
         expect(False, str(random.random()))
 
@@ -293,7 +293,7 @@ def test_dice_that_are_not_the_nodes_own_fall_alike_each_time():
     assert verdict_of(function).what == first
 
 
-def test_a_scenario_that_lets_no_time_pass_has_shown_nothing():
+def test_a_scenario_that_does_not_advance_time_is_not_exercised():
     verdict = verdict_of(lambda p: scenarios(p, SYSTEM, lambda run: None, runs=2))
     assert verdict.status == "not exercised"
     assert "run.run(until_ms)" in verdict.what

@@ -1,4 +1,4 @@
-"""A handler that waits in a loop is named within seconds, and the stop button shows no frame of the kit."""
+"""A handler that hangs is reported within seconds, and an interrupt shows none of the kit's frames."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def verdict_on(line: str) -> Verdict:
         "threading.Event().wait()",
     ],
 )
-def test_a_handler_that_waits_is_named_with_its_line(line: str, alarm_signal: signal.Signals) -> None:
+def test_a_handler_that_hangs_is_reported_with_its_line(line: str, alarm_signal: signal.Signals) -> None:
     verdict = verdict_on(line)
     assert verdict.status == "failed"
     assert verdict.what.startswith("n1's on_start does not return: no message arrives while a handler runs.")
@@ -90,12 +90,12 @@ def test_a_bare_except_does_not_keep_a_check_running() -> None:
     assert verdict.what.startswith("n1's on_start does not return")
 
 
-def test_a_plain_function_without_an_end_is_named_too() -> None:
+def test_a_plain_function_that_never_returns_is_reported_too() -> None:
     verdict = run_check(Check("1.1", "a title", lambda p: p.call("endless")), program_with("pass"))
     assert verdict.what.startswith("endless does not return: it loops forever or blocks")
 
 
-def test_many_short_calls_are_no_long_one() -> None:
+def test_many_short_calls_do_not_trigger_the_watchdog() -> None:
     def ask(program):
         for _ in range(3_000):
             node_harness(program, "Server")
@@ -110,13 +110,13 @@ def test_waiting_outside_the_program_is_not_interrupted() -> None:
     assert "labkit alarm" not in [thread.name for thread in threading.enumerate()]
 
 
-def test_a_run_in_a_notebook_is_watched() -> None:
+def test_the_watchdog_covers_a_simulation_in_a_notebook() -> None:
     with pytest.raises(watchdog.StillRunning, match="n1's on_start does not return") as stuck:
         simulate(program_with("while True: pass").role("Server"), 1)
     assert "labkit" not in "".join(stuck.value._render_traceback_())
 
 
-def test_the_stop_button_says_where_the_program_was(request: pytest.FixtureRequest) -> None:
+def test_an_interrupt_reports_where_the_program_was(request: pytest.FixtureRequest) -> None:
     inherited = signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job ignores SIGINT
     request.addfinalizer(lambda: signal.signal(signal.SIGINT, inherited))
     with pytest.raises(KeyboardInterrupt) as stopped:
@@ -126,18 +126,18 @@ def test_the_stop_button_says_where_the_program_was(request: pytest.FixtureReque
 
 
 def test_a_library_that_handles_sigterm_does_not_turn_the_watchdog_off() -> None:
-    def of_a_library(*_: object) -> None:
+    def library_handler(*_: object) -> None:
         raise AssertionError("the watchdog's alarm went to the library")
 
-    inherited = signal.signal(signal.SIGTERM, of_a_library)
+    inherited = signal.signal(signal.SIGTERM, library_handler)
     try:
         assert "does not return" in verdict_on("for _ in range(10**9): pass").what
-        assert signal.getsignal(signal.SIGTERM) is of_a_library
+        assert signal.getsignal(signal.SIGTERM) is library_handler
     finally:
         signal.signal(signal.SIGTERM, inherited)
 
 
-def test_an_alarm_of_somebody_else_is_left_alone(alarm_signal: signal.Signals) -> None:
+def test_an_existing_alarm_handler_is_preserved(alarm_signal: signal.Signals) -> None:
     signal.signal(alarm_signal, signal.SIG_IGN)
     try:
         assert verdict_on("pass").passed
