@@ -1,4 +1,4 @@
-"""The figures: what they show, in every form, and that learners' text stays text."""
+"""The figures' content in each output format, and the escaping of students' text."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ HOSTILE = "</script><img src=x onerror=alert(1)>&\"'\x00"
 
 
 def lost_reply(value: str = "a") -> Trace:
-    """c1 asks n1 twice, because the first answer is lost."""
+    """c1 sends its request to n1 twice, because the first response is lost."""
     ask, answer = Put("x", value), Done("x")
     return Trace(
         ("n1", "c1"),
@@ -61,7 +61,7 @@ def lost_reply(value: str = "a") -> Trace:
 
 
 def two_leaders() -> Counterexample:
-    """Three steps: a vote, a crash that forgets it, a second vote."""
+    """Three steps: a vote, a crash that loses it, and a second vote."""
     ask = Put("vote", "n2")
     return Counterexample(
         check="9.E",
@@ -82,14 +82,14 @@ def two_leaders() -> Counterexample:
     )
 
 
-def words_of(svg: str) -> list[str]:
+def svg_texts(svg: str) -> list[str]:
     return [
         element.text or "" for element in ElementTree.fromstring(svg).iter() if element.tag.endswith("text")
     ]
 
 
 class TestSpaceTime:
-    def test_the_lost_reply_is_told_in_text(self) -> None:
+    def test_the_text_form_shows_the_lost_reply(self) -> None:
         text = spacetime(lost_reply(), title="A reply is lost").text()
         assert text.splitlines()[0] == "A reply is lost"
         assert "4 messages, 1 lost" in text
@@ -104,7 +104,7 @@ class TestSpaceTime:
     def test_the_picture_has_an_arrow_for_each_message_and_a_cross_for_the_lost_one(self) -> None:
         scene = spacetime(lost_reply()).scene
         assert [arrow.fate for arrow in scene.arrows] == ["arrived", "lost", "arrived", "arrived"]
-        assert {"n1", "c1", "Put", "Done", "lost"} <= set(words_of(spacetime(lost_reply()).svg()))
+        assert {"n1", "c1", "Put", "Done", "lost"} <= set(svg_texts(spacetime(lost_reply()).svg()))
 
     def test_a_duplicate_is_a_second_arrow_from_the_same_moment(self) -> None:
         trace = lost_reply()
@@ -133,41 +133,41 @@ class TestSpaceTime:
     def test_a_counterexample_is_drawn_by_steps_with_their_differences(self) -> None:
         figure = spacetime(two_leaders())
         assert figure.title == "n1 voted twice"
-        assert {"1", "2", "3", "step", "voted_for = n2"} <= set(words_of(figure.svg()))
+        assert {"1", "2", "3", "step", "voted_for = n2"} <= set(svg_texts(figure.svg()))
         assert [(arrow.start, arrow.end) for arrow in figure.scene.arrows] == [(0, 1)]
 
-    def test_messages_side_by_side_are_named_as_far_as_there_is_room(self) -> None:
+    def test_overlapping_messages_are_labelled_only_where_there_is_space(self) -> None:
         rows = [(0, "send", "n1", "n2", Done("x"), number) for number in range(20)]
         rows += [(9_000, "deliver", "n2", "n1", Done("x"), number) for number in range(20)]
-        named = words_of(spacetime(Trace(("n1", "n2"), rows)).svg())
+        named = svg_texts(spacetime(Trace(("n1", "n2"), rows)).svg())
         assert 1 <= sum("Done" in text for text in named) - 1 <= 3  # and one in the legend
 
-    def test_long_names_that_differ_at_their_ends_can_be_told_apart(self) -> None:
+    def test_long_names_with_different_suffixes_stay_distinguishable(self) -> None:
         names = [f"parcel-accounts{number}" for number in (1, 2)]
         figure = spacetime(Trace(names, [(0, "send", *names, Done("x"), 1)]))
         heads = figure.text().splitlines()[2].split()
         assert len({head for head in heads if "acc" in head or "…" in head}) == 2
-        assert len({text for text in words_of(figure.svg()) if text.startswith("parce")}) == 2
+        assert len({text for text in svg_texts(figure.svg()) if text.startswith("parce")}) == 2
 
-    def test_a_long_run_is_drawn_in_part_and_says_so(self) -> None:
+    def test_a_long_run_is_drawn_only_in_part(self) -> None:
         trace = Trace(("n1", "n2"), [(0, "start", "n1", None, None, 1)])
         trace.rows += [(i * 1000, "send", "n1", "n2", Done("x"), i) for i in range(1, 2000)]
         figure = spacetime(trace)
         assert len(figure.scene.arrows) == 1999
         assert len(figure.svg()) < 500_000
 
-    def test_an_empty_trace_is_a_picture_too(self) -> None:
+    def test_an_empty_trace_can_be_drawn(self) -> None:
         figure = spacetime(Trace(("n1",)))
         ElementTree.fromstring(figure.svg())
         assert "0 messages" in figure.text()
 
-    def test_something_without_a_trace_is_refused_with_what_to_give(self) -> None:
+    def test_an_object_without_a_trace_is_rejected_with_a_hint(self) -> None:
         with pytest.raises(TypeError, match="Pass a run, a trace or a counterexample"):
             spacetime(3)
 
 
 def stale_read() -> History:
-    """c1 reads 1 after c3 has read 2, which c2 wrote and never got an answer for."""
+    """c1 reads 1 after c3 has read 2. c2 wrote the 2 and never received a response."""
     history = History()
     first = history.invoke("c1", "write", "x", 1, time_us=0)
     history.ok(first.id, time_us=10_000)
@@ -181,27 +181,27 @@ def stale_read() -> History:
 
 
 class TestHistory:
-    def test_each_operation_is_a_bar_and_the_unknown_one_says_so(self) -> None:
-        words = words_of(history_figure(stale_read()).svg())
+    def test_each_operation_is_a_bar_and_an_unknown_outcome_is_marked(self) -> None:
+        words = svg_texts(history_figure(stale_read()).svg())
         assert {"write x 1", "write x 2 ?", "read x → 2", "read x → 1", "n1 | n2"} <= set(words)
 
-    def test_the_operations_that_no_order_explains_are_marked(self) -> None:
+    def test_operations_that_cannot_be_linearized_are_marked(self) -> None:
         history = stale_read()
         figure = history_figure(history, check_linearizable(history, Register()))
-        assert "cannot be ordered" in words_of(figure.svg())
+        assert "cannot be ordered" in svg_texts(figure.svg())
         assert [line[2] for line in figure.text().splitlines()[3:]] == ["!", "!", "!", "✗"]
         assert [row[8] for row in figure.data()["operations"]] == ["core", "core", "core", "stuck"]
 
-    def test_an_order_that_explains_all_is_drawn_as_numbered_points(self) -> None:
+    def test_a_linearization_is_drawn_as_numbered_points(self) -> None:
         history = stale_read()
         order = [history.operations[index] for index in (0, 3, 1, 2)]
         figure = history_figure(history, Order(order))
         points = [row[9] for row in figure.data()["operations"]]
         assert [number for number, _ in points] == [1, 3, 4, 2]
-        assert {"1", "2", "3", "4"} <= set(words_of(figure.svg()))
+        assert {"1", "2", "3", "4"} <= set(svg_texts(figure.svg()))
 
     @pytest.mark.parametrize("count", [6, 90])
-    def test_a_checked_history_shows_a_moment_for_each_operation_within_its_bar(self, count: int) -> None:
+    def test_each_linearization_point_lies_within_its_operation(self, count: int) -> None:
         history = History()
         for number in range(count):
             write = history.invoke("c1", "write", "x", number, time_us=number * 10_000)
@@ -213,7 +213,7 @@ class TestHistory:
         assert sorted(row[9][0] for row in rows) == list(range(1, 2 * count + 1))
         assert all(row[1] <= row[9][1] <= row[2] for row in rows)
 
-    def test_a_run_is_shaded_where_it_was_hurt(self) -> None:
+    def test_fault_periods_are_shaded(self) -> None:
         run = Run(lost_reply(), stale_read())
         run.trace.rows += [(60_000, "crash", "n1", None, None, 0)]
         assert [band[2] for band in history_figure(run).data()["bands"]] == [
@@ -229,14 +229,14 @@ class TestHistory:
         assert len(figure.svg()) < 100_000
         assert "... 1880 more" in figure.text()
 
-    def test_something_without_a_history_is_refused(self) -> None:
+    def test_an_object_without_a_history_is_rejected(self) -> None:
         with pytest.raises(TypeError, match="Pass a run, a cluster or a History"):
             history_figure(lost_reply())
 
 
 @dataclass
 class Order:
-    """What a checker says of a legal history."""
+    """A checker's result for a linearizable history."""
 
     witness: list[Operation]
     violation: None = None
@@ -254,7 +254,7 @@ FIGURES = [spacetime(lost_reply()), spacetime(two_leaders()), history_figure(sta
 
 class TestBundle:
     @pytest.mark.parametrize("figure", FIGURES)
-    def test_every_figure_is_a_view_a_picture_and_text(self, figure: object) -> None:
+    def test_every_figure_has_html_svg_and_text_forms(self, figure: object) -> None:
         bundle = figure._repr_mimebundle_()  # type: ignore[attr-defined]
         assert set(bundle) == {"text/html", "image/svg+xml", "text/plain"}
         ElementTree.fromstring(bundle["image/svg+xml"])
@@ -264,7 +264,7 @@ class TestBundle:
         assert spacetime(lost_reply())._repr_mimebundle_() == spacetime(lost_reply())._repr_mimebundle_()
         assert spacetime(lost_reply()).html() != spacetime(lost_reply("b")).html()
 
-    def test_text_from_a_learner_cannot_leave_its_place(self) -> None:
+    def test_student_text_is_escaped(self) -> None:
         figure = spacetime(lost_reply(HOSTILE), title=HOSTILE)
         ElementTree.fromstring(figure.svg())
         html = figure.html()

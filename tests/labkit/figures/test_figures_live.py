@@ -1,4 +1,4 @@
-"""Questions and linked figures: a widget where one can click, words and a picture everywhere."""
+"""Predictions and linked figures are widgets where possible, with text and image fallbacks."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from tests.browser.elections import cluster
 
 
 @dataclass
-class Asked:
-    """What a lab asks before a run."""
+class PredictionQuestion:
+    """A prediction question that a lab asks before a run."""
 
     question: str = "How many <leaders>?"
     options: tuple[str, ...] = ("one", "two")
@@ -29,28 +29,28 @@ class TestPrediction:
     def test_without_anywidget_it_is_text(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setitem(sys.modules, "anywidget", None)
         monkeypatch.delitem(sys.modules, "labkit.figures.live", raising=False)
-        assert set(predict_view(Asked())) == {"text/plain"}
+        assert set(predict_view(PredictionQuestion())) == {"text/plain"}
 
     def test_with_anywidget_it_is_a_widget_and_text(self) -> None:
-        bundle = predict_view(Asked())
+        bundle = predict_view(PredictionQuestion())
         assert "application/vnd.jupyter.widget-view+json" in bundle
         assert "leaders" in bundle["text/plain"]
 
 
 class TestInJupyterLab:
-    """Its outputs refer to no widget: saved, that would be an error where the picture is."""
+    """In JupyterLab, outputs do not reference a widget, because a saved notebook would show an error."""
 
     @pytest.fixture(autouse=True)
     def page(self, monkeypatch: pytest.MonkeyPatch) -> None:
         shell = SimpleNamespace(get_parent=lambda: {"metadata": {"deletedCells": [], "cellId": "a"}})
         monkeypatch.setattr("IPython.get_ipython", lambda: shell)
 
-    def test_a_question_is_a_place_with_its_words(self) -> None:
-        bundle = predict_view(Asked())
+    def test_a_question_is_an_html_placeholder_with_its_text(self) -> None:
+        bundle = predict_view(PredictionQuestion())
         assert set(bundle) == {"text/html", "text/plain"}
         assert "How many &lt;leaders&gt;?" in bundle["text/html"]
 
-    def test_a_linked_figure_is_a_place_with_the_view_that_needs_no_kernel(self) -> None:
+    def test_a_linked_figure_is_a_placeholder_with_a_view_that_needs_no_kernel(self) -> None:
         linked = spacetime(cluster().run(200)).widget()
         bundle, _ = linked._repr_mimebundle_()
         assert set(bundle) == {"text/html", "image/svg+xml", "text/plain"}

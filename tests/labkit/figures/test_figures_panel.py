@@ -1,4 +1,4 @@
-"""The cluster panel, charts and predictions: what they say, do, and leave to the notebook."""
+"""The content and behaviour of the cluster panel and the charts."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.browser.elections import cluster
 from tests.cluster_runs import heard, make, wait
 
 
-def led_cluster() -> Panel:
+def panel_with_leader() -> Panel:
     """A panel of five nodes that have elected a leader."""
     live = Panel(cluster(), speed=1)
     while "leader" not in [node["role"] for node in live.step()["nodes"]]:
@@ -30,13 +30,13 @@ def led_cluster() -> Panel:
 
 
 class TestPanel:
-    def test_a_step_lets_a_simulation_go_on_in_slow_motion(self) -> None:
+    def test_a_step_advances_the_simulation_in_slow_motion(self) -> None:
         live = Panel(cluster(), speed=0.1, tick_s=0.2)
         assert live.step()["now"] == pytest.approx(20)
         live.apply({"do": "play", "given": [False]})
         assert live.step()["now"] == pytest.approx(20)
 
-    def test_a_link_goes_through_four_states(self) -> None:
+    def test_a_link_cycles_through_four_states(self) -> None:
         live = Panel(cluster())
         seen = []
         for _ in range(4):
@@ -45,7 +45,7 @@ class TestPanel:
         there, back = ("n1", "n2"), ("n2", "n1")
         assert seen == [{there, back}, {there}, {back}, set()]
 
-    def test_other_cuts_stay_when_one_link_is_mended(self) -> None:
+    def test_other_cuts_remain_when_one_link_is_restored(self) -> None:
         live = Panel(cluster())
         live.cluster.partition(("n1",), ("n2", "n3"))
         for _ in range(4):
@@ -53,19 +53,19 @@ class TestPanel:
         assert len(live.cuts) == 4
 
     @pytest.mark.parametrize(("preset", "cut"), [("split", 12), ("bridge", 8), ("ring", 10)])
-    def test_a_preset_cuts_what_its_name_says(self, preset: str, cut: int) -> None:
+    def test_a_preset_cuts_the_expected_number_of_links(self, preset: str, cut: int) -> None:
         live = Panel(cluster())
         live.apply({"do": "preset", "given": [preset]})
         assert len(live.cuts) == cut
 
-    def test_the_leader_is_isolated(self) -> None:
-        live = led_cluster()
+    def test_the_isolate_preset_disconnects_the_leader(self) -> None:
+        live = panel_with_leader()
         leader = live._leader()
         live.apply({"do": "preset", "given": ["isolate"]})
         assert all(leader in ends for ends in live.cuts)
         assert len(live.cuts) == 8
 
-    def test_a_node_is_down_paused_and_up_again(self) -> None:
+    def test_a_node_can_be_crashed_restarted_paused_and_resumed(self) -> None:
         live = Panel(cluster())
         live.step()
         seen = []
@@ -74,7 +74,7 @@ class TestPanel:
             seen.append(live.look()["nodes"][1]["status"])
         assert seen == ["down", "up", "paused", "up"]
 
-    def test_every_click_is_a_line_of_code_that_does_the_same(self) -> None:
+    def test_every_click_is_recorded_as_equivalent_code(self) -> None:
         live, run = Panel(cluster()), cluster()
         for do, *given in (("link", "n1", "n3"), ("preset", "split"), ("tune", "loss", 0.25)):
             live.apply({"do": do, "given": given})
@@ -83,11 +83,11 @@ class TestPanel:
         assert run.network.cuts == live.cuts
         assert run.trace.rows == live.cluster.trace.rows
 
-    def test_the_reader_is_a_client_too_and_sees_the_answer(self) -> None:
+    def test_the_user_can_invoke_operations_and_see_the_responses(self) -> None:
         live = Panel(cluster(calls=1), speed=1)
         while not all("-> 'done'" in text for text in live.step()["answers"] or ["none yet"]):
             pass
-        for value in ("tea", "milk"):  # the second while the first is under way
+        for value in ("tea", "milk"):  # the second while the first is in flight
             live.apply({"do": "invoke", "given": ["c1", "put", "x", value]})
         while live.step()["answers"][-1] != "c1: put('x', 'milk') -> 'done'":
             pass
@@ -99,8 +99,8 @@ class TestPanel:
         live.apply({})
         assert live.actions == []
 
-    def test_messages_fly_once_and_the_log_is_marked_up_to_the_commit(self) -> None:
-        live = led_cluster()
+    def test_messages_are_animated_once_and_the_log_is_marked_up_to_the_commit_index(self) -> None:
+        live = panel_with_leader()
         for _ in range(3):
             state = live.step()
         assert {"Append", "Appended"} <= {type for _, _, type, _ in state["flights"]}
@@ -108,31 +108,31 @@ class TestPanel:
         leader = state["nodes"][live.nodes.index(live._leader())]
         assert 0 < leader["committed"] <= len(leader["log"])
 
-    def test_the_first_rule_that_broke_is_not_looked_for_again(self) -> None:
+    def test_the_first_violation_is_cached(self) -> None:
         live = Panel(cluster())
         live.cluster.violation = Violation("there is one leader", "n1 and n2 lead", 0)
         live.look()
         live.cluster.violation = None
         assert live.look()["violation"] == "n1 and n2 lead"
 
-    def test_where_nobody_can_click_it_is_a_picture_and_a_table(self) -> None:
+    def test_the_static_fallback_is_an_image_and_a_table(self) -> None:
         bundle = panel(cluster())._repr_mimebundle_()
         ElementTree.fromstring(bundle["image/svg+xml"])
         assert "all links are up" in bundle["text/plain"]
 
-    def test_the_last_frame_stays_when_it_stops(self) -> None:
-        live = led_cluster()
+    def test_the_last_frame_remains_after_a_stop(self) -> None:
+        live = panel_with_leader()
         live.apply({"do": "preset", "given": ["split"]})
         assert "n1 ✗ n3" in live.stop().text()
 
 
-def test_a_panel_rests_until_somebody_sees_it_again() -> None:
+def test_a_panel_idles_until_it_has_a_viewer_again() -> None:
     pytest.importorskip("anywidget")
 
     async def watch() -> None:
         live = Panel(cluster(), tick_s=0.001).start()
         assert live._task is not None
-        await live._task  # nobody is there
+        await live._task  # there is no viewer
         rested_ms = live.cluster.now_ms
         live.apply({"do": "alive"})
         while live.cluster.now_ms == rested_ms:
@@ -145,8 +145,8 @@ def test_a_panel_rests_until_somebody_sees_it_again() -> None:
 
 
 @pytest.mark.slow
-def test_a_panel_of_real_processes_reads_only_what_is_new() -> None:
-    """However long the cluster has been busy; and it misses no death in the crowd."""
+def test_a_panel_of_real_processes_reads_only_new_events() -> None:
+    """The read is bounded however long the cluster has run, and still includes every crash."""
     with make(cluster_programs.Beat, 3) as busy:
         live = Panel(busy)
         wait(busy, heard(busy, "n2", 30))
@@ -163,7 +163,7 @@ def test_a_panel_of_real_processes_reads_only_what_is_new() -> None:
     assert live.actions == []
 
 
-def test_a_client_on_a_real_process_makes_the_calls_it_is_asked_for() -> None:
+def test_a_client_in_a_real_process_executes_invoked_operations() -> None:
     system = System.of(3, "Counter", client="Asker", workload={"c1": []})
     with Cluster(cluster_programs.Counter, system, launcher="subprocess") as busy:
         for number in (1, 2):
@@ -173,14 +173,14 @@ def test_a_client_on_a_real_process_makes_the_calls_it_is_asked_for() -> None:
 
 @pytest.fixture(scope="module")
 def run() -> Any:
-    """Two seconds of a cluster, cut in two for a while."""
-    hurt = cluster()
-    hurt.at(600, hurt.partition, ("n1", "n2", "c1"), ("n3", "n4", "n5", "c2"))
-    return hurt.at(1400, hurt.heal).run(2000)
+    """A two-second run of a cluster with a temporary partition."""
+    faulty = cluster()
+    faulty.at(600, faulty.partition, ("n1", "n2", "c1"), ("n3", "n4", "n5", "c2"))
+    return faulty.at(1400, faulty.heal).run(2000)
 
 
 class TestCharts:
-    def test_the_minority_is_not_answered_in_time_while_the_network_is_cut(self, run: Any) -> None:
+    def test_the_minority_is_unavailable_during_a_partition(self, run: Any) -> None:
         sides = {"c1": "minority", "c2": "majority"}
         spec = charts.availability(run, within_ms=200, sides=sides).to_dict()
         rows = spec["layer"][-1]["data"]["values"]
@@ -189,48 +189,48 @@ class TestCharts:
         assert {row["side"] for row in rows if row["answered"] == 0 and row["time_ms"] > 0} == {"minority"}
         assert spec["layer"][0]["data"]["values"][0]["to"] == 1400
 
-    def test_faults_are_named_once_and_none_over_another(self) -> None:
+    def test_fault_labels_are_merged_and_do_not_overlap(self) -> None:
         """n3 and n4 are down for the same time, and n2 a little earlier."""
-        hurt = cluster()
+        faulty = cluster()
         for node, down_ms, up_ms in (("n2", 400, 700), ("n3", 420, 800), ("n4", 420, 800)):
-            hurt.at(down_ms, hurt.crash, node).at(up_ms, hurt.restart, node)
-        names = charts.latency(hurt.run(1500)).to_dict()["layer"][1]["data"]["values"]
+            faulty.at(down_ms, faulty.crash, node).at(up_ms, faulty.restart, node)
+        names = charts.latency(faulty.run(1500)).to_dict()["layer"][1]["data"]["values"]
         assert [name["fault"] for name in names] == ["n2 is down", "n3 is down, n4 is down"]
         assert len({name["up"] for name in names}) == 2
 
-    def test_a_grid_of_zeros_says_so(self) -> None:
+    def test_a_grid_of_zeros_shows_an_explanation(self) -> None:
         cells = [{**cell, "stale": 0} for cell in CELLS]
-        told = charts.quorum_grid(cells, "stale", title="Stale reads")._repr_mimebundle_()[0]
-        assert told["text/plain"] == "Stale reads\nNothing to draw yet: stale is 0 everywhere."
+        bundle_data = charts.quorum_grid(cells, "stale", title="Stale reads")._repr_mimebundle_()[0]
+        assert bundle_data["text/plain"] == "Stale reads\nNothing to draw yet: stale is 0 everywhere."
 
-    def test_a_chart_of_no_rows_is_not_given_to_the_browser(self) -> None:
-        """JupyterLab 4.6 would draw its legend for ever, and take all memory."""
+    def test_an_empty_chart_is_not_rendered_by_the_browser(self) -> None:
+        """JupyterLab 4.6 would draw its legend forever and run out of memory."""
         alt = charts.enable()
         nothing = alt.Chart(alt.Data(values=[])).mark_line().encode(x="x:Q", color="who:N")
         assert set(nothing._repr_mimebundle_()[0]) == {"image/svg+xml", "text/plain"}
 
-    def test_a_legend_without_title_and_lines_is_text(self) -> None:
-        """Its picture would be endlessly high, and the notebook with it."""
+    def test_an_empty_chart_with_an_untitled_legend_falls_back_to_text(self) -> None:
+        """Its image, and therefore the notebook, would be infinitely tall."""
         alt = charts.enable()
         who = alt.Color("who:N", title=None)
         nothing = alt.Chart(alt.Data(values=[])).mark_line().encode(x="x:Q", color=who)
         assert set(nothing._repr_mimebundle_()[0]) == {"text/plain"}
 
-    def test_a_chart_is_shown_as_vega_lite_5_a_picture_and_a_table(self, run: Any) -> None:
+    def test_a_chart_has_vega_lite_5_svg_and_table_forms(self, run: Any) -> None:
         bundle, _ = charts.message_counts(run)._repr_mimebundle_()
         assert set(bundle) == {V5, "image/svg+xml", "text/plain"}
         assert bundle[V5]["$schema"].endswith("v5.json")
         ElementTree.fromstring(bundle["image/svg+xml"])
         assert bundle["text/plain"].splitlines()[1].split() == ["type", "measure", "each"]
 
-    def test_the_words_of_a_chart_stay_dark_on_white_in_a_dark_notebook(self, run: Any) -> None:
-        """JupyterLab's dark theme colours white whatever words a chart leaves without a colour."""
+    def test_chart_text_stays_dark_on_white_in_a_dark_theme(self, run: Any) -> None:
+        """JupyterLab's dark theme makes any chart text white unless it has an explicit colour."""
         look = charts.latency(run).to_dict()["config"]
         words = [look["title"]["color"]]
         words += [look[part][name] for part in ("axis", "legend") for name in ("labelColor", "titleColor")]
         assert set(words) == {INK}
 
-    def test_without_vl_convert_a_chart_lacks_only_its_picture(
+    def test_without_vl_convert_a_chart_lacks_only_its_svg(
         self, run: Any, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setitem(sys.modules, "vl_convert", None)
@@ -251,19 +251,19 @@ class TestCharts:
         bundle, _ = chart()._repr_mimebundle_()
         ElementTree.fromstring(bundle["image/svg+xml"])
 
-    def test_a_sweep_over_whole_numbers_has_no_ticks_between_them(self) -> None:
+    def test_a_sweep_over_integers_has_no_fractional_ticks(self) -> None:
         rows = [{"replicas": number, "wait": number * 2} for number in (1, 2, 3)]
-        assert not {"1.0", "1.5"} & said(charts.sweep(rows, "replicas", "wait", title="?"))
+        assert not {"1.0", "1.5"} & chart_texts(charts.sweep(rows, "replicas", "wait", title="?"))
 
-    def test_a_log_is_numbered_and_named_as_its_lab_does(self) -> None:
+    def test_a_log_table_uses_the_given_numbering_and_names(self) -> None:
         view = {"log": [Entry(2, "parcel lima 1"), Entry(2, "parcel lima 2")], "commit_index": 1}
         chart = charts.log_table({"b1": view}, first=0, names=("offset", "epoch"))
-        assert {"0", "1", "offset", "epoch", "2"} <= said(chart)
+        assert {"0", "1", "offset", "epoch", "2"} <= chart_texts(chart)
         rows = chart.to_dict()["data"]["values"]
         assert [row["committed"] for row in rows] == [True, False]
         assert len({row["entry"] for row in rows}) == 2
 
-    def test_a_frame_is_as_good_as_records(self) -> None:
+    def test_a_data_frame_gives_the_same_chart_as_records(self) -> None:
         import pandas
 
         frame = pandas.DataFrame(CELLS)
@@ -276,8 +276,8 @@ class Entry(NamedTuple):
     command: str
 
 
-def said(chart: Any) -> set[str | None]:
-    """The words in a chart's picture."""
+def chart_texts(chart: Any) -> set[str | None]:
+    """Return the strings in a chart's SVG."""
     picture = chart._repr_mimebundle_()[0]["image/svg+xml"]
     return {element.text for element in ElementTree.fromstring(picture).iter()}
 

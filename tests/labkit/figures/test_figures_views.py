@@ -1,4 +1,4 @@
-"""The logic of the interactive views, run by Node: causality, search, states, the axis."""
+"""The interactive views' logic, run in Node.js: causality, search, states and the time axis."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ VIEWS = {
 
 
 def in_node(figure: Figure, expression: str) -> Any:
-    """What `expression` is, of a Scene `scene` made of the figure's data."""
+    """Evaluate `expression` in Node.js, with `scene` bound to a Scene of the figure's data."""
     program = f"{module(('core', 'scene'))}\nconst scene = new Scene({json.dumps(figure.data())});\n"
     program += f"console.log(JSON.stringify({expression}));"
     done = subprocess.run(["node", "-"], input=program, check=True, capture_output=True, text=True)
@@ -39,7 +39,7 @@ def in_node(figure: Figure, expression: str) -> Any:
 
 
 def happened_before(figure: Any) -> set[tuple[int, int]]:
-    """All pairs of moments in Lamport's order, by brute force."""
+    """Compute Lamport's happened-before relation by brute force, as pairs of moments."""
     scene = figure.scene
     after: dict[int, set[int]] = {index: set() for index in range(len(scene.moments))}
     latest: dict[int, int] = {}
@@ -53,7 +53,7 @@ def happened_before(figure: Any) -> set[tuple[int, int]]:
 
 
 @needs_node
-def test_past_and_future_of_every_event_are_lamports() -> None:
+def test_the_past_and_future_of_every_event_match_happened_before() -> None:
     run = cluster(nodes=3, loss=0.1, duplication=0.1)
     figure = spacetime(run.at(250, run.crash, "n2").at(300, run.restart, "n2").run(400))
     before = happened_before(figure)
@@ -68,12 +68,12 @@ def test_past_and_future_of_every_event_are_lamports() -> None:
 def test_a_search_finds_a_field_by_its_value() -> None:
     figure = spacetime(cluster(nodes=3).run(400))
     found = in_node(figure, "scene.search('Term = 1').length")
-    said = [m for m in figure.scene.moments if "term=1" in m.text]
-    assert found >= len(said) > 0
+    matching = [m for m in figure.scene.moments if "term=1" in m.text]
+    assert found >= len(matching) > 0
 
 
 @needs_node
-def test_the_state_after_an_event_is_what_was_saved_until_then() -> None:
+def test_the_state_after_an_event_reflects_all_earlier_saves() -> None:
     run = cluster(nodes=3).run(400)
     figure = spacetime(run)
     states = in_node(figure, "scene.stateAt(scene.moments.length - 1).map(s => [...s])")
@@ -84,7 +84,7 @@ def test_the_state_after_an_event_is_what_was_saved_until_then() -> None:
 
 
 @needs_node
-def test_the_axis_that_shortens_quiet_stretches_can_be_read_backwards() -> None:
+def test_the_compressed_time_axis_is_invertible() -> None:
     figure = spacetime(cluster(nodes=3).run(160))
     expression = """(() => { const axis = new Axis(scene);
       return scene.moments.map(m => Math.abs(axis.time(axis.share(m.at)) - m.at)); })()"""
@@ -92,7 +92,7 @@ def test_the_axis_that_shortens_quiet_stretches_can_be_read_backwards() -> None:
 
 
 @pytest.mark.parametrize("scripts", VIEWS.values(), ids=VIEWS)
-def test_a_view_can_stand_in_a_page_and_asks_for_nothing(scripts: tuple[str, ...]) -> None:
+def test_a_view_can_be_embedded_and_loads_no_external_resources(scripts: tuple[str, ...]) -> None:
     source = module(scripts)
     assert "</script" not in source
     assert "innerHTML" not in source
@@ -100,8 +100,8 @@ def test_a_view_can_stand_in_a_page_and_asks_for_nothing(scripts: tuple[str, ...
                 source.replace("http://www.w3.org/2000/svg", "")]  # fmt: skip
 
 
-def test_colours_are_told_apart_by_colour_blind_eyes() -> None:
-    """Machado et al. 2009, severity 1.0; a difference of 10 in CIELAB is seen at a glance."""
+def test_colours_are_distinguishable_with_colour_blindness() -> None:
+    """Machado et al. 2009, severity 1.0. A difference of 10 in CIELAB is visible at a glance."""
     colours = [*NODE_COLOURS, CLIENT_COLOUR, VIOLATION]
     for name, matrix in BLINDNESS.items():
         seen = [_cielab(_times(matrix, _linear(colour))) for colour in colours]
@@ -110,15 +110,15 @@ def test_colours_are_told_apart_by_colour_blind_eyes() -> None:
             assert far > 10, f"{colours[one]} and {colours[other]} look alike to {name} eyes"
 
 
-def test_more_nodes_than_colours_have_one_colour() -> None:
-    """Two that look alike would seem to be the same."""
+def test_all_nodes_share_one_colour_if_there_are_more_nodes_than_colours() -> None:
+    """Two nodes with similar colours would be mistaken for each other."""
     nodes = [f"n{number}" for number in range(1, len(NODE_COLOURS) + 2)]
     assert len(set(node_colours(nodes[:-1]))) == len(NODE_COLOURS)
     assert len(set(node_colours([*nodes, "c1"]))) == 2
 
 
-def test_in_grey_what_colours_say_is_said_by_dashes() -> None:
-    """Two of the colours are one grey, so each kind of thing in a colour has dashes of its own."""
+def test_dash_patterns_distinguish_series_in_greyscale() -> None:
+    """Two of the colours map to the same grey, so each coloured series also has its own dash pattern."""
     greys = [_cielab(_linear(colour))[0] for colour in NODE_COLOURS]
     assert min(abs(one - other) for one, other in combinations(greys, 2)) < 5
     assert len(set(STRIPES)) == len(STRIPES) >= len(NODE_COLOURS)
@@ -159,8 +159,8 @@ def _cielab(colour: list[float]) -> tuple[float, float, float]:
     return 116 * fy - 16, 500 * (fx - fy), 200 * (fy - fz)
 
 
-def test_no_message_is_written_over_what_changed_at_a_step() -> None:
-    """The words along an arrow stand clear of the lines beside a step."""
+def test_message_labels_do_not_overlap_state_changes() -> None:
+    """The label along an arrow keeps its distance from the text beside a step."""
     ask = Put(4, "one espresso")
     changes = tuple((name, "None", "espresso; espresso") for name in ("answered", "tabs", "log"))
     asked = FormattedStep(Step("timer", "n2", None, "retry"), (), sendings([("n1", ask)]))

@@ -1,4 +1,4 @@
-"""What figures say where there is nothing to draw, and how they count."""
+"""The figures' messages when there is nothing to draw, and their summaries."""
 
 from __future__ import annotations
 
@@ -28,16 +28,16 @@ class Unfinished:
 
 
 @pytest.mark.parametrize("draw", [spacetime, history_figure, charts.message_counts, charts.latency])
-def test_a_run_that_lacks_an_exercise_is_a_sentence(draw: Callable[[Unfinished], object]) -> None:
+def test_a_run_with_an_unwritten_exercise_shows_a_message(draw: Callable[[Unfinished], object]) -> None:
     lacking = Violation(UNWRITTEN, "Exercise 4.2: not written yet")
     figure = draw(Unfinished(lost_reply(), stale_read(), lacking))
     bundle = figure._repr_mimebundle_()  # type: ignore[attr-defined]
-    told = bundle[0] if isinstance(bundle, tuple) else bundle
-    assert told["text/plain"].endswith("Nothing to draw yet: exercise 4.2 is not written.")
-    assert "text/html" not in told
+    data = bundle[0] if isinstance(bundle, tuple) else bundle
+    assert data["text/plain"].endswith("Nothing to draw yet: exercise 4.2 is not written.")
+    assert "text/html" not in data
 
 
-def test_one_of_a_kind_is_no_plural() -> None:
+def test_a_count_of_one_is_singular() -> None:
     assert spacetime(lost_reply()).scene.summary() == "2 nodes, 4 messages, 1 lost, 0.0 to 57.0 ms"
     history = History()
     history.ok(history.invoke("c1", "write", "x", 1).id)
@@ -47,7 +47,7 @@ def test_one_of_a_kind_is_no_plural() -> None:
     assert summary == "(1 operation by 1 process, 0 with unknown outcome.)"
 
 
-def test_a_figure_is_saved_as_a_picture_or_as_a_page(tmp_path: Path) -> None:
+def test_a_figure_can_be_saved_as_svg_or_html(tmp_path: Path) -> None:
     figure = spacetime(cluster().run(50))
     assert figure.save(tmp_path / "run.svg").read_text() == figure.svg()
     page = figure.save(str(tmp_path / "run.html")).read_text()
@@ -55,14 +55,14 @@ def test_a_figure_is_saved_as_a_picture_or_as_a_page(tmp_path: Path) -> None:
     assert figure.html() in page
 
 
-def test_a_node_that_was_paused_is_drawn_so_for_that_time() -> None:
+def test_a_pause_is_drawn_as_a_span() -> None:
     run = cluster()
     figure = spacetime(run.at(20, run.pause, "n2").at(60, run.resume, "n2").run(100))
     (span,) = (span for span in figure.scene.spans if span.kind == "paused")
     assert span[1:] == (1, 20, 60, "n2 is paused")
 
 
-def test_a_chart_of_nothing_says_what_is_missing() -> None:
+def test_an_empty_chart_explains_why() -> None:
     empty = charts.log_table({"n1": {"log": ()}, "n2": {}})
     flat = charts.sweep([{"w": 1, "lost": 0}, {"w": 2, "lost": 0}], "w", "lost", title="?")
     for chart, why in ((empty, "all logs are empty."), (flat, "lost is 0 everywhere.")):
