@@ -1,4 +1,4 @@
-"""The bank of bugs: each is found, none is reported on right versions, and claims are not needed."""
+"""Every seeded bug is found, even without the nodes' own facts, and correct versions pass."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ QUICK = [
 ]
 
 
-@cache  # equal calls have equal verdicts: that is what a seed is for
+@cache  # the same arguments and seed always give the same verdict
 def verdict(protocol, bug="", seed="public", budget="public", explains=True, **changes):
     check = Check("9.E", "the protocol keeps its promises", protocol.check(bug, **changes))
     return run_trial(Trial(check, seed, budget, explains=explains), None)
@@ -48,7 +48,7 @@ def named(case):
 
 
 @pytest.mark.parametrize(("protocol", "bug"), QUICK, ids=named)
-def test_a_bug_is_found_and_told_in_few_steps(protocol, bug):
+def test_a_bug_is_found_with_a_short_counterexample(protocol, bug):
     found = verdict(protocol, bug)
     assert found.status == "failed"
     assert found.counterexample.setup["kind"] == "schedule"
@@ -57,7 +57,7 @@ def test_a_bug_is_found_and_told_in_few_steps(protocol, bug):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", PROTOCOLS, ids=lambda p: f"{p.name} {p.bugs[0]}")
-def test_a_right_version_passes_and_says_what_that_rests_on(protocol):
+def test_a_correct_version_passes_and_reports_its_evidence(protocol):
     found = verdict(protocol, budget="small", events=200_000)
     assert found.status == "passed", found.what
     assert "with mixed faults" in found.evidence
@@ -76,7 +76,7 @@ def test_a_right_version_passes_and_says_what_that_rests_on(protocol):
     ids=named,
 )
 @pytest.mark.parametrize("claims", ["none", "false"])
-def test_nodes_that_claim_nothing_or_lie_are_judged_by_what_they_send_and_answer(protocol, bug, claims):
+def test_bugs_are_found_from_messages_and_responses_when_facts_are_missing_or_false(protocol, bug, claims):
     assert verdict(protocol, bug, facts=claims).status == "failed"
 
 
@@ -92,7 +92,7 @@ def test_a_found_bug_replays_from_its_counterexample():
     assert "no longer fails" in repaired.evidence
 
 
-def test_equivalent_mutants_are_named_with_their_reasons():
+def test_equivalent_mutants_are_listed_with_reasons():
     for protocol in PROTOCOLS:
         assert not set(protocol.bugs) & set(protocol.equivalent)
         assert all(len(reason.split()) > 4 for reason in protocol.equivalent.values())
@@ -100,7 +100,7 @@ def test_equivalent_mutants_are_named_with_their_reasons():
 
 @pytest.fixture
 def one_search(monkeypatch):
-    """The exhaustive search draws nothing from a seed, so that all base seeds of a bug share it."""
+    """Cache the exhaustive search. It does not depend on the seed, so all base seeds of a bug share it."""
     known = {}
 
     def once(experiment, bounds, stages=()):
@@ -142,8 +142,8 @@ def test_half_of_the_counterexamples_have_at_most_20_steps():
 @pytest.mark.slow
 @pytest.mark.usefixtures("one_search")
 @pytest.mark.parametrize("protocol", PROTOCOLS, ids=lambda p: f"{p.name} {p.bugs[0]}")
-def test_right_versions_pass_with_the_public_budget(protocol):
-    """Each base seed plays its part of the budget, which together are the whole."""
+def test_correct_versions_pass_with_the_public_budget(protocol):
+    """The budget is divided evenly among the base seeds."""
     for seed in range(SEEDS):
         found = verdict(protocol, seed=f"base {seed}", events=randomized_testing.EVENTS // SEEDS)
         assert found.status == "passed", found.what

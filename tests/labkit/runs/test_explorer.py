@@ -1,4 +1,4 @@
-"""The untimed world: anything pending may be next; walks through it; replays with loose matching."""
+"""Untimed exploration: any pending event may run next. Covers random walks and loosely matched replays."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def experiment(protocol, bug=""):
     return Experiment(protocol.program(bug), more["small"].system, more.get("derive", ()), more.get("judge"))
 
 
-def test_what_may_happen_next_is_timers_messages_and_calls():
+def test_the_enabled_steps_are_timers_deliveries_and_invocations():
     world = experiment(RAFT).world()
     assert {(s.kind, s.node) for s in world.steps()} == {("timer", f"n{i}") for i in (1, 2, 3)} | {
         ("invoke", "c1")
@@ -25,7 +25,7 @@ def test_what_may_happen_next_is_timers_messages_and_calls():
     assert len([s for s in world.steps() if s.kind == "deliver"]) == 2
 
 
-def test_a_message_may_come_again_after_it_came():
+def test_a_delivered_message_can_be_duplicated():
     world = experiment(RAFT).world()
     world.perform(Step("timer", "n1", None, "election"))
     ask = next(s for s in world.steps() if s.node == "n2" and s.kind == "deliver")
@@ -36,7 +36,7 @@ def test_a_message_may_come_again_after_it_came():
     assert world.faults["duplication"] == 1
 
 
-def test_a_message_that_is_not_there_is_matched_by_the_newest_of_its_type():
+def test_a_missing_message_is_matched_by_the_newest_of_its_type():
     world = experiment(RAFT).world()
     for _ in range(3):
         world.perform(Step("timer", "n1", None, "election"))
@@ -65,14 +65,14 @@ def test_a_cut_step_crashes_between_effects():
 
 
 @pytest.mark.parametrize("demotions", [None, 3])
-def test_a_walk_is_its_seed(demotions):
+def test_a_walk_is_determined_by_its_seed(demotions):
     limits = Walk(restarts=1, cuts=1, duplicates=True, demotions=demotions)
     walks = [random_walk(experiment(RAFT), seed, limits)[1] for seed in (1, 1, 2)]
     assert walks[0] == walks[1] != walks[2]
     assert 5 < len(walks[0]) <= limits.steps_max
 
 
-def test_a_walk_keeps_its_limits():
+def test_a_walk_respects_its_limits():
     for seed in range(30):
         _, taken = random_walk(experiment(RAFT), seed, Walk(steps_max=50, restarts=2, cuts=1, timers=3))
         assert sum(step.kind == "timer" for step in taken) <= 3
@@ -80,7 +80,7 @@ def test_a_walk_keeps_its_limits():
         assert sum(step.cut is not None for step in taken) <= 1
 
 
-def test_walks_find_what_random_delays_do_not():
+def test_walks_find_a_bug_that_random_delays_miss():
     def broken(play):
         return sum(play(seed) is not None for seed in range(400))
 
@@ -97,7 +97,7 @@ def test_walks_find_what_random_delays_do_not():
 
 
 @pytest.mark.parametrize("protocol", [RAFT, PAXOS, RPC], ids=lambda p: p.name)
-def test_a_timed_run_replays_without_its_times(protocol):
+def test_a_timed_run_replays_as_an_untimed_schedule(protocol):
     """The same events in the same order leave every node in the same state."""
     one = experiment(protocol)
     run = Simulation(one.program, one.system, seed=4, derive=one.derive)

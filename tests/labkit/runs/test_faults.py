@@ -1,4 +1,4 @@
-"""Faults of links, nodes and disks in the simulator: what each does, and that it is counted."""
+"""Link, node and disk faults in the simulator: their effects and their counters."""
 
 from __future__ import annotations
 
@@ -35,16 +35,16 @@ def written(disk, seed):
     return run.handle("n1").node.was[:2], run.faults
 
 
-def test_a_crash_that_keeps_the_disk_loses_nothing():
+def test_a_crash_with_an_intact_disk_loses_nothing():
     assert written("kept", 0) == ((5, 5), {"crash": 1, "restart": 1})
 
 
-def test_a_lost_tail_is_a_suffix_of_what_was_not_synced():
+def test_a_lost_tail_is_a_suffix_of_the_unsynced_writes():
     found = {written("lost", seed)[0] for seed in range(40)}
     assert found == {(2, 2), (3, 3), (4, 4)}
 
 
-def test_a_torn_write_is_half_there():
+def test_a_torn_write_is_partially_applied():
     found = {written("torn", seed)[0] for seed in range(40)}
     assert found == {(3, 2), (4, 3), (5, 4)}
 
@@ -58,8 +58,8 @@ def test_a_wiped_disk_is_empty_and_counted():
 # -- links ------------------------------------------------------------------------------------
 
 
-def test_a_stream_belongs_to_its_channel():
-    """A node more, or a message more elsewhere, changes nothing on another channel."""
+def test_each_channel_has_its_own_random_stream():
+    """Extra nodes or messages on other channels do not affect a channel's delivery times."""
 
     def times(nodes):
         run = Simulation(Chatter, System.of(nodes, "Chatter"), seed=3).run(200)
@@ -93,12 +93,12 @@ def chatter(nodes=2, until_ms=500, **link):
         ("late", {"tail": 0.3}), ("corruption", {"corruption": 0.3}),
     ],
 )  # fmt: skip
-def test_every_fault_of_a_link_is_counted(fault, link):
+def test_every_link_fault_is_counted(fault, link):
     assert 30 < chatter(**link).faults[fault] < 90
     assert not chatter().faults
 
 
-def test_a_lost_message_is_dropped_once_and_delivered_never():
+def test_a_dropped_message_is_never_delivered():
     run = chatter(loss=0.5)
     dropped = {e.id for e in run.trace.of_kind("drop")}
     assert dropped
@@ -110,24 +110,24 @@ def test_a_duplicate_arrives_twice():
     assert len(numbers) > len(set(numbers))
 
 
-def test_messages_overtake_each_other():
+def test_messages_can_be_reordered():
     numbers = [e.id for e in chatter(delay_ms=(1, 50)).trace.of_kind("deliver") if e.node == "n2"]
     assert numbers != sorted(numbers)
 
 
-def test_a_name_by_itself_is_a_side_of_a_partition():
+def test_a_single_name_is_accepted_as_a_side_of_a_partition():
     run = Simulation(Chatter, System.of(12, "Chatter"))
     run.partition("n1", ("n11", "n12"))
     assert run.network.cuts == {("n1", "n11"), ("n11", "n1"), ("n1", "n12"), ("n12", "n1")}
 
 
-def test_whoever_crashes_a_node_that_is_not_there_hears_who_is():
+def test_crashing_an_unknown_node_lists_the_existing_nodes():
     run = Simulation(Chatter, System.of(2, "Chatter"))
     with pytest.raises(ValueError, match="there is no node 'n3'; the nodes are n1, n2"):
         run.crash("n3")
 
 
-def test_a_cut_loses_what_is_under_way_and_heal_brings_none_of_it_back():
+def test_a_cut_drops_messages_in_flight_and_healing_does_not_restore_them():
     run = Simulation(Chatter, System.of(2, "Chatter"), link=Link(delay_ms=(50, 50))).run(20)
     run.cut("n1", "n2")
     run.run(100)
@@ -136,7 +136,7 @@ def test_a_cut_loses_what_is_under_way_and_heal_brings_none_of_it_back():
     sent = {e.id: e.time_us for e in run.trace.of_kind("send")}
     late = [e for e in run.run(400).trace.of_kind("deliver") if e.node == "n2"]
     assert late
-    assert all(sent.get(e.id, 100_000) >= 50_000 for e in late)  # nothing of what was cut
+    assert all(sent.get(e.id, 100_000) >= 50_000 for e in late)  # no dropped message arrives
     assert run.faults["cut"] > 0
 
 
@@ -157,7 +157,7 @@ def test_a_slow_node_is_slow_until_healed():
     assert max(e.time_us - sent[e.id] for e in run.trace.of_kind("deliver") if sent[e.id] > 200_000) <= 10_000
 
 
-def test_a_slow_link_is_slow_one_way_and_counted():
+def test_a_slow_link_affects_one_direction_and_is_counted():
     run = Simulation(Chatter, System.of(2, "Chatter"), link=Link(delay_ms=(1, 1)))
     run.set_link("n1", "n2", delay_ms=(90, 90))
     run.run(300)
@@ -178,7 +178,7 @@ def test_one_node_can_be_healed_alone():
 # -- nodes ------------------------------------------------------------------------------------
 
 
-def test_a_paused_node_goes_on_with_everything_that_waited():
+def test_a_resumed_node_handles_all_queued_events():
     run = chatter(until_ms=50)
     run.pause("n2")
     run.run(150)
@@ -208,7 +208,7 @@ class Raises(Node):
         raise ZeroDivisionError("of all things")
 
 
-def test_an_exception_in_a_handler_is_a_violation_that_says_where():
+def test_an_exception_in_a_handler_is_a_violation_with_its_location():
     run = Simulation(Raises, System.of(1, "Raises")).run(100)
     assert run.violation.rule == RAISED
     assert "ZeroDivisionError: of all things" in run.violation.what
@@ -224,7 +224,7 @@ class Storms(Node):
         self.broadcast(message)
 
 
-def test_a_message_storm_ends_by_itself():
+def test_a_message_storm_stops_at_the_event_limit():
     run = Simulation(Storms, System.of(3, "Storms"), events_max=500).run(10_000)
     assert run.violation.rule == STORM
     assert run.events == 500

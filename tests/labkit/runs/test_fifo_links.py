@@ -180,7 +180,7 @@ def test_a_crash_loses_the_messages_in_flight_in_both_directions():
     assert received == [2, 4]
 
 
-def test_duplication_contradicts_fifo():
+def test_duplication_is_rejected_on_fifo_links():
     system, link = System.of(2, "Ordered", fifo=True), Link(duplication=0.1)
     for runtime in (Simulation, Cluster):
         with pytest.raises(ValueError, match="never duplicate"):

@@ -1,4 +1,4 @@
-"""The counterexample of a timed run calls only a real restart a restart."""
+"""The counterexample of a timed run does not label a node's first start as a restart."""
 
 from __future__ import annotations
 

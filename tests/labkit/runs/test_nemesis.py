@@ -1,4 +1,4 @@
-"""Nemeses, liars, recovery: every kind of fault happens, is counted, and ends."""
+"""Nemeses, Byzantine nodes and recovery: every kind of fault occurs, is counted, and ends."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ COUNTED = {
 
 
 @pytest.mark.parametrize("kind", sorted(KINDS))
-def test_every_kind_happens_and_is_counted(kind):
+def test_every_fault_kind_occurs_and_is_counted(kind):
     run = raft_run()
     Nemesis(run, [kind], until_ms=3_000)
     run.run(3_000)
@@ -36,7 +36,7 @@ def test_every_kind_happens_and_is_counted(kind):
     assert run.faults[COUNTED[kind]] > 1
 
 
-def test_a_nemesis_is_its_seed():
+def test_a_nemesis_is_determined_by_its_seed():
     def trace(seed):
         run = raft_run(seed)
         swarm(run, 1_000)
@@ -45,7 +45,7 @@ def test_a_nemesis_is_its_seed():
     assert trace(1) == trace(1) != trace(2)
 
 
-def test_a_swarm_has_another_mixture_for_each_seed():
+def test_a_swarm_picks_a_different_mix_of_faults_for_each_seed():
     mixtures = set()
     for seed in range(12):
         run = raft_run(seed)
@@ -54,7 +54,7 @@ def test_a_swarm_has_another_mixture_for_each_seed():
     assert {kind for kinds in mixtures for kind in kinds} > {"crash", "partition"}
 
 
-def test_an_unknown_fault_is_refused_with_those_there_are():
+def test_an_unknown_fault_is_rejected_with_the_valid_names():
     with pytest.raises(ValueError, match="unknown fault 'meteor'; use one of bridge, "):
         Nemesis(raft_run(), ["meteor"], until_ms=10)
     assert set(LINKS + NODES) < set(KINDS)
@@ -74,7 +74,7 @@ def test_faults_on_leaders_hit_leaders():
     assert len(terms) > 3
 
 
-def test_calm_mends_everything():
+def test_calm_ends_all_faults():
     run = raft_run()
     swarm(run, 1_000, kinds=tuple(KINDS))
     run.run(1_000)
@@ -87,7 +87,7 @@ def test_calm_mends_everything():
     assert ended <= {"cut", "sent to a crashed node"}
 
 
-def test_with_only_a_majority_the_others_stay_down():
+def test_recovery_with_only_a_majority_leaves_the_other_nodes_down():
     run = raft_run().run(500)
     assert recovers(run, lambda: False, 1_000, only=("n1", "n2", "n3")) is False
     assert [run.is_up(f"n{i}") for i in range(1, 6)] == [True, True, True, False, False]
@@ -95,14 +95,14 @@ def test_with_only_a_majority_the_others_stay_down():
 
 
 class Blocks(Node):
-    """Answers nobody after it has been down once."""
+    """Counts its incarnations in storage."""
 
     def on_start(self):
         self.lives = self.storage.get("lives", 0) + 1
         self.storage.save(lives=self.lives)
 
 
-def test_what_does_not_recover_is_noticed_in_virtual_time():
+def test_a_failure_to_recover_is_detected_in_virtual_time():
     run = Simulation(Blocks, System.of(3, "Blocks")).run(10)
     run.crash("n1")
     assert recovers(run, lambda: run.observe("n1").get("lives") == 2, 100)
@@ -111,7 +111,7 @@ def test_what_does_not_recover_is_noticed_in_virtual_time():
     assert run.now_ms == 110.0 or run.now_ms == 10.0 + 100
 
 
-# -- liars ------------------------------------------------------------------------------------
+# -- Byzantine nodes --------------------------------------------------------------------------
 
 
 def lying(protocol, behaviours, seed=1, until_ms=1_500):
@@ -120,31 +120,31 @@ def lying(protocol, behaviours, seed=1, until_ms=1_500):
 
 
 @pytest.mark.parametrize("behaviour", ["silent", "lying", "equivocating", "replaying"])
-def test_every_behaviour_is_counted_and_leaves_the_others_right(behaviour):
+def test_each_byzantine_behaviour_is_counted_under_its_own_name_only(behaviour):
     run = lying(PAXOS, {"n1": behaviour})
     assert run.faults[f"byzantine: {behaviour}"] > 0
     assert not {name for name in run.faults if "byzantine" in name} - {f"byzantine: {behaviour}"}
 
 
-def test_a_silent_minority_does_not_hurt_and_a_silent_majority_stops_all():
+def test_a_silent_minority_is_tolerated_and_a_silent_majority_blocks_progress():
     assert all(op.outcome == "ok" for op in lying(PAXOS, {"n1": "silent", "n2": "silent"}).history)
     assert not any(
         op.outcome == "ok" for op in lying(PAXOS, dict.fromkeys(("n1", "n2", "n3"), "silent")).history
     )
 
 
-def test_a_liar_breaks_a_protocol_that_trusts_everybody():
+def test_equivocation_breaks_a_protocol_that_tolerates_only_crashes():
     found = [lying(RAFT, {"n1": "equivocating"}, seed).violation for seed in range(12)]
     assert any(found)
 
 
-def test_repeating_is_harmless_where_calls_are_executed_once():
+def test_replayed_messages_are_harmless_with_at_most_once_execution():
     run = lying(RPC, {"server": "replaying"})
     assert run.violation is None
     assert max(op.result for op in run.history) == len(run.history)
 
 
-def test_an_unknown_behaviour_is_refused():
+def test_an_unknown_behaviour_is_rejected():
     with pytest.raises(ValueError, match="unknown behaviour 'rude'"):
         Byzantine(RPC.program(), {"server": "rude"})
 
@@ -163,6 +163,6 @@ class Note:
     text: str
 
 
-def test_a_program_with_liars_still_has_its_messages():
+def test_a_byzantine_program_keeps_its_message_classes():
     program = Byzantine(LocalProgram({"Note": Note}), {})
     assert program.classes == {"Note": Note}

@@ -1,4 +1,4 @@
-"""Links in numbers: their bounds, their streams, and how corruption changes a message."""
+"""Link parameters, delay bounds, random streams, and how corruption changes a message."""
 
 from __future__ import annotations
 
@@ -28,37 +28,37 @@ class Parcel:
 
 
 def delays_us(network, source, destination):
-    """When copies of one message sent now arrive; empty if it is lost."""
+    """Return the delay of each copy of a message sent now, or an empty tuple if it is lost."""
     return tuple(delay for delay, _ in network.arrivals(network.channel(source, destination), None))
 
 
 @pytest.mark.parametrize("wrong", [{"delay_ms": (5, 1)}, {"loss": 1.5}, {"tail": -0.1}, {"corruption": 2}])
-def test_a_link_that_makes_no_sense_is_refused(wrong):
+def test_invalid_link_parameters_are_rejected(wrong):
     with pytest.raises(ValueError, match=next(iter(wrong))):
         Link(**wrong)
 
 
-def test_delays_lie_within_the_link():
+def test_delays_stay_within_the_configured_range():
     network = Network(1, Link(delay_ms=(2, 4)))
     delays = [delays_us(network, "a", "b")[0] for _ in range(300)]
     assert 2_000 <= min(delays) < 2_100 < 3_900 < max(delays) <= 4_000
 
 
-def test_a_tail_goes_beyond_the_link():
+def test_tail_latency_exceeds_the_configured_range():
     network = Network(1, Link(delay_ms=(2, 4), tail=0.5, tail_ms=100))
     delays = [delays_us(network, "a", "b")[0] for _ in range(300)]
     assert max(delays) > 90_000
     assert network.faults["late"] == sum(delay >= 4_000 for delay in delays)
 
 
-def test_a_message_to_oneself_is_never_hurt():
+def test_a_message_to_self_is_not_subject_to_faults():
     network = Network(1, Link(loss=1))
     network.set_link(loss=1)
     assert delays_us(network, "a", "a") == (0,)
     assert delays_us(network, "a", "b") == ()
 
 
-def test_one_link_can_differ_from_all_others_and_follow_them_in_the_rest():
+def test_a_per_link_setting_overrides_the_default_in_one_direction():
     network = Network(1)
     network.set_link("a", "b", delay_ms=(70, 70))
     network.set_link(loss=0.0, delay_ms=(3, 3))
@@ -76,7 +76,7 @@ def test_a_cut_is_one_way():
     assert delays_us(network, "a", "b") != ()
 
 
-def test_a_stream_is_its_seed_and_its_name():
+def test_a_stream_is_determined_by_its_seed_and_name():
     def draws(seed, name):
         stream = Stream(seed, name)
         return [stream.below(1000) for _ in range(5)]
@@ -98,7 +98,7 @@ def test_corruption_changes_one_field_to_another_value_of_its_type():
     assert changed == {"number", "flag", "name", "body", "colour", "parts"}
 
 
-def test_written_values_are_all_different():
+def test_written_values_are_unique():
     assert writes(2, 2) == {
         "c1": [("append", None, "c1-1"), ("append", None, "c1-2")],
         "c2": [("append", None, "c2-1"), ("append", None, "c2-2")],

@@ -1,4 +1,4 @@
-"""Exhaustive search: the same states as without any shortcut."""
+"""The exhaustive search reaches the same states as a search without optimizations."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def experiment(protocol, bug="", system=None):
 
 
 def every_state(space, restarts):
-    """All (local states, network, restarts left), one by one, without covers or loops taken at once."""
+    """Enumerate all (local states, network, restarts left), without subsumption or eager self-loops."""
     (locals_, said), _ = space.start()
     seen, ahead = {(locals_, said, restarts)}, [(locals_, said, restarts)]
     while ahead:
@@ -48,7 +48,7 @@ def every_state(space, restarts):
         (RAFT, 1, {"term": 1, "log": 0}),
     ],
 )  # fmt: skip
-def test_shortcuts_reach_the_same_combinations_of_local_states(protocol, restarts, bounds):
+def test_the_optimized_search_reaches_the_same_combinations_of_local_states(protocol, restarts, bounds):
     one = experiment(protocol, system=System.of(3, "Raft") if protocol is RAFT else None)
     space = Space(one, restarts=restarts, cuts=True, within=within(**bounds))
     slow = every_state(space, restarts)
@@ -60,7 +60,7 @@ def test_shortcuts_reach_the_same_combinations_of_local_states(protocol, restart
 
 
 @pytest.mark.slow
-def test_what_a_search_finds_can_be_replayed_step_by_step():
+def test_a_violation_found_by_the_search_replays_step_by_step():
     for bug in ("vote_not_saved", "counts_stale_votes", "votes_twice"):
         one = experiment(RAFT, bug)
         found = search(one, Bounds(restarts=1, within=within(term=3, log=2)))
@@ -69,10 +69,10 @@ def test_what_a_search_finds_can_be_replayed_step_by_step():
         assert tuple(taken) == found.schedule
 
 
-# -- exhausted --------------------------------------------------------------------------------
+# -- complete searches ------------------------------------------------------------------------
 
 
-def test_two_phase_commit_is_exhausted_with_crashes_inside_handlers():
+def test_the_search_of_two_phase_commit_with_crashes_inside_handlers_is_complete():
     system = TWO_PHASE.system
     found = search(experiment(TWO_PHASE, system=system), Bounds(restarts=2, cuts=True))
     assert found.is_complete
@@ -80,13 +80,13 @@ def test_two_phase_commit_is_exhausted_with_crashes_inside_handlers():
     assert found.states < 20_000
 
 
-def test_paxos_is_exhausted_for_one_ballot_each():
+def test_the_search_of_paxos_with_one_ballot_per_node_is_complete():
     found = search(experiment(PAXOS), Bounds(restarts=1, cuts=True, within=within(round=1)))
     assert found.is_complete
     assert found.violation is None
 
 
-def test_an_election_of_three_is_exhausted_to_term_two():
+def test_the_search_of_a_three_node_election_up_to_term_two_is_complete():
     found = search(experiment(RAFT, system=System.of(3, "Raft")), Bounds(within=within(term=2)))
     assert found.is_complete
     assert found.bounded > 0
@@ -121,7 +121,7 @@ def test_figure_8_is_found_in_stages():
     assert right.violation is None
 
 
-def test_a_goal_that_is_not_reached_is_said():
+def test_an_unreached_stage_goal_is_an_error():
     stages = (Stage(lambda v: v["n1"]["term"] == 9),)
     with pytest.raises(LookupError, match="stage 1 did not reach its goal"):
         search(experiment(RAFT), Bounds(within=within(term=1, log=1)), stages)
@@ -130,22 +130,22 @@ def test_a_goal_that_is_not_reached_is_said():
 # -- stuck states -----------------------------------------------------------------------------
 
 
-def voted_and_told(views):
+def voters_know_outcome(views):
     return all(v.get("outcome") is not None for id, v in views.items() if id != "c" and v["vote"] is not None)
 
 
 @pytest.mark.parametrize("bug", ["never_asks"])
 def test_a_participant_that_never_asks_is_stuck(bug):
-    schedule = stuck(experiment(TWO_PHASE, bug), voted_and_told, Bounds(restarts=1))
+    schedule = stuck(experiment(TWO_PHASE, bug), voters_know_outcome, Bounds(restarts=1))
     assert schedule is not None
     assert any(isinstance(step.data, two_phase.VoteRequest) for step in schedule)
 
 
-def test_right_two_phase_commit_is_never_stuck():
-    assert stuck(experiment(TWO_PHASE), voted_and_told, Bounds(restarts=1, cuts=True)) is None
+def test_correct_two_phase_commit_is_never_stuck():
+    assert stuck(experiment(TWO_PHASE), voters_know_outcome, Bounds(restarts=1, cuts=True)) is None
 
 
-def test_stuck_refuses_a_space_that_it_cannot_see_whole():
+def test_stuck_rejects_a_state_space_above_its_limit():
     with pytest.raises(LookupError, match="more than 100 states"):
         stuck(experiment(RAFT), lambda _: True, Bounds(states_max=100))
 
@@ -162,6 +162,6 @@ def test_restarts_and_cuts_are_bounded():
     )
 
 
-def test_the_bank_has_no_name_twice():
+def test_seeded_bug_names_are_unique():
     assert len({(p.name, b) for p, b in bank.BUGS}) == len(bank.BUGS) >= 40
     assert raft.Raft.BUG == ""

@@ -1,4 +1,4 @@
-"""What a search refuses, or gives up: hidden state, what cannot be compared, nodes that never end."""
+"""The search's guards against hidden state, incomparable state and unbounded message growth."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ COUNTER = [0]
 
 
 class Leaks(Node):
-    """Keeps a count where all nodes share it, and where no search sees it."""
+    """Keeps a counter in a global, which all nodes share and the search cannot see."""
 
     def on_start(self):
         self.seen = 0
@@ -71,7 +71,7 @@ def test_a_handler_that_uses_hidden_state_is_caught_by_running_it_twice():
 
 
 class LeaksLate(Leaks):
-    """Uses hidden state only when it has counted for long."""
+    """Uses hidden state only after 100 timer events."""
 
     def on_timer(self, name):
         self.count = getattr(self, "count", 0) + 1
@@ -80,14 +80,14 @@ class LeaksLate(Leaks):
             super().on_timer(name)
 
 
-def test_later_steps_of_a_kind_are_run_twice_now_and_then():
+def test_later_steps_of_the_same_kind_are_occasionally_run_twice():
     found = search_one(LeaksLate, states_max=1_000)
     assert found.violation.rule == REPEATABLE
     assert found.states > 100
 
 
 class Chats(Node):
-    """Says something new to each peer for each word that it hears."""
+    """Replies to each message with a growing number of new messages."""
 
     def on_start(self):
         self.heard = ()
@@ -99,7 +99,7 @@ class Chats(Node):
             self.send(source, Ping(message.number + number))
 
 
-def test_a_search_ends_where_nodes_have_always_more_to_say():
+def test_a_search_terminates_when_nodes_send_unboundedly_many_messages():
     one = Experiment(LocalProgram({"Chats": Chats, "Ping": Ping}), System.of(2, "Chats"))
     found = search(one, Bounds(states_max=2_000))
     assert not found.is_complete
@@ -113,19 +113,19 @@ def test_an_exception_is_a_violation_with_its_schedule():
     assert found.schedule == (Step("timer", "n1", None, "t"),)
 
 
-def test_a_state_that_cannot_be_compared_is_refused_by_name():
+def test_an_incomparable_attribute_is_rejected_by_name():
     with pytest.raises(NotComparable, match="seen holds a generator"):
         search_one(Hides)
 
 
-def test_a_nodes_own_dice_are_part_of_its_state():
+def test_a_nodes_random_generator_is_part_of_its_state():
     one = Experiment(LocalProgram({"Rolls": Rolls}), System.of(1, "Rolls"))
     found = search(one, Bounds(states_max=50))
     assert found.violation is None
     assert found.states >= 50
 
 
-def test_a_run_that_depends_on_dice_falls_alike_when_it_is_replayed():
+def test_a_run_that_uses_random_numbers_replays_identically():
     one = Experiment(LocalProgram({"RollsSix": RollsSix}), System.of(1, "RollsSix"))
     found = search(one, Bounds(states_max=50))
     world, _, again = one.replay(found.schedule)
@@ -151,7 +151,7 @@ def test_freezing_and_thawing_gives_equal_attributes():
     assert list(again["dict"]) == ["b", "a"]
 
 
-def test_a_list_held_twice_is_refused():
+def test_an_aliased_list_is_rejected():
     shared = [1]
     with pytest.raises(NotComparable, match="b holds a list that is also referenced elsewhere"):
         freeze({"a": shared, "b": shared}, object())

@@ -1,4 +1,4 @@
-"""Short counterexamples: what is deleted, what is kept, how the story is ordered and told."""
+"""Shrinking counterexamples: which steps are removed or kept, and how they are ordered and shown."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from labkit.runs.nemesis import swarm
 from labkit.runs.shrink import STEPS_MAX, TAIL, counterexample, shrink
 
 
-def broken_run(protocol, bug, seeds=200):
-    """A timed run that breaks a rule, found by faults alone."""
+def failing_run(protocol, bug, seeds=200):
+    """Find a timed run that violates an invariant, using fault injection alone."""
     more = protocol.more
     one = Experiment(protocol.program(bug), protocol.system, more.get("derive", ()), more.get("judge"))
     for seed in range(seeds):
@@ -36,10 +36,10 @@ CASES = [
 
 
 @pytest.mark.slow
-def test_textbook_bugs_shrink_to_twenty_events_in_the_median():
+def test_textbook_bugs_shrink_to_a_median_of_at_most_twenty_events():
     lengths = []
     for protocol, bug in CASES:
-        one, schedule, violation = broken_run(protocol, bug)
+        one, schedule, violation = failing_run(protocol, bug)
         short = shrink(one, schedule, violation.rule)
         assert short is not None
         _, taken, again = one.replay(short)
@@ -49,8 +49,8 @@ def test_textbook_bugs_shrink_to_twenty_events_in_the_median():
     assert median(lengths) <= 20, lengths
 
 
-def test_no_step_of_a_short_schedule_can_be_left_out():
-    one, schedule, violation = broken_run(RAFT, "votes_twice")
+def test_no_step_of_a_shrunk_schedule_can_be_removed():
+    one, schedule, violation = failing_run(RAFT, "votes_twice")
     short = shrink(one, schedule, violation.rule)
     assert len(short) < len(schedule)
     for place in range(len(short)):
@@ -58,8 +58,8 @@ def test_no_step_of_a_short_schedule_can_be_left_out():
         assert without is None or without.rule != violation.rule
 
 
-def test_a_message_is_told_after_its_cause():
-    one, schedule, violation = broken_run(RAFT, "ignores_the_log")
+def test_a_delivery_comes_after_its_send():
+    one, schedule, violation = failing_run(RAFT, "ignores_the_log")
     world = one.world()
     for step in shrink(one, schedule, violation.rule):
         if step.kind == "deliver":
@@ -67,8 +67,8 @@ def test_a_message_is_told_after_its_cause():
         world.perform(step)
 
 
-def test_a_counterexample_tells_changes_messages_and_the_rule_and_survives_a_file(tmp_path):
-    one, schedule, violation = broken_run(RAFT, "votes_twice")
+def test_a_counterexample_shows_changes_and_the_invariant_and_round_trips_through_a_file(tmp_path):
+    one, schedule, violation = failing_run(RAFT, "votes_twice")
     found = counterexample(one, schedule, violation, check="9.E", seed=one.seed)
     text = found.text()
     assert f"counterexample: {len(found.steps)} steps (shrunk from {len(schedule):,})" in text
@@ -85,15 +85,15 @@ def test_a_counterexample_tells_changes_messages_and_the_rule_and_survives_a_fil
     assert broken.rule == found.rule
 
 
-def test_a_schedule_replays_on_repaired_code_without_breaking_it():
-    one, schedule, violation = broken_run(RAFT, "votes_twice")
+def test_a_shrunk_schedule_passes_on_fixed_code():
+    one, schedule, violation = failing_run(RAFT, "votes_twice")
     short = shrink(one, schedule, violation.rule)
     right = Experiment(RAFT.program(), RAFT.system, one.derive)
     assert right.replay(short)[2] is None
 
 
 class Late(Node):
-    """Breaks its rule by the clock alone."""
+    """Violates its invariant based on the clock alone."""
 
     def on_start(self):
         self.set_timer("t", 10)
@@ -103,7 +103,7 @@ class Late(Node):
         self.set_timer("t", 10)
 
 
-def test_a_run_that_breaks_by_time_alone_is_shown_by_its_end():
+def test_a_timing_dependent_failure_is_shown_by_its_last_steps():
     run = Simulation(Late, System.of(1, "Late")).run(100)
     one = Experiment(LocalProgram({"Late": Late}), run.system)
     schedule = schedule_of(run.trace)
@@ -131,7 +131,7 @@ class Restless(Node):
         self.set_timer("t", 0)
 
 
-def test_a_run_that_never_rests_is_shown_by_its_beginning_and_not_replayed():
+def test_a_livelocked_run_is_shown_by_its_first_steps_and_not_replayed():
     run = Simulation(Restless, System.of(1, "Restless")).run(100)
     one = Experiment(LocalProgram({"Restless": Restless}), run.system)
     schedule = schedule_of(run.trace)

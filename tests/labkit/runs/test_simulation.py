@@ -1,4 +1,4 @@
-"""The simulator: virtual time, ordered effects, crashes between them, faults that are counted."""
+"""The simulator: virtual time, ordered effects, crashes between effects, and fault counters."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ class Asker(Client):
 
 
 class Alarm(Node):
-    """Sets what the test says, and remembers what fired and when."""
+    """Sets the timers in `PLAN`, and records which ones fired and when."""
 
     PLAN = ()
 
@@ -71,7 +71,7 @@ class Alarm(Node):
         self.fired.append((name, self.now_ms))
 
 
-def asking(*numbers, gap_ms=5, **more):
+def ping_simulation(*numbers, gap_ms=5, **more):
     system = System.of(
         1, "Echo", client="Asker", workload={"c1": [("ping", None, n) for n in numbers]}, gap_ms=gap_ms
     )
@@ -92,7 +92,7 @@ def fired(run, id="n1"):
 
 
 def test_effects_happen_in_program_order():
-    run = asking(7).run(100)
+    run = ping_simulation(7).run(100)
     kinds = [e.kind for e in run.trace if e.node == "n1" and e.kind in ("save", "send")]
     assert kinds == ["save", "save", "send", "save"]
 
@@ -100,8 +100,8 @@ def test_effects_happen_in_program_order():
 @pytest.mark.parametrize(
     ("after", "saved", "sent"), [(0, False, 0), (1, True, 0), (2, True, 1), (3, True, 1)]
 )
-def test_a_crash_may_fall_between_any_two_effects(after, saved, sent):
-    run = asking(7).at(0, lambda: None)
+def test_a_crash_can_occur_between_any_two_effects(after, saved, sent):
+    run = ping_simulation(7).at(0, lambda: None)
     run.run(0)
     run.crash_within("n1", after)
     run.run(100)
@@ -112,15 +112,15 @@ def test_a_crash_may_fall_between_any_two_effects(after, saved, sent):
     assert run.faults["crash within a handler"] == 1
 
 
-def test_a_crash_within_can_be_called_off():
-    run = asking(7).run(0)
+def test_a_crash_within_a_handler_can_be_cancelled():
+    run = ping_simulation(7).run(0)
     run.crash_within("n1", 0)
     run.crash_within("n1", None)
     assert not run.run(100).faults
 
 
-def test_a_restart_keeps_storage_and_nothing_else():
-    run = asking(7).run(100)
+def test_only_storage_survives_a_restart():
+    run = ping_simulation(7).run(100)
     run.crash("n1")
     assert run.observe("n1") == {}
     run.restart("n1")
@@ -138,13 +138,13 @@ def test_a_cancelled_timer_never_fires():
     assert fired(alarm(("a", 10), ("b", 20), ("a",)).run(100)) == [("b", 20.0)]
 
 
-def test_a_range_is_drawn_anew_for_each_node_and_seed():
+def test_a_timer_range_is_sampled_differently_for_each_seed():
     times = {alarm(("a", 10, 20), seed=seed).run(50).trace.of_kind("timer")[0].time_us for seed in range(20)}
     assert len(times) > 15
     assert all(10_000 <= time <= 20_000 for time in times)
 
 
-def test_timers_die_in_a_crash():
+def test_a_crash_cancels_timers():
     run = alarm(("a", 10)).run(5)
     run.crash("n1")
     assert not run.run(100).trace.of_kind("timer")
@@ -183,26 +183,26 @@ def test_time_jumps_to_the_end_when_nothing_happens():
 
 
 def test_run_until_stops_at_the_condition():
-    run = asking(1, 2, 3, 4, gap_ms=50)
+    run = ping_simulation(1, 2, 3, 4, gap_ms=50)
     run.run_until(lambda: len(run.history) == 3, 1000)
     assert len(run.history) == 3
     assert run.now_ms < 200
 
 
-def test_equal_times_are_ordered_by_name_not_by_who_was_first():
+def test_simultaneous_events_are_ordered_by_node_name():
     run = Simulation(Chatter, System.of(["b", "a", "c"], "Chatter"), link=Link(delay_ms=(10, 10))).run(16)
     first = [(e.peer, e.node) for e in run.trace.of_kind("deliver")]
     assert first == sorted(first) != []
 
 
-def test_the_end_of_a_trace_is_a_trace():
+def test_the_suffix_of_a_trace_is_a_trace():
     trace = Simulation(Node, System.of(3, "Node")).run(1).trace
     assert [event.node for event in trace.last(2)] == ["n2", "n3"]
     assert trace.last(2).nodes == trace.nodes
     assert (len(trace.last(0)), trace.text(last=0)) == (0, "")
 
 
-def test_the_same_seed_gives_the_same_run_and_another_seed_another():
+def test_a_run_is_determined_by_its_seed():
     def digest(seed):
         system = System.of(3, "Chatter")
         return Simulation(Chatter, system, seed=seed, link=Link(loss=0.1, tail=0.1)).run(300).trace.digest()
@@ -236,8 +236,8 @@ print(run.events, hash("x"), __import__("hashlib").sha256(repr(told).encode()).h
 
 
 @pytest.mark.slow
-def test_the_order_of_a_set_at_sending_does_not_reach_the_run():
-    """Another process, another hash seed, the same deliveries: streams and ties belong to channels."""
+def test_sending_in_set_order_does_not_affect_the_run():
+    """Deliveries do not depend on the hash seed, because random streams and tie-breaks are per channel."""
     outcomes = []
     for hash_seed in ("1", "2", "3"):
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed, "PYTHONPATH": str(ROOT)}
@@ -255,7 +255,7 @@ def test_the_order_of_a_set_at_sending_does_not_reach_the_run():
     assert int(outcomes[0][0]) > 300
 
 
-def test_a_partition_in_one_line_cuts_the_first_node_off_for_that_time():
+def test_partition_ms_isolates_the_first_node_for_the_given_interval():
     run = simulate(Beat, partition_ms=(300, 800), until_ms=1000)
     lost = [(event.time_us, {event.node, event.peer}) for event in run.trace.of_kind("drop")]
     assert all("n1" in ends for _, ends in lost)

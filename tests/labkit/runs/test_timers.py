@@ -1,4 +1,4 @@
-"""Timers that are set, set anew and cancelled, beside a model that knows when each has to fire."""
+"""Timers that are set, reset and cancelled, compared with a model of when each must fire."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from labkit.nodes.program import LocalProgram
 
 
 class Setter(Client):
-    """Sets and cancels timers as it is asked to."""
+    """Sets and cancels timers on request."""
 
     def on_invoke(self, operation):
         if operation.f == "set":
@@ -28,7 +28,7 @@ PROGRAM = LocalProgram({"Node": Node, "Setter": Setter})
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_timers_fire_when_they_were_last_set_for_through_pauses_and_crashes(seed):
+def test_timers_fire_at_their_latest_deadline_across_pauses_and_crashes(seed):
     chance, due, wanted, is_paused = Random(seed), {}, [], False
     run = Simulation(PROGRAM, System.of(1, "Node", client="Setter", workload={"c1": []}))
     for now in range(1, 300):

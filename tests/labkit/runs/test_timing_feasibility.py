@@ -1,4 +1,4 @@
-"""Whether any times fit a schedule: of a shorter story of a timed run, and of one made by hand."""
+"""Whether a schedule is feasible in time, for shrunk timed runs and for handwritten schedules."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Hello:
 
 
 class Patient(Node):
-    """Greets after 10 ms, and breaks if a greeting comes after it has given up, at 100 ms."""
+    """Sends a greeting after 10 ms, and fails if a greeting arrives after its 100 ms timeout."""
 
     def on_start(self):
         self.soon = self.late = False
@@ -43,32 +43,32 @@ PACE = Pace(1_000, 200_000, 0, 0)
 SOON, LATE = (Step("timer", "n1", None, name) for name in ("soon", "late"))
 
 
-def fitting(*steps, pace=PACE):
+def is_feasible(*steps, pace=PACE):
     return fits(Experiment(PROGRAM, SYSTEM).replay(steps)[0].trace, pace)
 
 
-def test_timers_fire_in_the_order_of_their_limits():
-    assert fitting(SOON, LATE)
-    assert not fitting(LATE)
-    assert fitting(Step("start", "n1"), SOON), "a crash ends a timer"
+def test_timers_fire_in_deadline_order():
+    assert is_feasible(SOON, LATE)
+    assert not is_feasible(LATE)
+    assert is_feasible(Step("start", "n1"), SOON), "a crash ends a timer"
 
 
-def test_a_message_takes_no_longer_than_messages_took():
+def test_a_message_delay_cannot_exceed_the_observed_maximum():
     greeted = Step("deliver", "n2", "n1", Hello())
     other = [Step("timer", "n2", None, name) for name in ("soon", "late")]
-    assert fitting(*other[:1], SOON, LATE, other[1], greeted)
-    assert not fitting(*other[:1], SOON, LATE, other[1], greeted, pace=Pace(1_000, 50_000, 0, 0))
+    assert is_feasible(*other[:1], SOON, LATE, other[1], greeted)
+    assert not is_feasible(*other[:1], SOON, LATE, other[1], greeted, pace=Pace(1_000, 50_000, 0, 0))
 
 
-def test_a_message_on_a_slow_link_takes_as_long_as_that_link():
+def test_a_message_on_a_slow_link_has_that_links_delay():
     run = Simulation(PROGRAM, SYSTEM, seed=1)
     run.set_link("n1", "n2", delay_ms=(50, 60))
     run.run(90)
     there, back = Step("deliver", "n2", "n1", Hello()), Step("deliver", "n1", "n2", Hello())
     greeted = SOON, Step("timer", "n2", None, "soon")
-    assert not fitting(*greeted, there, back, pace=pace_of(run.trace, run.network.channels))
-    assert fitting(*greeted, back, there, pace=pace_of(run.trace, run.network.channels))
-    assert fitting(*greeted, there, back, pace=pace_of(run.trace)), "of links, only their run can tell"
+    assert not is_feasible(*greeted, there, back, pace=pace_of(run.trace, run.network.channels))
+    assert is_feasible(*greeted, back, there, pace=pace_of(run.trace, run.network.channels))
+    assert is_feasible(*greeted, there, back, pace=pace_of(run.trace)), "of links, only their run can tell"
 
 
 class Caller(Client):
@@ -76,7 +76,7 @@ class Caller(Client):
         self.complete(operation)
 
 
-def test_a_client_rests_between_two_calls():
+def test_a_client_waits_between_two_calls():
     program = LocalProgram({"Patient": Patient, "Caller": Caller, "Hello": Hello})
     system = System.of(1, "Patient", client="Caller", workload={"c1": [("ask",), ("ask",)]}, gap_ms=50)
     pace = pace_of(Simulation(program, system, seed=1).run(400).trace)
@@ -89,7 +89,7 @@ def test_a_client_rests_between_two_calls():
     assert not could_be(call, call, SOON), "the second call comes after 50 ms, and the timer fires at 10"
 
 
-def test_the_story_of_a_timed_run_could_have_happened_and_names_its_own_exception():
+def test_the_counterexample_of_a_timed_run_is_feasible_and_keeps_its_exception():
     run = Simulation(PROGRAM, SYSTEM, seed=1, link=Link(delay_ms=(120, 150))).run(400)
     pace, schedule = pace_of(run.trace), schedule_of(run.trace)
     assert "too late" in run.violation.what
