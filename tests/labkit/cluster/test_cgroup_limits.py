@@ -43,7 +43,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     return describe
 
 
-def test_a_machine_without_limits_is_all_available(machine: Machine) -> None:
+def test_a_machine_without_limits_is_fully_available(machine: Machine) -> None:
     files: dict[str, object] = {
         "v2/a/memory.max": "max",
         "v2/a/cpu.max": "max 100000",

@@ -1,4 +1,4 @@
-"""Real processes: what is done to them really happens, and what happened is seen."""
+"""Real processes: injected faults take effect, and the trace records them."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ PROGRAM = LocalProgram(vars(p))
 
 @pytest.fixture
 def beats() -> Iterator[Cluster]:
-    """Three nodes that beat."""
+    """A cluster of three nodes that send heartbeats."""
     with make(p.Beat, 3) as cluster:
         yield cluster
 
 
-# -- faults really happen -------------------------------------------------------------------------
+# -- fault injection ------------------------------------------------------------------------------
 
 
 def test_a_crash_ends_the_process_and_loses_no_event(beats: Cluster) -> None:
@@ -61,7 +61,9 @@ def test_since_with_a_limit_of_zero_returns_only_lifecycle_events(beats: Cluster
         beats.since(0, -1)
 
 
-def test_rows_that_nobody_was_shown_are_in_the_trace(beats: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rows_omitted_from_the_live_view_are_still_in_the_trace(
+    beats: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(LiveMember, "latest", 0)
     wait(beats, heard(beats, "n2"))
     assert "deliver" not in {event.kind for event in beats.since(0, 99)[0]}
@@ -70,7 +72,7 @@ def test_rows_that_nobody_was_shown_are_in_the_trace(beats: Cluster, monkeypatch
     assert len(got) >= beats.observe("n2")["got"] >= 3
 
 
-def test_a_restarted_node_is_a_new_process_that_all_can_reach(beats: Cluster) -> None:
+def test_a_restarted_node_is_a_new_process_that_its_peers_can_reach(beats: Cluster) -> None:
     pid = beats._fleet.members["n1"].pid
     beats.crash("n1")
     beats.restart("n1")
@@ -82,7 +84,7 @@ def test_a_restarted_node_is_a_new_process_that_all_can_reach(beats: Cluster) ->
     assert len(numbers) == len(set(numbers)), "no two messages of two lives share a number"
 
 
-def test_a_paused_node_is_seen_as_it_was_and_goes_on_later(beats: Cluster) -> None:
+def test_a_paused_node_stays_observable_and_continues_after_resume(beats: Cluster) -> None:
     wait(beats, heard(beats, "n1"))
     before = beats.observe("n1")
     beats.pause("n1")
@@ -97,7 +99,7 @@ def test_a_paused_node_is_seen_as_it_was_and_goes_on_later(beats: Cluster) -> No
     assert beats.lag_ms < 1000, "being paused is not being starved"
 
 
-def test_a_wrong_clock_stays_wrong_over_a_crash_as_in_a_simulation(beats: Cluster) -> None:
+def test_clock_skew_persists_across_a_crash_as_in_a_simulation(beats: Cluster) -> None:
     beats.set_clock("n1", skew_ms=1e6)
     beats.crash("n1")
     beats.crash("n2")
@@ -109,7 +111,7 @@ def test_a_wrong_clock_stays_wrong_over_a_crash_as_in_a_simulation(beats: Cluste
     assert beats.faults["clock"] == 2
 
 
-def test_a_client_that_is_done_can_be_asked_for_more() -> None:
+def test_a_finished_client_accepts_more_operations() -> None:
     system = System.of(2, "Counter", client="Asker", workload={"c1": [("add", None, 1)]})
     with Cluster(p.Counter, system, launcher="subprocess") as cluster:
         wait(cluster, lambda: cluster.finished)
@@ -133,7 +135,7 @@ class Echo(Client):
         assert run.history.operations[0].result == "(('x', 1), (('append', 'y', frozenset({2})),))"
 
 
-def test_a_time_scale_slows_timers_and_clocks_alike() -> None:
+def test_the_time_scale_slows_both_timers_and_clocks() -> None:
     with make(p.Beat, time_scale=3) as cluster:
         wait(cluster, heard(cluster, "n1"))
         times = [e.time_us for e in cluster.trace if e.kind == "timer" and e.node == "n1"]
@@ -141,7 +143,7 @@ def test_a_time_scale_slows_timers_and_clocks_alike() -> None:
         assert cluster.now_ms < times[-1] / 1000
 
 
-def test_a_plan_is_carried_out_while_one_waits() -> None:
+def test_scheduled_actions_run_during_a_wait() -> None:
     with make(p.Beat) as cluster:
         soon = cluster.now_ms + 20
         cluster.at(soon + 60, cluster.restart, "n1").at(soon, cluster.crash, "n1")
@@ -152,12 +154,12 @@ def test_a_plan_is_carried_out_while_one_waits() -> None:
             cluster.at(1, cluster.heal)
 
 
-# -- what is seen ---------------------------------------------------------------------------------
+# -- observation ----------------------------------------------------------------------------------
 
 
 @pytest.mark.slow
 def test_a_run_with_crashes_and_cuts_replays_to_the_same_states(tmp_path: Path) -> None:
-    """Nothing is known of the real run but what each node was told, in order."""
+    """The replay uses only the ordered events that each node received in the real run."""
     chance = random.Random(7)
     calls = {f"c{n}": [("add",)] * 40 for n in (1, 2)}
     system = System.of(3, "Counter", client="Asker", workload=calls)
@@ -207,7 +209,7 @@ def test_operations_that_may_have_overlapped_are_recorded_as_overlapping() -> No
     assert (one.result, three.returned, three.outcome) == (5, None, "info")
 
 
-def test_waiting_ends_at_the_first_broken_rule() -> None:
+def test_a_wait_ends_at_the_first_violation() -> None:
     with make(p.Torn) as cluster:
         assert asyncio.run(cluster.until(lambda: False, 20)) is False
         assert cluster.violation is not None
@@ -215,7 +217,7 @@ def test_waiting_ends_at_the_first_broken_rule() -> None:
         assert cluster.trace[cluster.violation.at].kind == "fact"
 
 
-def test_facts_can_be_derived_from_what_nodes_send() -> None:
+def test_facts_can_be_derived_from_sent_messages() -> None:
     def one_first_beat(event: Any) -> Any:
         if event.kind == "send" and event.data == p.Copied(1):
             yield "first", event.node
@@ -225,7 +227,7 @@ def test_facts_can_be_derived_from_what_nodes_send() -> None:
         assert cluster.violation is not None
 
 
-def test_waiting_in_vain_says_what_for(beats: Cluster) -> None:
+def test_a_timeout_names_the_awaited_condition(beats: Cluster) -> None:
     with pytest.raises(
         TimeoutError, match=r'timed out after 0.1 s .*observe\("n1"\)\["got"\] < 0.*timeout_s'
     ):
@@ -242,8 +244,8 @@ def test_output_that_is_not_printed_is_traced_too() -> None:
 # -- checks on real processes ---------------------------------------------------------------------
 
 
-def judged(play: Any) -> Verdict:
-    """The verdict of a check that plays three nodes that beat, their program given as text."""
+def cluster_verdict(play: Any) -> Verdict:
+    """Return the verdict of a check that runs three heartbeat nodes, loaded from source text."""
 
     def nobody_dies(program: Bundle) -> None:
         run = played(program, System.of(3, "Beat"), play)
@@ -253,7 +255,7 @@ def judged(play: Any) -> Verdict:
     return run_check(check, program_of(p.Beat, System.of(3, "Beat"))[0])  # type: ignore[arg-type]
 
 
-def test_a_check_may_play_the_program_on_real_processes() -> None:
+def test_a_check_can_run_the_program_on_real_processes() -> None:
     async def kill(cluster: Cluster) -> None:
         await cluster.until(heard(cluster, "n2"))
         cluster.crash("n1")
@@ -262,16 +264,16 @@ def test_a_check_may_play_the_program_on_real_processes() -> None:
         await cluster.until(heard(cluster, "n2"))
 
     async def ask_from_a_notebook() -> Verdict:
-        return judged(look)
+        return cluster_verdict(look)
 
     assert asyncio.run(ask_from_a_notebook()).passed
-    assert judged(kill).what == "a node died"
+    assert cluster_verdict(kill).what == "a node died"
 
 
-def test_what_real_time_does_to_a_check_is_no_failure() -> None:
+def test_a_real_time_timeout_is_undecided_rather_than_failed() -> None:
     async def wait_for_nothing(cluster: Cluster) -> None:
         await cluster.until(lambda: False, 0.1)
 
-    found = judged(wait_for_nothing)
+    found = cluster_verdict(wait_for_nothing)
     assert found.status == "unknown"
     assert found.what.startswith("timed out after 0.1 s")

@@ -1,4 +1,4 @@
-"""Clusters that cannot start, that misbehave, and that end: nothing is left of them."""
+"""Clusters that fail to start, misbehave or shut down leave nothing behind."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ ROOT = Path(__file__).resolve().parents[3]
 
 @pytest.fixture
 def beats() -> Iterator[Cluster]:
-    """Three nodes that beat."""
+    """A cluster of three nodes that send heartbeats."""
     with make(p.Beat, 3) as cluster:
         yield cluster
 
@@ -40,7 +40,7 @@ def beats() -> Iterator[Cluster]:
 
 
 @pytest.mark.slow
-def test_a_node_that_never_answers_stops_nobody_else() -> None:
+def test_an_unresponsive_node_does_not_block_the_others() -> None:
     with make(p.Looping, 3) as cluster:
         wait(cluster, lambda: cluster.observe("n2").get("got", 0) > 3)
         assert cluster.observe("n1") == {}, "nothing was ever seen of it"
@@ -50,15 +50,15 @@ def test_a_node_that_never_answers_stops_nobody_else() -> None:
         assert not cluster.is_up("n1")
 
 
-def test_a_process_that_ends_by_itself_is_a_crash() -> None:
+def test_a_process_that_exits_counts_as_a_crash() -> None:
     with make(p.Leaving) as cluster:
         wait(cluster, lambda: not cluster.is_up("n1"))
-        happened = [e.kind for e in cluster.trace if e.node == "n1" and e.kind != "drop"]  # on the way to it
+        happened = [e.kind for e in cluster.trace if e.node == "n1" and e.kind != "drop"]  # sent to n1
         assert happened[-1] == "crash"
         assert cluster.observe("n1") == {}
 
 
-def test_a_closed_cluster_can_be_looked_at_and_nothing_else(beats: Cluster) -> None:
+def test_a_closed_cluster_is_read_only(beats: Cluster) -> None:
     wait(beats, heard(beats, "n2"))
     pids = [member.pid for member in beats._fleet.members.values()]
     beats.pause("n3")
@@ -73,7 +73,7 @@ def test_a_closed_cluster_can_be_looked_at_and_nothing_else(beats: Cluster) -> N
 
 
 @pytest.mark.slow
-def test_a_forgotten_cluster_ends_by_itself() -> None:
+def test_a_garbage_collected_cluster_shuts_down() -> None:
     cluster = make(p.Beat)
     pids = [member.pid for member in cluster._fleet.members.values()]
     del cluster
@@ -81,10 +81,10 @@ def test_a_forgotten_cluster_ends_by_itself() -> None:
     assert [pid for pid in pids if started(pid)] == []
 
 
-# -- what cannot be started -----------------------------------------------------------------------
+# -- startup errors -------------------------------------------------------------------------------
 
 
-def test_a_program_without_the_role_is_refused_before_anything_starts() -> None:
+def test_a_program_without_the_role_is_rejected_before_anything_starts() -> None:
     bundle = Bundle(
         sections=(Section("cell 3", "from labkit.nodes.node import Node\nclass Hub(Nod): pass\n"),)
     )
@@ -94,13 +94,13 @@ def test_a_program_without_the_role_is_refused_before_anything_starts() -> None:
         Cluster(bundle, System.of(1, "Hub"), launcher="subprocess")
 
 
-def test_a_class_without_a_text_is_refused() -> None:
+def test_a_class_without_source_code_is_rejected() -> None:
     role = type("Typed", (Node,), {"__module__": "nowhere"})
     with pytest.raises(ClusterError, match="Typed was defined at a prompt or in a notebook"):
         Cluster(role, System.of(1, "Typed"), launcher="subprocess")
 
 
-def test_an_unknown_launcher_is_refused() -> None:
+def test_an_unknown_launcher_is_rejected() -> None:
     with pytest.raises(ValueError, match="unknown launcher 'docker'; use"):
         Cluster(p.Beat, System.of(1, "Beat"), launcher="docker")
 
@@ -118,7 +118,7 @@ def test_a_spare_that_died_is_not_used() -> None:
     assert not spares.take("").dead.is_set()
 
 
-# -- nothing is left ------------------------------------------------------------------------------
+# -- cleanup --------------------------------------------------------------------------------------
 
 SCRIPT = """
 import asyncio, signal, sys
@@ -141,13 +141,13 @@ def make():
 
 
 def controller(body: str, launcher: str = "subprocess") -> subprocess.Popen[str]:
-    """Another process with a cluster of its own."""
+    """Start another process with its own cluster."""
     text = SCRIPT.format(root=str(ROOT), launcher=launcher) + textwrap.dedent(body)
     return subprocess.Popen([sys.executable, "-c", text], stdout=subprocess.PIPE, text=True, cwd=ROOT)
 
 
 def told(process: subprocess.Popen[str], word: str) -> list[str]:
-    """The rest of the next line that begins with `word`."""
+    """Return the remaining words of the next output line that starts with `word`."""
     assert process.stdout is not None
     for line in process.stdout:
         if line.startswith(word):
@@ -207,7 +207,7 @@ def test_an_interrupt_ends_the_wait_and_not_the_nodes() -> None:
 
 
 @pytest.mark.parametrize("runs", [3, pytest.param(20, marks=pytest.mark.slow)])
-def test_runs_leave_no_process_no_file_and_no_thread(runs: int) -> None:
+def test_runs_leak_no_processes_files_or_threads(runs: int) -> None:
     before = footprint()
     for turn in range(runs):
         hurt_and_heal("subprocess", turn)
@@ -215,7 +215,7 @@ def test_runs_leave_no_process_no_file_and_no_thread(runs: int) -> None:
 
 
 def footprint() -> tuple[int, int, list[str]]:
-    """Open files, threads and folders of this process, with one spare host."""
+    """Return this process's open file count, thread count and cluster folders, with one spare host."""
     with make(p.Beat, 1):
         pass
     folders = sorted(path.name for path in session().folder.iterdir() if path.name.startswith("c"))
@@ -242,7 +242,7 @@ print("answer", stranger.recv(100))
 
 @pytest.mark.skipif(os.getuid() != 0, reason="needs root, to become a second user")
 @pytest.mark.skipif(not Path(SYSTEM_PYTHON).exists(), reason="needs a Python that a second user can run")
-def test_a_second_user_cannot_read_or_speak_to_a_node(beats: Cluster) -> None:
+def test_a_second_user_cannot_read_from_or_send_to_a_node(beats: Cluster) -> None:
     member = beats._fleet.members["n2"]
     done = subprocess.run(
         [SYSTEM_PYTHON, "-I", "-c", INTRUDER, str(session().folder), str(member.address[1])],

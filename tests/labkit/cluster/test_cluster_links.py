@@ -1,4 +1,4 @@
-"""Links between real processes: what is cut, slowed or lost is so, both ways or one way."""
+"""Links between real processes can be cut, delayed or made lossy, in one or both directions."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tests.cluster_runs import heard, make, wait
 from tests.labkit.cluster.test_cluster import beats  # noqa: F401
 
 
-def test_nothing_passes_a_cut_until_it_is_healed(beats: Cluster) -> None:
+def test_no_message_crosses_a_cut_until_it_is_healed(beats: Cluster) -> None:
     wait(beats, heard(beats, "n2"))
     beats.cut("n1", "n2")
     wait(beats, heard(beats, "n3", 10))
@@ -29,7 +29,7 @@ def arrivals(cluster: Cluster, source: str, to: str) -> list[Any]:
     return [e for e in cluster.trace if e.kind == "deliver" and (e.peer, e.node) == (source, to)]
 
 
-def test_a_partition_separates_groups_and_outlives_a_restart(beats: Cluster) -> None:
+def test_a_partition_separates_groups_and_survives_a_restart(beats: Cluster) -> None:
     beats.isolate("n1")
     beats.crash("n1")
     beats.restart("n1")
@@ -41,7 +41,7 @@ def test_a_partition_separates_groups_and_outlives_a_restart(beats: Cluster) -> 
     wait(beats, heard(beats, "n1"))
 
 
-def test_links_can_be_slow_or_lose_everything(beats: Cluster) -> None:
+def test_links_can_delay_or_drop_all_messages(beats: Cluster) -> None:
     beats.set_link("n1", "n2", delay_ms=(30, 40))
     beats.set_link("n1", "n3", loss=1)
     since = beats.trace.of_kind("net")[-1].time_us + beats._fleet.late_us
@@ -53,7 +53,7 @@ def test_links_can_be_slow_or_lose_everything(beats: Cluster) -> None:
     assert not [e for e in arrivals(beats, "n1", "n3") if e.id in sent]
 
 
-def test_a_slow_node_takes_its_time_with_every_message(beats: Cluster) -> None:
+def test_all_messages_to_and_from_a_slow_node_are_delayed(beats: Cluster) -> None:
     beats.slow("n1", (60, 70))
     wait(beats, lambda: beats.trace.of_kind("net"))
     since = beats.trace.of_kind("net")[-1].time_us + beats._fleet.late_us
@@ -65,7 +65,7 @@ def test_a_slow_node_takes_its_time_with_every_message(beats: Cluster) -> None:
     assert beats.faults["slow"] == 1
 
 
-def test_a_message_under_way_does_not_pass_a_new_cut() -> None:
+def test_a_message_in_flight_does_not_cross_a_new_cut() -> None:
     with make(p.Beat, link=None) as cluster:
         cluster.set_link(delay_ms=(200, 200))
         cluster.cut("n1", "n2")
@@ -74,7 +74,7 @@ def test_a_message_under_way_does_not_pass_a_new_cut() -> None:
         assert not [e for e in arrivals(cluster, "n1", "n2") if e.time_us > cut_us + cluster._fleet.late_us]
 
 
-def test_a_message_to_oneself_arrives_and_one_that_is_too_long_is_refused_with_the_limit() -> None:
+def test_a_message_to_self_arrives_and_an_oversized_one_is_rejected_with_the_limit() -> None:
     with make(p.Alone, 1) as cluster:
         assert not asyncio.run(cluster.until(lambda: False)), "a broken rule ends the wait"
         assert cluster.violation is not None

@@ -1,4 +1,4 @@
-"""What the system, other programs and a forgotten ``await`` do to a cluster: one sentence each."""
+"""A cluster clearly reports problems caused by the OS, other programs or a missing ``await``."""
 
 from __future__ import annotations
 
@@ -27,30 +27,28 @@ from tests.cluster_runs import heard, make, wait
 
 @pytest.fixture
 def beats() -> Iterator[Cluster]:
-    """Three nodes that beat."""
+    """A cluster of three nodes that send heartbeats."""
     with make(p.Beat, 3) as cluster:
         wait(cluster, heard(cluster, "n1"))
         yield cluster
 
 
-# -- deaths that nobody asked for -----------------------------------------------------------------
+# -- unexpected crashes ---------------------------------------------------------------------------
 
 
-def test_a_death_that_nobody_asked_for_is_said_once(
-    beats: Cluster, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_unexpected_crashes_are_reported_once(beats: Cluster, capsys: pytest.CaptureFixture[str]) -> None:
     beats.crash("n3")
     for id in ("n1", "n2"):
         os.kill(beats._fleet.members[id].pid, signal.SIGKILL)
         assert beats._fleet.members[id].process.dead.wait(5)
     assert not beats.is_up("n1")
     assert beats.faults["crash"] == 3
-    said = capsys.readouterr().out
-    assert said.startswith("n1, n2 crashed unexpectedly: the process exited or was killed")
-    assert said.count("\n") == 1
+    output = capsys.readouterr().out
+    assert output.startswith("n1, n2 crashed unexpectedly: the process exited or was killed")
+    assert output.count("\n") == 1
 
 
-def test_a_node_that_kills_itself_because_it_was_told_to_is_no_news(
+def test_an_injected_crash_within_a_handler_is_not_reported_as_unexpected(
     beats: Cluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
     beats.crash_within("n1", 0)
@@ -62,10 +60,10 @@ def test_a_node_that_kills_itself_because_it_was_told_to_is_no_news(
 
 
 @pytest.mark.skipif(not hasattr(resource, "prlimit"), reason="needs Linux, to limit another process")
-def test_a_node_that_cannot_write_its_log_ends_and_says_why(
+def test_a_node_that_cannot_write_its_log_exits_and_reports_the_cause(
     beats: Cluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """As on a full disk: no message may leave before its row is written."""
+    """This simulates a full disk. No message may be sent before its row is written."""
     member = beats._fleet.members["n1"]
     limit = Path(member.log).stat().st_size + 100
     resource.prlimit(member.pid, resource.RLIMIT_FSIZE, (limit, limit))
@@ -77,13 +75,13 @@ def test_a_node_that_cannot_write_its_log_ends_and_says_why(
     wait(beats, heard(beats, "n1"))
 
 
-# -- files that somebody removes ------------------------------------------------------------------
+# -- deleted files --------------------------------------------------------------------------------
 
 
-def test_a_cluster_whose_files_were_removed_ends_and_the_next_one_runs(
+def test_a_cluster_whose_files_were_removed_stops_and_the_next_one_runs(
     beats: Cluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A logout removes XDG_RUNTIME_DIR, and a cleaner what is old in /tmp."""
+    """A logout removes XDG_RUNTIME_DIR, and cleanup jobs remove old files in /tmp."""
     seen = len(beats.trace)
     shutil.rmtree(session().folder)
     assert len(beats.trace) >= seen, "what was read can still be looked at"
@@ -100,7 +98,7 @@ def test_a_cluster_whose_files_were_removed_ends_and_the_next_one_runs(
 
 
 @pytest.mark.parametrize(("name", "is_taken"), [("t", True), ("ü", False), ("long" * 50, False)])
-def test_files_lie_where_ray_can_reach_them_and_no_logout_removes_them(
+def test_the_session_folder_has_a_path_that_ray_accepts_and_survives_a_logout(
     name: str, is_taken: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("labkit.cluster.session.SESSION_BYTES_MAX", 200)  # for the path of this test
@@ -110,18 +108,18 @@ def test_files_lie_where_ray_can_reach_them_and_no_logout_removes_them(
     assert _root().parent == (tmp_path / name if is_taken else Path("/tmp"))
 
 
-def test_a_session_is_known_by_its_name_also_where_the_system_tells_no_start_times() -> None:
-    mine, dead = os.getpid(), 4_194_305  # more than any pid
+def test_a_session_name_identifies_its_owner_even_without_process_start_times() -> None:
+    mine, dead = os.getpid(), 4_194_305  # larger than any pid
     assert not _is_abandoned(_name(mine, started(mine)))
     assert _is_abandoned(_name(dead, "12"))
     assert len(_name(dead, "")) == 6
 
 
-# -- words that look right ------------------------------------------------------------------------
+# -- calls that could silently do nothing ---------------------------------------------------------
 
 
-def test_links_are_changed_in_the_words_of_a_simulation(beats: Cluster) -> None:
-    """A fault that is written as ``run.network.cut(...)`` must not only look as if it had happened."""
+def test_links_can_be_changed_through_the_same_api_as_in_a_simulation(beats: Cluster) -> None:
+    """A fault injected with ``run.network.cut(...)`` must take effect on the real processes."""
     beats.network.cut("n1", "n2")
     beats.network.set_link("n3", "n2", loss=1)
     assert beats.network.cuts == {("n1", "n2")}
@@ -134,7 +132,7 @@ def test_links_are_changed_in_the_words_of_a_simulation(beats: Cluster) -> None:
 
 
 @pytest.mark.slow
-def test_whoever_forgets_to_await_is_told_so(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_missing_await_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
     text = "until(...) was not awaited: put await in front of it."
     with warnings.catch_warnings(), make(p.Beat) as cluster:
         warnings.simplefilter("error")
@@ -147,7 +145,7 @@ def test_whoever_forgets_to_await_is_told_so(capsys: pytest.CaptureFixture[str])
         assert repr(Recorded.run(None, 5)).startswith("run(...) was not awaited")  # type: ignore[arg-type]
 
 
-def test_waiting_can_be_awaited_run_cancelled_and_made_a_task() -> None:
+def test_a_wait_can_be_awaited_run_cancelled_and_wrapped_in_a_task() -> None:
     async def main(cluster: Cluster) -> None:
         endless = asyncio.create_task(cluster.until(lambda: False))
         assert await asyncio.gather(cluster.until(lambda: True), cluster.run(1)) == [True, cluster]

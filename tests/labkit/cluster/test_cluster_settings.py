@@ -45,7 +45,7 @@ def test_plain_processes_run_by_choice_or_as_a_fallback(
 
 
 @pytest.mark.parametrize(("setting", "address"), [("ray", None), ("", "head:2"), ("subprocess", "head:2")])
-def test_there_is_no_fallback_when_ray_was_asked_for(
+def test_there_is_no_fallback_when_ray_was_requested(
     setting: str, address: str | None, asked: list[str | None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("LABKIT_CLUSTER", setting)
@@ -64,7 +64,7 @@ def test_an_empty_address_overrides_the_operators_cluster(
     assert asked == [None]
 
 
-def test_an_address_contradicts_plain_processes() -> None:
+def test_an_address_is_rejected_with_plain_processes() -> None:
     with pytest.raises(ValueError, match="address= needs Ray"):
         start_cluster(Beat, launcher="subprocess", address="head:1")
 
@@ -87,7 +87,7 @@ def test_an_invalid_setting_is_named(
 @pytest.mark.parametrize(
     "address", ["local", "head", "head:", ":6379", "head:99999", "http://head:1", "a b:1"]
 )
-def test_a_malformed_address_is_refused_before_any_connection(address: str) -> None:
+def test_a_malformed_address_is_rejected_before_any_connection(address: str) -> None:
     with pytest.raises(ClusterError, match="Write it as HOST:PORT"):
         ray_refusals._require_reachable(address)
 

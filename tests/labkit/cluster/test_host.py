@@ -1,4 +1,4 @@
-"""One real node's parts: its clock, its log, its connections, its client's calls."""
+"""The components of a real node's host: its clock, log, connections and client operations."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ SECRET = b"between the two of us"
 
 
 @pytest.mark.parametrize("value", [*EVERYTHING, EVERYTHING], ids=lambda value: type(value).__name__)
-def test_what_is_packed_comes_back_the_same(value: Any) -> None:
+def test_pack_and_unpack_round_trip(value: Any) -> None:
     for whole in (value, Put(value), (value, Put(value))):
         back = unpack(pack(whole), CLASSES)
         assert back == whole
@@ -41,13 +41,13 @@ def test_what_is_packed_comes_back_the_same(value: Any) -> None:
      msgpack.Timestamp(1), [1, msgpack.ExtType(1, b"raw")], {"set": [{"float": "nan"}]}],
     ids=repr,
 )  # fmt: skip
-def test_bytes_that_nobody_packed_are_refused(encoded: Any) -> None:
+def test_malformed_bytes_are_rejected(encoded: Any) -> None:
     data = encoded if isinstance(encoded, bytes) else msgpack.packb(encoded)
     with pytest.raises(ValueError, match=r"no|not"):
         unpack(data, CLASSES)
 
 
-def test_time_is_later_than_every_cause_and_never_stands_still() -> None:
+def test_the_clock_is_strictly_increasing_and_respects_causality() -> None:
     clock = Clock(0)
     far = clock.now_us() + 10**9
     times = [clock.tick(), clock.tick(), clock.tick(far), clock.tick(), clock.tick(5)]
@@ -55,7 +55,7 @@ def test_time_is_later_than_every_cause_and_never_stands_still() -> None:
     assert times[2] == far + 1
 
 
-def test_a_torn_tail_is_cut_off_and_the_storage_before_it_is_kept(tmp_path: Path) -> None:
+def test_a_torn_tail_is_truncated_and_earlier_storage_is_recovered(tmp_path: Path) -> None:
     log = IncarnationLog(tmp_path / "n1.log")
     for term in (1, 2):
         log.add((term, "save", "n1", None, pack({"term": term, "vote": f"n{term}"}), 0))
@@ -70,7 +70,7 @@ def test_a_torn_tail_is_cut_off_and_the_storage_before_it_is_kept(tmp_path: Path
 
 
 class Member:
-    """The end of a connection, without a node behind it."""
+    """A connection endpoint without a node."""
 
     def __init__(self, id: str, secret: bytes = SECRET) -> None:
         self.id, self.secret = id, secret
@@ -87,7 +87,7 @@ class Member:
 
 @asynccontextmanager
 async def listening(member: Member) -> AsyncIterator[tuple[str, int]]:
-    """A server for `member`; at the end nothing is left open."""
+    """Run a server for `member`, and close all of its connections afterwards."""
     loop, made = asyncio.get_running_loop(), list[Incoming]()
 
     def incoming() -> Incoming:
@@ -102,7 +102,7 @@ async def listening(member: Member) -> AsyncIterator[tuple[str, int]]:
 
 
 def run(main: Callable[[], Coroutine[Any, Any, None]]) -> None:
-    """Run `main`, and give the loop some turns to close what was closed."""
+    """Run `main`, then a few more event loop iterations so that pending closes complete."""
 
     async def whole() -> None:
         await main()
@@ -133,7 +133,7 @@ def test_members_that_share_the_secret_exchange_frames_in_order() -> None:
 
 
 @pytest.mark.parametrize("sender", [Member("n1", b"a guess"), Member("n7")], ids=["secret", "name"])
-def test_a_stranger_gets_nothing_through_and_learns_it(sender: Member) -> None:
+def test_an_unauthenticated_sender_delivers_nothing_and_is_notified_of_the_loss(sender: Member) -> None:
     async def main() -> None:
         sender.lost, receiver = asyncio.Queue(), Member("n2")
         async with listening(receiver) as address:
@@ -144,8 +144,8 @@ def test_a_stranger_gets_nothing_through_and_learns_it(sender: Member) -> None:
     run(main)
 
 
-def test_an_impostor_that_listens_is_sent_nothing() -> None:
-    """It cannot prove the secret; giving back the caller's own proof does not help."""
+def test_nothing_is_sent_to_an_unauthenticated_listener() -> None:
+    """The listener cannot prove that it knows the secret, even by reflecting the caller's proof."""
 
     async def main() -> None:
         sender = Member("n1")
@@ -169,7 +169,7 @@ def test_an_impostor_that_listens_is_sent_nothing() -> None:
                 msgpack.packb([0, 1, bytes(FRAME_BYTES_MAX + (1 << 20))])],
     ids=["no msgpack", "no frame", "wrong types", "too big"],
 )  # fmt: skip
-def test_a_member_that_sends_no_frames_is_cut_off(garbage: bytes) -> None:
+def test_a_member_that_sends_invalid_frames_is_disconnected(garbage: bytes) -> None:
     async def main() -> None:
         receiver = Member("n2")
         async with listening(receiver) as address:
@@ -178,7 +178,7 @@ def test_a_member_that_sends_no_frames_is_cut_off(garbage: bytes) -> None:
             writer.write(msgpack.packb(["n1", b"mine", proof(SECRET, b"to n2", nonce, b"mine")]))
             await reader.readexactly(32)
             writer.write(garbage)
-            with contextlib.suppress(ConnectionError):  # cut off before all of it was sent
+            with contextlib.suppress(ConnectionError):  # disconnected before everything was sent
                 assert await reader.read() == b""
             assert receiver.got.empty()
             writer.close()
@@ -186,7 +186,7 @@ def test_a_member_that_sends_no_frames_is_cut_off(garbage: bytes) -> None:
     run(main)
 
 
-def test_a_stranger_may_not_fill_the_memory() -> None:
+def test_an_oversized_handshake_is_disconnected() -> None:
     async def main() -> None:
         async with listening(Member("n2")) as address:
             reader, writer = await asyncio.open_connection(*address)
@@ -199,7 +199,7 @@ def test_a_stranger_may_not_fill_the_memory() -> None:
     run(main)
 
 
-def test_an_operation_begins_after_the_one_before_has_ended() -> None:
+def test_an_operation_starts_after_the_previous_one_has_ended() -> None:
     calls = Calls("c2", (("put", "x", 1), ("get", "x", None)), first=1, step=2)
     seen: list[tuple[Operation, int]] = []
     calls.begin(lambda *given: seen.append(given))
@@ -215,7 +215,7 @@ def test_an_operation_begins_after_the_one_before_has_ended() -> None:
         calls.end("ok", two.id)
 
 
-def test_a_pid_alone_names_nobody() -> None:
+def test_a_process_is_identified_by_its_pid_and_start_time() -> None:
     me = os.getpid()
     assert is_alive(me, started(me))
     assert not is_alive(me, "1")

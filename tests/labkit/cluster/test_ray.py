@@ -1,4 +1,4 @@
-"""Clusters on Ray: what is done to child processes in test_cluster, on the learner's default."""
+"""The fault injection of test_cluster.py on Ray, which is the students' default launcher."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ from tests.ray_runs import called, fresh, processes
 pytestmark = pytest.mark.ray
 
 
-def test_nodes_on_ray_crash_pause_are_cut_and_come_back(tmp_path: Path) -> None:
+def test_nodes_on_ray_recover_from_crashes_pauses_and_cuts(tmp_path: Path) -> None:
     system = System.of(3, "Counter", client="Asker", workload={"c1": [("add",)] * 20})
     with Cluster(p.Counter, system) as cluster:
         pid = cluster._fleet.members["n1"].pid
@@ -56,7 +56,7 @@ def test_nodes_on_ray_crash_pause_are_cut_and_come_back(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_spare_waits_for_a_restart() -> None:
+def test_a_restart_uses_the_spare_process() -> None:
     with Cluster(p.Beat, System.of(2, "Beat")) as cluster:
         spare = launcher_for("ray", None)._spares._spare
         assert spare is not None
@@ -85,14 +85,14 @@ with Cluster(Beat, System.of(3, "Beat")) as cluster:
 
 
 @pytest.mark.slow
-def test_a_node_may_be_paused_for_longer_than_ray_waits() -> None:
-    """Ray gives up a silent connection after seven minutes by default, here after two seconds."""
-    patience = {"RAY_grpc_client_keepalive_time_ms": "1000", "RAY_grpc_client_keepalive_timeout_ms": "1000"}
-    done = fresh(PAUSED, **patience)
+def test_a_node_can_be_paused_for_longer_than_the_keepalive_timeout_of_ray() -> None:
+    """Ray drops a silent connection after seven minutes by default, and after two seconds here."""
+    keepalive = {"RAY_grpc_client_keepalive_time_ms": "1000", "RAY_grpc_client_keepalive_timeout_ms": "1000"}
+    done = fresh(PAUSED, **keepalive)
     assert done.stdout.splitlines()[-3:] == ["up True", "lost True", "up False"], done.stderr[-2000:]
 
 
-BEFALLEN = """
+EXTERNAL_FAILURES = """
 import resource, shutil
 from pathlib import Path
 from labkit.cluster.session import session
@@ -109,16 +109,16 @@ with Cluster(Beat, System.of(2, "Beat")) as cluster:
 
 
 @pytest.mark.slow
-def test_what_befalls_a_cluster_on_ray_is_said_and_the_next_one_runs() -> None:
-    first, full, removed, again = fresh(BEFALLEN).stdout.splitlines()
+def test_external_failures_on_ray_are_reported_and_the_next_cluster_runs() -> None:
+    first, full, removed, again = fresh(EXTERNAL_FAILURES).stdout.splitlines()
     assert full == "n1 crashed unexpectedly: OSError: [Errno 27] File too large."
     assert removed.startswith("This cluster stopped because its temporary files were deleted")
     assert first.startswith("starting Ray")
     assert again.startswith("starting Ray")
 
 
-def test_a_ray_that_has_no_processor_yet_is_given_a_task(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It may add a machine when it is asked."""
+def test_a_task_is_submitted_even_if_ray_has_no_cpus_yet(monkeypatch: pytest.MonkeyPatch) -> None:
+    """An autoscaling cluster may add a machine on demand."""
     launcher_for("ray", None)
     import ray
 
@@ -127,8 +127,8 @@ def test_a_ray_that_has_no_processor_yet_is_given_a_task(monkeypatch: pytest.Mon
 
 
 @pytest.mark.slow
-def test_a_worker_that_just_begins_ends_with_its_kernel() -> None:
-    """As Ray starts one: with its folder on the command line.  It would look for a raylet for seconds."""
+def test_a_worker_that_is_still_starting_exits_with_its_kernel() -> None:
+    """Like a real worker, it has the folder on its command line. A real one seeks a raylet for seconds."""
     body = """
         import subprocess
         make()
@@ -153,7 +153,7 @@ def test_an_interrupt_ends_the_wait_and_not_the_nodes() -> None:
 
 
 @pytest.mark.slow
-def test_twenty_runs_on_ray_leave_no_process_no_file_and_no_thread() -> None:
+def test_twenty_runs_on_ray_leak_no_processes_files_or_threads() -> None:
     hurt_and_heal("ray", 0)
     threads, folders = footprint()
     for turn in range(20):
@@ -164,10 +164,10 @@ def test_twenty_runs_on_ray_leave_no_process_no_file_and_no_thread() -> None:
 
 
 def footprint() -> tuple[set[str], list[str]]:
-    """Threads of this process, and folders of clusters; and it waits for processes to be gone.
+    """Wait for the hosts to exit, then return this process's threads and cluster folders.
 
-    Ray's own threads in C++, which Python counts as "dummies" once they have run a callback, come when
-    they like; they are Ray's, one for the process and not one for a cluster.
+    Ray's C++ threads are excluded. Python lists them as dummy threads once they have run a callback, which
+    can happen at any time, and they exist per process, not per cluster.
     """
     with Cluster(p.Beat, System.of(1, "Beat")):
         pass
@@ -181,7 +181,7 @@ def footprint() -> tuple[set[str], list[str]]:
 
 
 def hosts() -> int:
-    """How many actors there are."""
+    """Return the number of host actors."""
     return sum(called(pid).startswith("ray::Host") for pid in processes())
 
 
@@ -208,8 +208,8 @@ except Exception as error:
 
 
 @pytest.mark.slow
-def test_a_ray_that_somebody_else_started_serves_too(tmp_path: Path) -> None:
-    """As on a hub: its own address, its own token, and files read by an actor that lives there."""
+def test_an_externally_started_ray_can_be_used(tmp_path: Path) -> None:
+    """As on a hub, Ray has its own address and token, and an actor on its machine reads the files."""
     if not has_namespaces():
         pytest.skip("needs unshare and a network namespace")
     port = free_port()
@@ -231,7 +231,7 @@ def test_a_ray_that_somebody_else_started_serves_too(tmp_path: Path) -> None:
         shutil.rmtree(folder, ignore_errors=True)
 
 
-def test_an_address_where_nothing_answers_is_said_at_once() -> None:
+def test_an_unreachable_address_is_reported_immediately() -> None:
     done = fresh(OTHERS, f"127.0.0.1:{free_port()}")
     assert "ClusterError: Cannot connect to 127.0.0.1:" in done.stderr.splitlines()[-1]
 

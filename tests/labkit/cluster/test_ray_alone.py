@@ -1,4 +1,4 @@
-"""Nothing leaves the machine when Ray starts, whatever it would like to know about its surroundings."""
+"""Starting Ray sends no requests outside the machine, not even to detect its environment."""
 
 from __future__ import annotations
 
@@ -51,8 +51,8 @@ with Cluster(Beat, System.of(2, "Beat")) as cluster:
     [("", False), ("launch_ray.EXTRAS = ()", True)],
     ids=["as it is", "with Ray's own extras"],
 )
-def test_a_cluster_speaks_to_nobody_outside_the_machine(before: str, is_asked: bool, tmp_path: Path) -> None:
-    """All that Ray asks for goes through a proxy of ours, where no way leads out of the machine."""
+def test_a_cluster_contacts_nothing_outside_the_machine(before: str, is_asked: bool, tmp_path: Path) -> None:
+    """All of Ray's requests go to the test's proxy, in a network namespace with no external route."""
     alone = ["unshare", "--map-current-user", "--keep-caps", "--net"]
     if shutil.which("unshare") is None or subprocess.run([*alone, "true"], check=False).returncode:
         pytest.skip("needs unshare and a network namespace")
@@ -65,6 +65,6 @@ def test_a_cluster_speaks_to_nobody_outside_the_machine(before: str, is_asked: b
         timeout=120,
         check=False,
     )
-    said = done.stdout.splitlines()[-1]
-    assert said.startswith("asked:"), done.stderr[-2000:]
-    assert bool(said.removeprefix("asked:").strip()) == is_asked
+    last_line = done.stdout.splitlines()[-1]
+    assert last_line.startswith("asked:"), done.stderr[-2000:]
+    assert bool(last_line.removeprefix("asked:").strip()) == is_asked

@@ -1,4 +1,4 @@
-"""What labkit takes for granted of Ray, one test for each thing that another version may change."""
+"""The kit's assumptions about Ray, with one test for each that a new version could break."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def cluster() -> Iterator[Cluster]:
 
 
 def listening_addresses() -> set[str]:
-    """Where any of them listens, as the kernel writes addresses."""
+    """Return the addresses on which our processes listen, in the format of /proc/net/tcp."""
     inodes = set()
     for pid in processes():
         for fd in Path(f"/proc/{pid}/fd").glob("*"):
@@ -45,7 +45,7 @@ def listening_addresses() -> set[str]:
 
 @pytest.mark.usefixtures("cluster")
 def test_ray_and_hosts_listen_on_the_loopback_only() -> None:
-    """Ray believes RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER=0, if it is set before the import."""
+    """Ray honours RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER=0 if it is set before the import."""
     found = listening_addresses()
     assert found
     assert found <= {
@@ -62,7 +62,7 @@ def test_hosts_run_at_our_own_priority(cluster: Cluster) -> None:
 
 
 @pytest.mark.usefixtures("cluster")
-def test_rays_files_lie_in_a_folder_that_only_we_can_enter() -> None:
+def test_the_files_of_ray_are_in_a_private_folder() -> None:
     folder = session().folder
     assert (folder / "r" / "session_latest").exists()
     assert folder.stat().st_mode & 0o077 == 0
@@ -72,7 +72,7 @@ def test_rays_files_lie_in_a_folder_that_only_we_can_enter() -> None:
 
 @pytest.mark.usefixtures("cluster")
 def test_rays_servers_name_our_folder_on_their_command_lines() -> None:
-    """That is how those of a killed kernel are found."""
+    """Cleanup relies on this to find the servers of a killed kernel."""
     found = " ".join(called(pid) for pid, _ in users_of(session().folder))
     for name in ("gcs_server", "raylet", "agent"):
         assert name in found
@@ -81,8 +81,8 @@ def test_rays_servers_name_our_folder_on_their_command_lines() -> None:
 
 
 @pytest.mark.usefixtures("cluster")
-def test_rays_sockets_are_as_long_as_we_think() -> None:
-    """With a pid of seven digits."""
+def test_the_socket_paths_of_ray_have_the_expected_length() -> None:
+    """The length assumes a seven-digit pid."""
     (folder,) = (session().folder / "r").glob("session_2*/sockets")
     longest = max(len(str(path)) for path in folder.iterdir()) - len(str(session().folder))
     assert longest + 7 - len(str(os.getpid())) == SOCKET_BYTES
@@ -108,8 +108,8 @@ with Cluster(Beat, System.of(2, "Beat")) as cluster:
 
 
 @pytest.mark.slow
-def test_no_setting_that_is_inherited_changes_ours() -> None:
-    """Nodes live on a machine whose memory is full, strangers are refused, and nothing idles on each core."""
+def test_inherited_settings_do_not_override_ours() -> None:
+    """Nodes survive memory pressure, clients need the token, and no idle workers are prestarted."""
     inherited = {
         "RAY_AUTH_MODE": "disabled",
         "RAY_memory_usage_threshold": "0.001",  # more is always in use
@@ -131,19 +131,19 @@ with Cluster(Beat, System.of(1, "Beat")):
 
 
 @pytest.mark.slow
-def test_of_rays_errors_only_those_are_hidden_that_belong_to_a_lesson() -> None:
-    said = fresh(ERRORS)
-    assert "(raylet_died)" in said.stdout
-    assert "(worker" not in said.stdout + said.stderr
+def test_only_the_ray_errors_that_injected_faults_cause_are_hidden() -> None:
+    result = fresh(ERRORS)
+    assert "(raylet_died)" in result.stdout
+    assert "(worker" not in result.stdout + result.stderr
 
 
-def test_ray_is_of_a_version_that_this_was_written_for() -> None:
+def test_the_ray_version_is_supported() -> None:
     import ray
 
     assert (2, 59) <= tuple(map(int, ray.__version__.split(".")[:2])) < (3, 0)
 
 
-def test_the_switches_that_we_use_exist() -> None:
+def test_the_private_ray_attributes_that_we_use_exist() -> None:
     from ray._private import ray_constants, worker
 
     assert isinstance(ray_constants.ENABLE_RAY_CLUSTER, bool)
@@ -175,7 +175,7 @@ except Exception as error:
     ],
 )
 def test_only_a_process_with_the_token_reaches_rays_store(who: str, token: str | None, answer: str) -> None:
-    """Pickled code lives there.  Token mode is on by itself for a new local Ray."""
+    """The store holds pickled code. Token authentication is on by default for a new local Ray."""
     import ray
 
     if who == "nobody" and os.getuid() != 0:
@@ -199,7 +199,7 @@ def test_only_a_process_with_the_token_reaches_rays_store(who: str, token: str |
 
 
 @pytest.mark.slow
-def test_a_killed_node_is_not_reported_and_nothing_is_written_to_the_home(tmp_path: Path) -> None:
+def test_a_killed_node_is_not_reported_and_nothing_is_written_to_the_home_folder(tmp_path: Path) -> None:
     done = fresh(
         """
         with Cluster(Beat, System.of(2, "Beat")) as cluster:

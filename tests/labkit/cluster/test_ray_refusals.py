@@ -1,4 +1,4 @@
-"""Where Ray cannot start: one sentence with what to do, and never more than that."""
+"""When Ray cannot start, a one-line error says what to do."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from tests.ray_runs import fresh
 pytestmark = pytest.mark.ray
 
 
-def test_where_ray_has_other_parts_it_is_not_started() -> None:
-    """The names in EXTRAS are Ray's own business; without them it would speak to the outside."""
+def test_a_ray_version_with_unknown_internals_is_not_started() -> None:
+    """EXTRAS names Ray internals. If they cannot be disabled, Ray would contact external addresses."""
     done = fresh(
         "import labkit.cluster.launch_ray as launch; launch.EXTRAS = ('start_nothing',)\n"
         "with Cluster(Beat, System.of(1, 'Beat'), launcher='either') as cluster:\n"
@@ -40,16 +40,16 @@ def test_where_ray_has_other_parts_it_is_not_started() -> None:
     ],
     ids=["imported before", "started before", "not installed", "no memory"],
 )
-def test_what_is_wrong_beforehand_is_said_in_one_sentence(before: str, sentence: str) -> None:
+def test_a_failed_precondition_gives_a_one_line_error(before: str, sentence: str) -> None:
     done = fresh(f"{before}\nCluster(Beat, System.of(1, 'Beat'))")
-    said = done.stderr.splitlines()[-1]
-    assert said.startswith("labkit.cluster.process.ClusterError: ")
-    assert sentence in said
-    assert said.endswith('To run without Ray, pass launcher="subprocess".')
+    last_line = done.stderr.splitlines()[-1]
+    assert last_line.startswith("labkit.cluster.process.ClusterError: ")
+    assert sentence in last_line
+    assert last_line.endswith('To run without Ray, pass launcher="subprocess".')
 
 
 @pytest.mark.slow
-def test_a_busy_machine_is_asked_twice() -> None:
+def test_startup_is_retried_on_a_busy_machine() -> None:
     done = fresh(
         "import labkit.cluster.launch_ray as launch\n"
         "started = launch._started\n"
@@ -84,7 +84,7 @@ def test_a_busy_machine_is_asked_twice() -> None:
         ("something new", "could not start (RuntimeError: something new)."),
     ],
 )  # fmt: skip
-def test_what_ray_raises_becomes_one_sentence(
+def test_a_ray_exception_becomes_a_one_line_error(
     error: str, sentence: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(ray_refusals, "stop", lambda: None)  # the other tests need their Ray
