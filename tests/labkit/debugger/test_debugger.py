@@ -1,4 +1,4 @@
-"""Moving through a run, branching off it, and repeating it on other code."""
+"""Navigating a run, branching from it, and rerunning it on different code."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.cluster_runs import heard, make, wait
 from tests.debugged import Ask, DurableVoter, Voter, election, faulty_run
 
 
-def test_it_opens_at_the_violation_and_leads_back_to_the_cause(capsys):
+def test_the_debugger_opens_at_the_violation_and_navigates_back_to_the_cause(capsys):
     run = election()
     capsys.readouterr()
     debugger = debug(run)
@@ -34,7 +34,7 @@ def test_it_opens_at_the_violation_and_leads_back_to_the_cause(capsys):
     assert debugger.prints == [(5, "n3", "voting for n1"), (9, "n3", "voting for n2")]
 
 
-def test_search_finds_messages_changes_and_output_but_no_part_of_a_number():
+def test_search_finds_messages_changes_and_output_but_not_partial_numbers():
     debugger = debug(faulty_run(1, writes=20, until_ms=900))
     found = debugger.search("C1-1")
     assert found
@@ -43,7 +43,7 @@ def test_search_finds_messages_changes_and_output_but_no_part_of_a_number():
     assert [step.number for step in debug(election()).search("voting")] == [5, 9]
 
 
-def test_a_step_can_stand_for_its_number_and_a_crashed_node_still_names_its_attributes():
+def test_a_step_is_accepted_as_a_step_number_and_errors_list_the_attributes_of_a_crashed_node():
     debugger = debug(election())
     assert debugger.state("n3", debugger.search("voting")[0])["voted_for"] == "n1"
     with pytest.raises(DebuggerError, match=r"it has .*voted_for"):
@@ -54,17 +54,17 @@ def test_keys_without_a_usable_repr_neither_raise_nor_prevent_branches():
     class Plain:
         pass
 
-    class Broken:
+    class CheckViolation:
         def __repr__(self):
             raise RuntimeError
 
     class Keyed(Voter):
         def on_start(self):
             super().on_start()
-            self.odd = {Plain(): 1, Broken(): {Plain(), Broken()}}
+            self.odd = {Plain(): 1, CheckViolation(): {Plain(), CheckViolation()}}
 
     debugger = debug(election(Keyed, crash=False))
-    assert "{<Plain>: 1, <Broken: repr raised RuntimeError>: " in repr(debugger)
+    assert "{<Plain>: 1, <CheckViolation: repr raised RuntimeError>: " in repr(debugger)
     assert debugger.goto(6).crash("n3").restart("n3").run().violation
 
 
@@ -155,7 +155,7 @@ def test_code_that_changed_after_the_run_is_never_shown_as_that_run(monkeypatch)
     assert "different state" in debug(run).notes[0]
 
 
-def test_a_run_that_does_not_repeat_itself_is_read_only():
+def test_a_nondeterministic_run_is_read_only():
     class Unpredictable(Node):
         def on_start(self):
             self.storage.save(number=random.random())
@@ -180,7 +180,7 @@ def test_a_trace_with_interleaved_nodes_opens_read_only():
         debugger.crash("n1")
 
 
-def test_other_sources_are_refused():
+def test_unsupported_sources_are_rejected():
     with pytest.raises(TypeError, match="cannot debug a float"):
         debug(9.1)
     with pytest.raises(DebuggerError, match="no steps yet"):

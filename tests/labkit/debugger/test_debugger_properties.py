@@ -18,13 +18,13 @@ from tests.debugged import PROGRAM, Tally, faulty_run, store_system
 
 
 def comparable(attributes):
-    """A node's attributes, or the debugger's snapshot of them, as built-in types."""
+    """Convert a node's attributes, or the debugger's snapshot of them, to built-in types."""
     plain = {name: vars(v) if isinstance(v, Tally) else v for name, v in attributes.items()}
     return copy.deepcopy(plain | ({"recent": list(plain["recent"])} if "recent" in plain else {}))
 
 
 class Spy(LocalHandle):
-    """Notes its node's attributes after each handler."""
+    """Records its node's attributes after each handler."""
 
     seen: list
 
@@ -59,7 +59,7 @@ def test_every_step_shows_the_state_of_the_original_run(seed):
 
 
 def from_the_start(run, steps):
-    """The attributes and storage after `steps`, computed with nothing but new nodes."""
+    """Compute the attributes and storage after `steps` by running them on fresh nodes."""
     ids = [id for id, _ in run.system.members]
     handles = {
         id: PROGRAM.handle(r, id, run.system.node_ids, ids, str(run.seed)) for id, r in run.system.members
@@ -105,10 +105,10 @@ def shown(debugger):
     return {id: (without_times(debugger.state(id)), debugger.storage(id)) for id in debugger.timeline.nodes}
 
 
-def do_something(debugger, rng):
+def random_action(debugger, rng):
     choice, options = rng.randrange(10), debugger.options()
     if choice < 4 and options:
-        debugger.act(rng.choice(options))  # whatever is offered must be possible
+        debugger.act(rng.choice(options))  # every offered option must be valid
         return
     with suppress(DebuggerError):  # there may be no such step
         if choice == 4:
@@ -131,7 +131,7 @@ def test_moves_and_branches_agree_with_running_the_schedule_from_the_start(seed)
         run = random_walk(Experiment(PROGRAM, store_system(fifo)), seed, limits)[0]
     debugger, rng, branches = debug(run), random.Random(seed), set()
     for _ in range(30):
-        do_something(debugger, rng)
+        random_action(debugger, rng)
         branches.add(debugger.timeline)
         assert shown(debugger) == from_the_start(run, debugger.steps[: debugger.position + 1])
         if rng.random() < 0.2:
