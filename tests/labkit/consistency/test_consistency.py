@@ -1,4 +1,4 @@
-"""Sequential, causal, PRAM, session guarantees, staleness, convergence: against definitions."""
+"""Sequential, causal, PRAM, session, staleness and convergence checkers against their definitions."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from labkit.consistency import (
 from labkit.consistency.models import Counter, Register
 from labkit.nodes.history import History
 
-HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))  # of each level; 20,000 by hand
+HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))  # per level; use 20,000 for a thorough run
 
 
 @pytest.mark.parametrize(
@@ -41,8 +41,8 @@ def test_verdicts_agree_with_the_definition(
         assert check(history).verdict == ("ok" if truth else "violation"), history.to_lines()
 
 
-def test_values_that_come_back_are_judged_by_the_definition() -> None:
-    """The search leaves orders out where a value is written once; here most are written again."""
+def test_verdicts_on_repeated_values_agree_with_the_definition() -> None:
+    """The search prunes orders when a value is written only once. Here most values are written repeatedly."""
 
     def few(value: Any) -> Any:
         return value and (value % 4 or None)
@@ -57,8 +57,8 @@ def test_values_that_come_back_are_judged_by_the_definition() -> None:
     assert met == {True, False}
 
 
-def test_a_long_history_of_one_copy_is_decided_soon() -> None:
-    """Where each value is written once, it stays until its last reader has come."""
+def test_a_long_single_copy_history_is_decided_quickly() -> None:
+    """With unique values, the search keeps each value until its last read, which prunes most orders."""
     for seed in range(4):
         random, held, steps = Random(seed), {}, []
         for number in range(100):
@@ -66,14 +66,14 @@ def test_a_long_history_of_one_copy_is_decided_soon() -> None:
             writes = random.random() < 0.5
             held[key] = number if writes else held.get(key)
             steps.append((client, "write" if writes else "read", key, held[key]))
-        steps.sort(key=lambda step: step[0])  # one process after the other, as if each knew old values only
+        steps.sort(key=lambda step: step[0])  # group by process, as if each saw only stale values
         judgement = check_sequential(history_of(*steps), Register())
         assert judgement
         assert judgement.nodes < 1_000
 
 
 def history_of(*steps: tuple[str, str, str, Any]) -> History:
-    """One operation after the other: (client, f, key, value written or read)."""
+    """Build a sequential history from (client, f, key, value written or read) tuples."""
     history = History()
     for number, (client, f, key, value) in enumerate(steps):
         time_us = number * 10_000
@@ -88,7 +88,7 @@ def test_a_stale_read_of_another_process_is_sequential_but_not_linearizable() ->
 
 
 def test_sequential_consistency_is_not_local() -> None:
-    """Each key alone has an order; both together have none (Dekker's algorithm)."""
+    """Each key alone is sequentially consistent, but the two together are not (Dekker's algorithm)."""
     history = history_of(
         ("p", "write", "x", 1),
         ("q", "write", "y", 1),
@@ -116,7 +116,7 @@ def test_sequential_consistency_takes_any_model() -> None:
     assert check_sequential(history, Counter()).verdict == "violation"
 
 
-def test_an_answer_before_its_question_breaks_causality_but_not_pram() -> None:
+def test_seeing_an_effect_before_its_cause_violates_causal_consistency_but_not_pram() -> None:
     history = history_of(
         ("p", "write", "question", 1),
         ("q", "read", "question", 1),
@@ -180,7 +180,7 @@ def test_replicas_may_disagree_about_concurrent_writes_unless_they_converge() ->
         ),
     ],
 )
-def test_a_broken_session_guarantee_is_named(guarantee: str, words: str, steps: Any) -> None:
+def test_a_violated_session_guarantee_is_named(guarantee: str, words: str, steps: Any) -> None:
     judgement = check_sessions(history_of(*steps))
     assert judgement.verdict == "violation"
     assert words in judgement.reason
@@ -188,19 +188,19 @@ def test_a_broken_session_guarantee_is_named(guarantee: str, words: str, steps: 
     assert check_sessions(history_of(*steps), others)
 
 
-def test_a_process_that_goes_on_after_an_unanswered_write_is_a_new_session() -> None:
+def test_a_process_starts_a_new_session_after_a_write_with_an_unknown_outcome() -> None:
     history = History()
     history.info(history.invoke("p", "write", "x", 1).id)
     history.ok(history.invoke("p", "read", "x").id, None)
     assert check_sessions(history)
 
 
-def test_an_unknown_guarantee_is_refused() -> None:
+def test_an_unknown_guarantee_is_rejected() -> None:
     with pytest.raises(ValueError, match="unknown session guarantee 'RMW'"):
         check_sessions(History(), ["RMW"])
 
 
-def test_equal_values_cannot_be_judged_and_that_is_not_a_pass() -> None:
+def test_duplicate_written_values_give_an_unknown_verdict() -> None:
     history = history_of(("p", "write", "x", 1), ("q", "write", "x", 1))
     for check in (check_causal, check_pram, check_sessions, check_bounded_staleness):
         judgement = check(history)
@@ -208,7 +208,7 @@ def test_equal_values_cannot_be_judged_and_that_is_not_a_pass() -> None:
         assert "a unique value" in judgement.reason
 
 
-def test_a_value_that_nobody_wrote_breaks_every_guarantee() -> None:
+def test_reading_a_value_that_was_never_written_violates_every_guarantee() -> None:
     history = history_of(("p", "write", "x", 1), ("q", "read", "x", 7))
     for check in (check_causal, check_pram, check_sessions, check_bounded_staleness):
         judgement = check(history)
@@ -216,7 +216,7 @@ def test_a_value_that_nobody_wrote_breaks_every_guarantee() -> None:
         assert "returned a value that was never written" in judgement.reason
 
 
-def test_what_is_neither_read_nor_written_and_what_has_no_times_is_not_judged() -> None:
+def test_unsupported_operations_and_missing_times_give_no_verdict() -> None:
     assert "neither a read nor a write" in check_causal(history_of(("p", "add", "x", 1))).reason
     history = History()
     for value in (1, 2):
@@ -227,7 +227,7 @@ def test_what_is_neither_read_nor_written_and_what_has_no_times_is_not_judged() 
     assert "record the history with time_us" in judgement.reason
 
 
-def test_staleness_counts_the_writes_that_surely_came_between() -> None:
+def test_staleness_counts_the_writes_that_definitely_intervened() -> None:
     history = history_of(
         ("p", "write", "x", 1),
         ("p", "write", "x", 2),
@@ -241,7 +241,7 @@ def test_staleness_counts_the_writes_that_surely_came_between() -> None:
     assert "stale by 19 ms" in check_bounded_staleness(history, ms=18.5).reason
 
 
-def test_a_concurrent_write_makes_no_read_stale() -> None:
+def test_a_concurrent_write_does_not_make_a_read_stale() -> None:
     history = History()
     history.ok(history.invoke("p", "write", "x", 1).id)
     slow = history.invoke("p", "write", "x", 2)

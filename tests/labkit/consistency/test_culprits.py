@@ -34,7 +34,7 @@ def can_reach(operations, model, moment):
 
 
 @pytest.mark.parametrize("workload", WORKLOADS)
-def test_the_culprit_is_guilty_and_the_counterexample_is_valid_until_its_response(workload):
+def test_the_violation_occurs_exactly_at_the_response_of_the_blamed_operation(workload):
     model, draw = WORKLOADS[workload]
     violations = 0
     for history in histories(model, draw, HISTORIES):

@@ -1,4 +1,4 @@
-"""Files that could be misread get the right verdict, a note, or a refusal that names the cause."""
+"""Ambiguous files get the right verdict, a note, or an error that names the cause."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def sheet(*operations, delimiter=";"):
 
 
 @pytest.mark.parametrize("cell", ["1,000", "1.000", "-1,000", "1,000,000", "1.000,5", "1\xa0000", "1'000"])
-def test_thousands_separators_are_refused_in_values_and_times(check, cell):
+def test_thousands_separators_are_rejected_in_values_and_times(check, cell):
     for read in [(1, "read", "x", cell, 3, 4), (1, "read", "x", 1, 3, cell)]:
         status, text = check(sheet((0, "write", "x", 1, 1, 2), read))
         assert (status, "line 5" in text, "thousands separator" in text) == (3, True, True)
@@ -63,7 +63,7 @@ def test_concatenated_logs_with_rounded_times_get_a_note(check):
     assert "coarse times can hide a violation" in check(logs("1,7E+15", "1,8E+15"))[1]
 
 
-def test_a_time_beyond_the_range_of_floats_is_refused(check):
+def test_a_time_beyond_the_range_of_floats_is_rejected(check):
     status, text = check(sheet((0, "write", "x", 1, 1, 10**400)))
     assert (status, "is too large" in text) == (3, True)
 
@@ -83,7 +83,7 @@ def test_an_exception_may_hold_regular_expressions_and_vars():
     [("[" * 50_000 + "]" * 50_000, "nested deeper"), ('"' + '\\"' * 50_000, "never closed")],
     ids=["nesting", "string"],
 )
-def test_malformed_edn_is_refused_before_the_slow_parser_sees_it(check, monkeypatch, value, cause):
+def test_malformed_edn_is_rejected_before_the_slow_parser_sees_it(check, monkeypatch, value, cause):
     monkeypatch.setattr("edn_format.loads_all", None)
     status, text = check(f"0 :invoke :write {value}\n")
     assert (status, cause in text) == (3, True)

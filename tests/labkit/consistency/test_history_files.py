@@ -77,7 +77,7 @@ def test_random_histories_are_read_back_unchanged(tmp_path, name):
 
 
 @pytest.mark.parametrize("name", FORMATS)
-def test_a_damaged_file_gets_a_verdict_or_a_refusal_but_no_traceback(check, name):
+def test_a_damaged_file_gets_a_verdict_or_an_error_but_no_traceback(check, name):
     random = Random(name)
     text = FORMATS[name](events_of((0, "cas", [None, "a"], [None, "a"], 1, 2), (1, "read", None, "a", 3, 4)))
     statuses = set()
@@ -172,7 +172,7 @@ def test_a_register_of_pairs_is_split_into_keys_only_on_request(check):
     assert check(text, "register", "--independent-keys")[0] == 0
 
 
-def test_the_value_in_the_response_to_a_write(check):
+def test_the_response_to_a_write_supplies_a_missing_value_and_a_mismatch_is_reported(check):
     read = (1, "read", None, 7, 3, 4)
     assert check(json_lines((0, "write", None, 7, 1, 2), read))[0] == 0
     assert check(json_lines((0, "write", None, "ok", 1, 2), (1, "read", None, None, 3, 4)))[0] == 0

@@ -1,4 +1,4 @@
-"""The command ``check-history``: its formats, its exit status, and what it says of bad files."""
+"""The ``check-history`` command: its formats, exit statuses and error messages."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from labkit.nodes.history import History
 
 
 class Command:
-    """Writes a file, runs the command on it, and keeps what it printed."""
+    """Writes a file, runs the command on it, and captures the output."""
 
     def __init__(self, folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
         self.file = folder / "history.jsonl"
@@ -41,21 +41,21 @@ def lines(*events: tuple[Any, str, str, Any], key: Any = None) -> str:
 
 
 def call(process: Any, f: str, value: Any = None, result: Any = None) -> list[Any]:
-    """An invocation with its ok."""
+    """Return an invocation and its successful response."""
     return [(process, "invoke", f, value), (process, "ok", f, result)]
 
 
-def test_a_legal_history_is_a_yes_with_status_0(command: Command) -> None:
+def test_a_linearizable_history_prints_yes_and_exits_with_0(command: Command) -> None:
     assert command(lines(*call(1, "write", 3, 3), *call(2, "read", None, 3))) == 0
     assert command.out == "yes: linearizable: 2 operations\n"
 
 
-def test_a_wrong_history_is_a_no_with_status_1_and_its_reason(command: Command) -> None:
+def test_a_violation_prints_no_with_the_reason_and_exits_with_1(command: Command) -> None:
     assert command(lines(*call(1, "write", 3, 3), *call(2, "read", None, 4))) == 1
     assert command.out.startswith("no: not linearizable: read() = 4 by 2 cannot be ordered")
 
 
-def test_a_small_budget_is_unknown_with_status_2(command: Command) -> None:
+def test_an_exhausted_budget_prints_unknown_and_exits_with_2(command: Command) -> None:
     events = []
     for n in range(12):
         events.append((n, "invoke", "cas", [n % 3, (n + 1) % 3]))
@@ -104,7 +104,7 @@ def test_a_small_budget_is_unknown_with_status_2(command: Command) -> None:
         ),
     ],
 )
-def test_each_model_means_what_it_says(
+def test_each_model_has_the_expected_semantics(
     command: Command, model: str, events: Any, options: list[str], status: int
 ) -> None:
     assert command(lines(*events), model, *options) == status
@@ -115,19 +115,19 @@ def test_processes_are_json_scalars_and_true_is_not_1(command: Command) -> None:
     assert command(lines(*events, *call(2, "read", None, 1))) == 0
 
 
-def test_a_failed_read_and_an_operation_without_an_end_are_accepted(command: Command) -> None:
+def test_a_failed_read_and_an_incomplete_operation_are_accepted(command: Command) -> None:
     events = [(1, "invoke", "read", None), (1, "fail", "read", None), (1, "invoke", "write", 1)]
     assert command(lines(*events, *call(2, "read", None, 1))) == 0
 
 
-def test_keys_are_objects_of_their_own_and_an_absent_key_is_null(command: Command) -> None:
+def test_each_key_is_a_separate_object_and_an_absent_key_is_null(command: Command) -> None:
     text = lines(*call(1, "write", 1)) + lines(*call(2, "write", 2), key=["x", 1])
     read = '{"process": 3, "type": "%s", "f": "read", "value": 1}\n'
     assert command(text + read % "invoke" + read % "ok") == 0
 
 
 @pytest.mark.parametrize("workload", ["register", "map", "counter", "set", "queue", "log", "lock"])
-def test_a_recorded_history_is_read_back_as_it_was(command: Command, workload: str) -> None:
+def test_a_recorded_history_keeps_its_verdict_when_read_from_a_file(command: Command, workload: str) -> None:
     model, draw = WORKLOADS[workload]
     random = Random(4)
     for _ in range(25):
@@ -147,7 +147,7 @@ PORCUPINE = """\
 """
 
 
-def test_a_porcupine_log_begins_with_empty_strings(command: Command) -> None:
+def test_the_initial_value_in_a_porcupine_log_is_the_empty_string(command: Command) -> None:
     end = '{:process 0, :type :ok, :f :get, :key "7", :value "%s"}\n'
     assert command(PORCUPINE + end % "x 1 0 y", "kv") == 0
     assert command(PORCUPINE + end % "", "kv") == 1
@@ -168,7 +168,7 @@ JEPSEN = (
 )
 
 
-def test_in_a_jepsen_log_a_failed_cas_was_refused(command: Command) -> None:
+def test_a_failed_cas_in_a_jepsen_log_means_that_the_comparison_failed(command: Command) -> None:
     line = "INFO  jepsen.util - 0\t:{}\t:cas\t[{{0}} 4]\n"
     cas = line.format("invoke") + line.format("fail")
     assert command(JEPSEN + cas.format(1)) == 0
@@ -223,7 +223,7 @@ BAD = [
 
 
 @pytest.mark.parametrize(("content", "words"), BAD, ids=[words[-30:] for _, words in BAD])
-def test_bad_input_is_status_3_with_its_line_and_what_is_wrong(
+def test_bad_input_exits_with_3_and_names_the_line_and_the_problem(
     command: Command, content: bytes | str, words: str
 ) -> None:
     assert command(content) == 3
@@ -242,24 +242,24 @@ def test_bad_input_is_status_3_with_its_line_and_what_is_wrong(
         ("log", "NaN"),
     ],
 )
-def test_an_initial_state_that_does_not_fit_is_bad_input(command: Command, model: str, initial: str) -> None:
+def test_an_invalid_initial_state_is_bad_input(command: Command, model: str, initial: str) -> None:
     assert command("", model, "--initial", initial) == 3
     assert "no client operations" not in command.err
 
 
-def test_a_wrong_call_is_bad_input_too(command: Command, tmp_path: Path) -> None:
+def test_invalid_arguments_are_bad_input(command: Command, tmp_path: Path) -> None:
     assert command("", "stack") == 3
     assert main([str(tmp_path / "missing"), "--model", "set"]) == 3
     assert main([str(tmp_path), "--model", "set"]) == 3
     assert main([]) == 3
 
 
-def test_an_endless_line_is_refused_after_16_megabytes(command: Command) -> None:
+def test_a_line_longer_than_16_megabytes_is_rejected(command: Command) -> None:
     assert command(b" " * 16_000_001) == 3
     assert "line 1: longer than 16000000 bytes" in command.err
 
 
-def test_no_damaged_file_crashes_it(command: Command) -> None:
+def test_a_damaged_file_never_crashes_the_command(command: Command) -> None:
     random = Random(8)
     statuses = set()
     for _ in range(150):
@@ -281,12 +281,12 @@ def test_no_damaged_file_crashes_it(command: Command) -> None:
     assert statuses >= {0, 3}
 
 
-def test_odd_characters_are_printed_in_escaped_form(command: Command) -> None:
+def test_unprintable_characters_are_escaped(command: Command) -> None:
     text = '{"process": "\\ud800", "type": "%s", "f": "read", "value": "\\u0007"}\n'
     assert command(text % "invoke" + text % "ok") == 1
     assert "\x07" not in command.out
 
 
-def test_an_empty_history_is_refused(command: Command) -> None:
+def test_an_empty_history_is_rejected(command: Command) -> None:
     assert command("") == 3
     assert History().to_lines() == ""

@@ -99,7 +99,7 @@ def test_a_porcupine_value_may_contain_an_escaped_quote(check: Check) -> None:
 
 
 @pytest.mark.parametrize("unit", [1, 0.001])
-def test_times_out_of_order_are_refused_only_if_they_change_the_verdict(check: Check, unit: float) -> None:
+def test_times_out_of_order_are_rejected_only_if_they_change_the_verdict(check: Check, unit: float) -> None:
     def jittered(value: int, start: int, *options: str) -> tuple[int, str]:
         writes = operation(0, "write", 1, 1, 0, unit) + operation(0, "write", 2, 2, 4 * unit, 7 * unit)
         read = operation(1, "read", None, value, start * unit, (start + 1) * unit)
@@ -111,7 +111,7 @@ def test_times_out_of_order_are_refused_only_if_they_change_the_verdict(check: C
     assert [jittered(1, 2, "--order", order)[0] for order in ("lines", "time")] == [1, 0]
 
 
-def test_a_file_beyond_the_size_limit_is_refused_without_being_read(tmp_path: Path, capsys: Any) -> None:
+def test_a_file_beyond_the_size_limit_is_rejected_without_being_read(tmp_path: Path, capsys: Any) -> None:
     with (tmp_path / "huge").open("wb") as file:
         file.truncate(500_000_001)
     assert main([str(tmp_path / "huge"), "--model", "set"]) == 3
@@ -173,6 +173,6 @@ def test_an_error_of_several_lines_is_skipped_but_a_damaged_event_is_not(check: 
     )
     assert [check(failed + detail + read + value)[0] for value in ("nil", "1")] == [0, 1]
     for damaged in ("1\t:o", "1", "c1 :o", "  c1 :invoke", "  Detail: x 1\t:invoke\t:read\tnil"):
-        status, said = check(failed + damaged)
-        assert (status, "line 3" in said) == (3, True), damaged
+        status, output = check(failed + damaged)
+        assert (status, "line 3" in output) == (3, True), damaged
     assert check(read + "nil\n" + detail)[0] == 3

@@ -25,7 +25,7 @@ def plain(value):
 
 
 def history_of(known):
-    """The transactions all at once, or one after the other."""
+    """Build a history of the transactions, either all concurrent or sequential."""
     history, open_ = History(), []
     for number, transaction in enumerate(known["transactions"]):
         client = f"c{transaction.get('process', number)}"
@@ -47,7 +47,7 @@ def end(history, operation, transaction):
 
 
 @pytest.mark.parametrize("known", KNOWN, ids=lambda known: known["name"])
-def test_known_histories_keep_and_break_the_levels_that_they_should(known):
+def test_known_histories_satisfy_and_violate_the_expected_levels(known):
     history = history_of(known)
     for level in LEVELS:
         judgement = check_isolation(history, level)
@@ -59,7 +59,7 @@ def test_known_histories_keep_and_break_the_levels_that_they_should(known):
 
 
 @pytest.mark.parametrize("known", KNOWN[::4], ids=lambda known: known["name"])
-def test_a_recorded_history_is_judged_from_its_file(known, tmp_path, capsys):
+def test_a_recorded_history_is_checked_from_its_file(known, tmp_path, capsys):
     (tmp_path / "history.jsonl").write_text(history_of(known).to_lines())
     for level, status in [(level, 0) for level in known["holds"]] + [(level, 1) for level in known["broken"]]:
         call = [str(tmp_path / "history.jsonl"), "--model", "transactions", "--level", level]
@@ -69,8 +69,8 @@ def test_a_recorded_history_is_judged_from_its_file(known, tmp_path, capsys):
 # -- against brute force -----------------------------------------------------------------------
 
 
-def some_history(chance, is_read_at_the_end):
-    """Three or four transactions on two lists: each reads some beginning of what a list became."""
+def random_history(chance, is_read_at_the_end):
+    """Generate three or four transactions on two lists. Each read returns a prefix of the final list."""
     plans = [[(chance.choice("ra"), chance.choice("xy")) for _ in range(chance.randint(1, 3))]
              for _ in range(chance.randint(3, 4))]  # fmt: skip
     appends = [(key, 10 * who + place) for who, plan in enumerate(plans)
@@ -97,8 +97,8 @@ def some_history(chance, is_read_at_the_end):
     return history
 
 
-def plays(operation, lists):
-    """Does the transaction see what it says, if it runs alone on these lists?  It changes them."""
+def executes_correctly(operation, lists):
+    """Run the transaction alone on `lists`, modifying them, and return whether its reads match."""
     for f, key, value in operation.result if operation.outcome == "ok" else operation.value:
         if f == "append":
             lists[key].append(value)
@@ -108,7 +108,7 @@ def plays(operation, lists):
 
 
 def orders(history):
-    """Every order of the transactions that were answered, and of some of the others."""
+    """Yield every order of the committed transactions plus any subset of those with unknown outcomes."""
     done = [op for op in history if op.outcome == "ok"]
     unknown = [op for op in history if op.outcome == "info"]
     for size in range(len(unknown) + 1):
@@ -118,10 +118,10 @@ def orders(history):
 
 def is_serial(order):
     lists = {"x": [], "y": []}
-    return all(plays(op, lists) for op in order)
+    return all(executes_correctly(op, lists) for op in order)
 
 
-def keeps_time(order):
+def respects_real_time(order):
     return not any(
         later.returned is not None and later.returned < earlier.invoked
         for place, earlier in enumerate(order) for later in order[place + 1 :]
@@ -129,18 +129,18 @@ def keeps_time(order):
 
 
 def has_snapshots(history):
-    """Can each have read at one moment and written at a later one, and nobody else there in between?"""
+    """Return whether each transaction can read a snapshot and commit later without a write conflict."""
     return any(map(is_snapshot_run, orders(history)))
 
 
 def is_snapshot_run(order):
-    """With commits in this order: is there a moment to read at for each?"""
+    """Return whether each transaction has a valid snapshot, given this commit order."""
     states = [{"x": [], "y": []}]
     writers = {"x": 0, "y": 0}  # how many had committed when the list was last written
     for place, op in enumerate(order, 1):
         written = {key for f, key, _ in op.value if f == "append"}
         first = max((writers[key] for key in written), default=0)
-        if not any(plays(op, deepcopy(states[at])) for at in range(first, place)):
+        if not any(executes_correctly(op, deepcopy(states[at])) for at in range(first, place)):
             return False
         lists = deepcopy(states[-1])
         for f, key, value in op.value:
@@ -155,20 +155,20 @@ def is_snapshot_run(order):
 def test_brute_force_agrees(seed):
     chance, found = random.Random(seed), set()
     for turn in range(60):
-        history = some_history(chance, turn % 2)
+        history = random_history(chance, turn % 2)
         serial = [order for order in orders(history) if is_serial(order)]
         expected = {
             "snapshot isolation": has_snapshots(history),
             "serializable": bool(serial),
-            "strict serializable": any(map(keeps_time, serial)),
+            "strict serializable": any(map(respects_real_time, serial)),
         }
-        said = {level: bool(check_isolation(history, level)) for level in expected}
-        assert said == expected, "\n".join(map(str, history))
-        found.add(tuple(said.values()))
+        verdicts = {level: bool(check_isolation(history, level)) for level in expected}
+        assert verdicts == expected, "\n".join(map(str, history))
+        found.add(tuple(verdicts.values()))
     assert len(found) >= 3
 
 
-def test_a_transaction_that_gave_up_counts_if_it_was_seen():
+def test_a_transaction_with_an_unknown_outcome_counts_as_committed_once_observed():
     history = History()
     lost = history.invoke("c1", "txn", None, (("append", "x", 1), ("append", "y", 1)))
     for read, verdict in ((("r", "x", ()), "ok"), (("r", "x", (1,)), "ok"), (("r", "y", ()), "violation")):
@@ -178,7 +178,7 @@ def test_a_transaction_that_gave_up_counts_if_it_was_seen():
     assert lost.outcome == "info"
 
 
-def test_what_no_list_can_tell_is_no_verdict():
+def test_duplicate_appends_and_non_transactions_give_an_unknown_verdict():
     history = History()
     for client in ("c1", "c2"):
         history.ok(history.invoke(client, "txn", None, (("append", "x", 1),)).id, (("append", "x", 1),))
@@ -188,7 +188,7 @@ def test_what_no_list_can_tell_is_no_verdict():
     assert check_isolation(other).verdict == "unknown"
 
 
-def test_a_value_that_nobody_appended_breaks_read_committed():
+def test_a_value_that_was_never_appended_violates_read_committed():
     history = History()
     for read in ((), (7,)):
         asked = history.invoke("c1", "txn", None, (("r", "x", None),))
@@ -199,7 +199,7 @@ def test_a_value_that_nobody_appended_breaks_read_committed():
     assert "garbage read: T2 read [7] in x, but no transaction appended 7" in found.reason
 
 
-def test_an_unknown_level_is_refused_with_those_that_there_are():
+def test_an_unknown_level_is_rejected_with_the_valid_names():
     with pytest.raises(ValueError, match="level 'ACID'; choose one of: read uncommitted, .*serializable"):
         check_isolation(History(), "ACID")
 
@@ -210,11 +210,11 @@ def test_transactions_take_no_initial_state(tmp_path, capsys):
     assert "omit the initial state" in capsys.readouterr().err
 
 
-def test_a_circle_is_drawn_thick_and_told_edge_by_edge():
+def test_a_cycle_is_drawn_in_bold_and_explained_edge_by_edge():
     history = history_of(next(known for known in KNOWN if known["name"] == "write skew"))
-    circle = check_isolation(history).violation.edges
-    figure = Graph(Transactions(list(history)).dependencies(), circle, "Two doctors")
-    assert figure.svg().count('stroke-width="3"') == len(circle) == 2
+    cycle = check_isolation(history).violation.edges
+    figure = Graph(Transactions(list(history)).dependencies(), cycle, "Two doctors")
+    assert figure.svg().count('stroke-width="3"') == len(cycle) == 2
     assert "T1 did not see T2's 1 in y" in figure.text()
     assert "T1 did not see T2&#x27;s 1 in y" in figure.svg()
     assert "Nothing to draw" in str(Graph([]))

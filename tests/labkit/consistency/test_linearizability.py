@@ -1,4 +1,4 @@
-"""Linearizability: the definition, tried out against every order; and what a "no" shows."""
+"""The linearizability checker against brute force, and its explanation of a violation."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from labkit.consistency.models import (
 )
 from labkit.nodes.history import History, Operation
 
-HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))  # of each workload; 20,000 by hand
+HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))  # per workload; use 20,000 for a thorough run
 
 
 @pytest.mark.parametrize("workload", WORKLOADS)
-def test_verdicts_agree_with_trying_every_order(workload: str) -> None:
+def test_verdicts_agree_with_brute_force(workload: str) -> None:
     model, draw = WORKLOADS[workload]
     seen = set()
     for history in histories(model, draw, HISTORIES):
@@ -39,7 +39,7 @@ def test_verdicts_agree_with_trying_every_order(workload: str) -> None:
 
 
 @pytest.mark.parametrize("workload", WORKLOADS)
-def test_the_general_search_agrees_where_a_special_algorithm_decides(workload: str) -> None:
+def test_the_general_search_agrees_with_the_specialized_algorithms(workload: str) -> None:
     model, draw = WORKLOADS[workload]
     for history in histories(model, draw, HISTORIES // 2):
         counted = [op for op in history if op.outcome != "fail"]
@@ -50,7 +50,7 @@ def test_the_general_search_agrees_where_a_special_algorithm_decides(workload: s
 
 
 def explains(order: Any, model: Model, operations: list[Operation]) -> bool:
-    """Whether this order keeps real time, has every answered operation, and is legal."""
+    """Check that the order respects real time, contains every completed operation, and is legal."""
     place = {op.id: i for i, op in enumerate(order)}
     assert place.keys() >= {op.id for op in operations if op.outcome == "ok"}
     for one in order:
@@ -64,7 +64,7 @@ def explains(order: Any, model: Model, operations: list[Operation]) -> bool:
     return True
 
 
-def test_whoever_asks_gets_one_order_that_explains_all_objects() -> None:
+def test_the_witness_is_one_linearization_across_all_keys() -> None:
     model, draw = WORKLOADS["register"]
     legal = 0
     for history in histories(model, draw, HISTORIES, keys=("x", "y")):
@@ -82,8 +82,10 @@ def test_whoever_asks_gets_one_order_that_explains_all_objects() -> None:
 
 
 @pytest.mark.parametrize("workload", WORKLOADS)
-def test_a_core_is_wrong_by_itself_and_nothing_more_can_go(workload: str) -> None:
-    """Weakened, the other operations cannot help; with any one of the core weakened, they can."""
+def test_a_core_is_a_minimal_violation(workload: str) -> None:
+    """The core violates linearizability with all other operations weakened, but not if one of its
+    own is too.
+    """
     model, draw = WORKLOADS[workload]
     cores = 0
     for history in histories(model, draw, HISTORIES // 4):
@@ -93,7 +95,7 @@ def test_a_core_is_wrong_by_itself_and_nothing_more_can_go(workload: str) -> Non
         cores += 1
         core = [op for op in violation.core if op.outcome == "ok"]
         assert not brute_force.linearizable(weakened(history, core, model), model)
-        if not isinstance(model, Queue):  # there a value is left out whole
+        if not isinstance(model, Queue):  # for a queue, a value is omitted entirely
             for op in core:
                 fewer = [other for other in core if other is not op]
                 assert brute_force.linearizable(weakened(history, fewer, model), model)
@@ -101,7 +103,7 @@ def test_a_core_is_wrong_by_itself_and_nothing_more_can_go(workload: str) -> Non
 
 
 def weakened(history: History, core: list[Operation], model: Model) -> Any:
-    """All of the history, but answers only in the core; of a queue only the core's values."""
+    """Give all operations outside the core an unknown outcome. For a queue, keep only the core's values."""
     kept = {op.id for op in core}
     if type(model) is Queue and not model.initial:
         values = [op.value if op.f == "enqueue" else op.result for op in core]
@@ -113,7 +115,7 @@ def weakened(history: History, core: list[Operation], model: Model) -> Any:
     ]
 
 
-def test_keys_are_judged_one_by_one_and_null_is_a_key_like_any_other() -> None:
+def test_keys_are_checked_independently_and_null_is_an_ordinary_key() -> None:
     model, draw = WORKLOADS["register"]
     keys = (None, "x", 1, True)
     answers = set()
@@ -124,16 +126,16 @@ def test_keys_are_judged_one_by_one_and_null_is_a_key_like_any_other() -> None:
     assert answers == {True, False}
     history = History()
     for number, key in enumerate(keys):
-        answered(history, "c", "write", number, key=key)
+        add_completed(history, "c", "write", number, key=key)
     for number, key in enumerate(keys):
-        answered(history, "c", "read", None, number, key=key)
+        add_completed(history, "c", "read", None, number, key=key)
     assert check_linearizable(history, Register())
 
 
-def answered(
+def add_completed(
     history: History, client: str, f: str, value: Any = None, result: Any = None, key: Any = None
 ) -> Operation:
-    """An operation alone: nothing else happens between its invocation and its response."""
+    """Add an operation with no other event between its invocation and its response."""
     operation = history.invoke(client, f, key, value)
     history.ok(operation.id, result)
     return operation
@@ -141,17 +143,17 @@ def answered(
 
 def stale_read() -> History:
     history = History()
-    answered(history, "c1", "write", 1)
+    add_completed(history, "c1", "write", 1)
     slow = history.invoke("c3", "write", None, 7)
-    answered(history, "c1", "write", 2)
-    answered(history, "c2", "read", None, 1)
+    add_completed(history, "c1", "write", 2)
+    add_completed(history, "c2", "read", None, 1)
     history.info(slow.id)
     for number in range(10, 20):
-        answered(history, "c1", "write", number)
+        add_completed(history, "c1", "write", number)
     return history
 
 
-def test_a_violation_tells_what_cannot_be_placed_and_what_was_possible() -> None:
+def test_a_violation_shows_the_blamed_operation_and_the_longest_valid_order() -> None:
     violation = check_linearizable(stale_read(), Register()).violation
     assert violation is not None
     assert [str(op) for op in violation.core] == [
@@ -173,7 +175,7 @@ def test_a_violation_tells_what_cannot_be_placed_and_what_was_possible() -> None
     )
 
 
-def test_a_read_that_is_wrong_by_itself_is_not_compared_with_the_initial_value() -> None:
+def test_a_read_of_an_unwritten_value_is_not_compared_with_the_initial_value() -> None:
     history = History()
     history.ok(history.invoke("c1", "write", None, 1).id)
     history.ok(history.invoke("c2", "read").id, 7)
@@ -182,31 +184,31 @@ def test_a_read_that_is_wrong_by_itself_is_not_compared_with_the_initial_value()
     )
 
 
-def test_an_unanswered_operation_is_drawn_open() -> None:
+def test_a_pending_operation_is_drawn_open_ended() -> None:
     history = History()
     history.invoke("c1", "write", None, 5)
-    answered(history, "c2", "read", None, 5)
+    add_completed(history, "c2", "read", None, 5)
     assert timeline(history.operations) == "c1  |- write(5) ------>\nc2    |- read() = 5 |"
 
 
-def test_an_unanswered_write_may_happen_late_or_never_but_a_failed_one_never() -> None:
+def test_a_pending_write_may_take_effect_late_but_a_failed_one_never_does() -> None:
     history = History()
     lost = history.invoke("c1", "write", None, 1)
-    answered(history, "c2", "read", None, None)
-    answered(history, "c2", "read", None, 1)
+    add_completed(history, "c2", "read", None, None)
+    add_completed(history, "c2", "read", None, 1)
     assert check_linearizable(history, Register())
     history.fail(lost.id)
     assert check_linearizable(history, Register()).verdict == "violation"
 
 
-def test_a_refused_compare_and_set_is_an_observation() -> None:
+def test_a_failed_compare_and_set_is_an_observation() -> None:
     history = History()
-    answered(history, "c1", "write", 1)
-    answered(history, "c2", "cas", [1, 2], False)
+    add_completed(history, "c1", "write", 1)
+    add_completed(history, "c2", "cas", [1, 2], False)
     assert check_linearizable(history, Register()).verdict == "violation"
 
 
-def test_a_learner_writes_a_model_in_a_few_lines() -> None:
+def test_a_custom_model_takes_only_a_few_lines() -> None:
     class Bank(Model):
         initial = 100
         reads = frozenset({"balance"})
@@ -217,25 +219,25 @@ def test_a_learner_writes_a_model_in_a_few_lines() -> None:
             return ILLEGAL if value > state else (state - value, ANYTHING)
 
     history = History()
-    answered(history, "a", "withdraw", 60)
-    answered(history, "b", "balance", None, 40)
+    add_completed(history, "a", "withdraw", 60)
+    add_completed(history, "b", "balance", None, 40)
     assert check_linearizable(history, Bank())
-    answered(history, "b", "withdraw", 60)
+    add_completed(history, "b", "withdraw", 60)
     assert check_linearizable(history, Bank()).verdict == "violation"
 
 
-def test_a_model_that_calls_a_writer_a_read_is_told_so() -> None:
+def test_a_model_that_declares_a_write_as_a_read_is_an_error() -> None:
     class Wrong(Counter):
         reads = frozenset({"read", "add"})
 
     history = History()
-    answered(history, "a", "add", 1)
+    add_completed(history, "a", "add", 1)
     with pytest.raises(ValueError, match="Wrong lists 'add' as a read, but it changed the state from 0 to 1"):
         check_linearizable(history, Wrong())
 
 
-def crowd(clients: int, rounds: int) -> History:
-    """Different amounts added by all at once, so that only the general search applies."""
+def concurrent_adds(clients: int, rounds: int) -> History:
+    """All clients concurrently add different amounts, so only the general search applies."""
     history = History()
     for _ in range(rounds):
         ops = [history.invoke(f"c{c}", "add", "hard", c + 1) for c in range(clients)]
@@ -245,17 +247,17 @@ def crowd(clients: int, rounds: int) -> History:
 
 
 def test_the_budget_counts_nodes_and_running_out_is_unknown() -> None:
-    judgement = check_linearizable(crowd(14, 6), Counter(), budget=20)
+    judgement = check_linearizable(concurrent_adds(14, 6), Counter(), budget=20)
     assert judgement.verdict == "unknown"
     assert not judgement
     assert judgement.nodes == 20
     assert "Raise the budget" in judgement.reason
-    assert check_linearizable(crowd(14, 6), Counter())
+    assert check_linearizable(concurrent_adds(14, 6), Counter())
 
 
 def test_a_hard_key_does_not_hide_an_easy_violation() -> None:
-    history = crowd(14, 6)
-    answered(history, "c0", "read", None, 5, key="easy")
+    history = concurrent_adds(14, 6)
+    add_completed(history, "c0", "read", None, 5, key="easy")
     assert check_linearizable(history, Counter(), budget=20).verdict == "violation"
 
 
