@@ -124,7 +124,7 @@ def test_json_output_for_each_exit_status(check):
     assert [field for field in [*result, *result["culprit"]] if f"`{field}`" not in page] == []
 
 
-def test_a_picture_shows_the_violation_of_a_long_history_and_keeps_text_as_text(check, tmp_path):
+def test_a_picture_shows_the_violation_in_a_long_history_and_escapes_text(check, tmp_path):
     writes = "; ".join(f"a w x {n}" for n in range(1, 500))
     text = recorded(f"{writes}; </script><b>\x1b r x 400")
     status, out, _ = check(text, "--picture", tmp_path / "picture.html")

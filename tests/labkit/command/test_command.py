@@ -1,4 +1,4 @@
-"""What a terminal calls: checks of a saved notebook, the way on, and what is odd on this machine."""
+"""The ``labkit`` commands ``check``, ``progress``, ``demo`` and ``doctor``."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ ROOT = Path(__file__).resolve().parents[3]
 
 
 def solved(id: str, name: str, folder: Path) -> Path:
-    """A notebook with the course's answers, in the hands of somebody outside the clone."""
+    """Write a notebook with the reference solutions to a folder outside the repository."""
     path = folder / name
     path.write_text(open_lab(id).notebooks(solved=True)[name])
     return path
@@ -44,18 +44,18 @@ def solved(id: str, name: str, folder: Path) -> Path:
 @pytest.mark.parametrize(
     ("id", "name", "count"), [("07", "07b_tunable.ipynb", 6), ("00", "00_start_here.ipynb", 1)]
 )
-def test_a_solved_notebook_passes_by_what_stands_in_it(
+def test_a_solved_notebook_passes_the_checks_that_it_contains(
     id: str, name: str, count: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Part 7b holds 6 of the lab's 10 questions; lab 00's only one is about a system given to fail."""
+    """Part 7b has 6 of the lab's 10 questions; lab 00's only check is expected to fail."""
     assert main(["check", "--budget", "small", str(solved(id, name, tmp_path))]) == 0
     assert capsys.readouterr().out.endswith(f"{count} of {count} passed\n")
 
 
-def test_a_notebook_is_checked_in_the_course_around_it(
+def test_a_notebook_is_checked_in_its_enclosing_course_folder(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Also from elsewhere: earlier answers are those of its own course."""
+    """Earlier answers come from the notebook's course folder, whatever the working directory is."""
     folder = tmp_path / "mine" / "labs" / "04_primary_backup"
     shutil.copytree(ROOT / "labs" / "04_primary_backup", folder)
     monkeypatch.chdir(ROOT)
@@ -63,7 +63,7 @@ def test_a_notebook_is_checked_in_the_course_around_it(
     assert "waits for 4." in capsys.readouterr().out, "nobody has written 4a there"
 
 
-def test_a_notebook_of_no_lab_is_refused_in_a_sentence(
+def test_a_notebook_that_belongs_to_no_lab_is_rejected(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = solved("07", "07b_tunable.ipynb", tmp_path).rename(tmp_path / "my answers.ipynb")
@@ -72,7 +72,7 @@ def test_a_notebook_of_no_lab_is_refused_in_a_sentence(
 
 
 @pytest.mark.slow
-def test_progress_names_what_comes_after_the_last_that_was_passed(
+def test_progress_suggests_the_question_after_the_last_passed_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     shutil.copytree(ROOT / "labs", tmp_path / "distributed-systems" / "labs")
@@ -86,10 +86,10 @@ def test_progress_names_what_comes_after_the_last_that_was_passed(
     assert capsys.readouterr().out.endswith("\nNext: 7.6, in 07b_tunable.ipynb\n")
 
 
-def test_without_a_course_around_it_the_kits_own_is_used(
+def test_the_packaged_course_is_used_outside_a_course_folder(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """An installed kit holds one; what is kept for it is in the home."""
+    """The installed package contains a course, whose state is saved in the home directory."""
     packed = tmp_path / "site-packages" / "labkit" / "course"
     (packed / "labs" / "00_start_here").mkdir(parents=True)
     monkeypatch.setattr(lab, "PACKED", packed)
@@ -101,12 +101,12 @@ def test_without_a_course_around_it_the_kits_own_is_used(
     assert main(["demo"]) == 2, "a sentence, no traceback"
 
 
-# -- the machine ------------------------------------------------------------------------------------
+# -- doctor -----------------------------------------------------------------------------------------
 
 
 @pytest.fixture
 def healthy(monkeypatch: pytest.MonkeyPatch) -> pytest.MonkeyPatch:
-    """A machine on which nothing is odd."""
+    """A machine with no problems."""
     monkeypatch.setattr(webbrowser, "get", lambda: None)
     monkeypatch.setattr(doctor, "find_spec", lambda _name: True)
     monkeypatch.setattr(doctor, "look_before", lambda _address: None)
@@ -125,14 +125,14 @@ def told(capsys: pytest.CaptureFixture[str]) -> tuple[int, list[str]]:
     return status, capsys.readouterr().out.splitlines()[1:]
 
 
-def test_a_healthy_machine_has_one_line(
+def test_the_doctor_finds_no_problems_on_a_healthy_machine(
     healthy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     status, (_, found) = told(capsys)
     assert (status, found) == (0, "- no problems found")
 
 
-def test_each_thing_that_is_missing_has_a_line_with_what_to_do(
+def test_the_doctor_reports_each_missing_dependency_on_its_own_line(
     healthy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def no_browser() -> None:
@@ -147,7 +147,7 @@ def test_each_thing_that_is_missing_has_a_line_with_what_to_do(
 
 
 @pytest.mark.skipif(not doctor.SHARED.exists(), reason="needs /dev/shm")
-def test_a_full_shared_memory_is_told(
+def test_the_doctor_reports_full_shared_memory(
     healthy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     healthy.setattr(doctor, "this_machine", lambda: machines.MACHINES["linux"])  # one that has Ray
@@ -157,7 +157,7 @@ def test_a_full_shared_memory_is_told(
     assert found.startswith("- /dev/shm is nearly full")
 
 
-def test_a_full_disk_and_a_course_that_cannot_be_written_are_told(
+def test_the_doctor_reports_a_full_disk_and_a_read_only_course(
     healthy: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     healthy.setenv("LABKIT_ROOT", str(tmp_path))
@@ -169,7 +169,7 @@ def test_a_full_disk_and_a_course_that_cannot_be_written_are_told(
     assert locked.startswith(f"- {tmp_path} is read-only")
 
 
-def test_on_a_hub_nobody_is_told_to_get_a_browser(
+def test_the_doctor_does_not_require_a_browser_on_a_hub(
     healthy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     healthy.setenv("JUPYTERHUB_API_URL", "http://127.0.0.1:1")
@@ -178,7 +178,7 @@ def test_on_a_hub_nobody_is_told_to_get_a_browser(
     assert (status, found) == (0, "- no problems found")
 
 
-def test_native_windows_has_plain_processes_and_is_told_that_ray_needs_wsl(
+def test_native_windows_uses_plain_processes_and_says_that_ray_needs_wsl(
     healthy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     healthy.setattr(sys, "platform", "win32")
@@ -202,10 +202,10 @@ def test_native_windows_has_plain_processes_and_is_told_that_ray_needs_wsl(
         ("linux", "x86_64", "5.15.90.1-microsoft-standard-WSL2", (3, 12), "wsl"),
         ("darwin", "arm64", "25.0", (3, 13), "darwin"),
         ("darwin", "x86_64", "25.0", (3, 13), "darwin intel"),
-        ("win32", "AMD64", "11", (3, 15), "win32"),  # for 3.14 there is one, of no use here
+        ("win32", "AMD64", "11", (3, 15), "win32"),  # Ray has a wheel for 3.14, but it is not usable here
     ],
 )
-def test_a_machine_finds_its_row_and_ray_is_installed_where_that_says_so(
+def test_the_platform_table_agrees_with_the_ray_dependency_marker(
     system: str, processor: str, release: str, python: Any, row: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("JUPYTERHUB_API_URL", raising=False)
@@ -233,11 +233,11 @@ def test_the_doctor_names_an_unlisted_platform(
     assert "not a supported platform" in clusters
 
 
-def test_the_page_has_the_table_that_the_doctor_reads() -> None:
+def test_the_documented_platform_table_matches_the_code() -> None:
     assert machines.table() in (ROOT / "docs" / "machines.md").read_text()
 
 
-def test_ray_refusals_are_told_without_the_words_of_a_notebook(
+def test_the_doctor_reports_why_ray_cannot_start_without_notebook_advice(
     healthy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     healthy.setattr(doctor, "this_machine", lambda: machines.MACHINES["linux"])  # one that has Ray
@@ -252,8 +252,8 @@ def test_ray_refusals_are_told_without_the_words_of_a_notebook(
     assert found.endswith("Until then, clusters run as plain processes.")
 
 
-def test_the_first_page_is_there() -> None:
-    """And what JupyterLab is told to show with it is what the settings render."""
+def test_the_start_page_exists() -> None:
+    """The JupyterLab settings also select a viewer that renders it."""
     overrides = json.loads((SETTINGS / "labconfig" / "default_setting_overrides.json").read_text())
     assert overrides["@jupyterlab/docmanager-extension:plugin"]["defaultViewers"]["markdown"]
     first = arguments(ROOT / "labs")[1].partition("/lab/tree/")[2]

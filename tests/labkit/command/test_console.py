@@ -1,4 +1,4 @@
-"""The commands on a terminal that is not UTF-8: whatever they print, they print, and say what is so."""
+"""The commands print correct output on terminals whose encoding is not UTF-8."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ LAB01 = "labs/01_messages_and_failures/01_messages_and_failures.ipynb"
 
 
 def run(*command, encoding):
-    told = {"PYTHONIOENCODING": encoding, "LABKIT_CLUSTER": "subprocess"}
+    variables = {"PYTHONIOENCODING": encoding, "LABKIT_CLUSTER": "subprocess"}
     done = subprocess.run(
-        [sys.executable, "-m", *command], cwd=ROOT, env=os.environ | told, capture_output=True
+        [sys.executable, "-m", *command], cwd=ROOT, env=os.environ | variables, capture_output=True
     )
     return done.returncode, done.stdout.decode(encoding), done.stderr.decode(encoding)
 
 
 @pytest.mark.parametrize("encoding", ["latin-1", "ascii", "cp1252", "utf-8"])
-def test_a_notebook_is_checked_on_any_terminal(encoding):
+def test_check_prints_its_report_in_any_encoding(encoding):
     status, said, errors = run("labkit", "check", LAB01, "--budget", "small", encoding=encoding)
     mark = "○" if encoding == "utf-8" else "o"
     assert (status, errors) == (1, "")
@@ -30,13 +30,13 @@ def test_a_notebook_is_checked_on_any_terminal(encoding):
 
 
 @pytest.mark.slow
-def test_the_tour_is_told_on_any_terminal():
+def test_demo_prints_its_output_in_latin_1():
     status, said, errors = run("labkit", "demo", "--launcher", "subprocess", encoding="latin-1")
     assert (status, errors) == (0, "")
     assert "x Part 0.C: at most one leader" in said
 
 
-def test_an_error_is_told_on_any_terminal():
+def test_an_error_escapes_characters_that_the_terminal_cannot_encode():
     status, _, errors = run("labkit", "check", "01_日本.ipynb", encoding="latin-1")
     assert status == 2
     assert errors == "01_\\u65e5\\u672c.ipynb cannot be read: No such file or directory.\n"

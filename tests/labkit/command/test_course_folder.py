@@ -1,4 +1,4 @@
-"""The commands find this course, under any name, and never take another course for it."""
+"""The commands find the course folder under any name, and never mistake another course for it."""
 
 from __future__ import annotations
 

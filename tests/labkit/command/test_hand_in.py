@@ -96,7 +96,7 @@ def test_the_same_notebooks_give_the_same_bytes(folder, write, run, tmp_path):
     assert is_manifest(zipfile.ZipFile(folder / FILE).read(MANIFEST))
 
 
-def test_a_renamed_copy_with_the_answers_beats_the_blank_original(folder, write, run):
+def test_a_renamed_copy_with_answers_is_preferred_to_the_blank_original(folder, write, run):
     path = write("my work.ipynb", ex1=ADD, ex2=DOUBLE)
     status, output = run()
     assert (status, "!" in output) == (0, False)

@@ -1,4 +1,4 @@
-"""``labkit lab``: the learners' tree is laid once, and corrected cell by cell; nothing of theirs is lost."""
+"""``labkit lab`` copies the course once and then updates it cell by cell, without losing student work."""
 
 from __future__ import annotations
 
@@ -28,10 +28,10 @@ FIRST = {
 
 
 def write(path: Path, cells: dict[str, str], **more: Any) -> None:
-    """A notebook of these cells, by id; each has been run if `more` says so."""
+    """Write a notebook with these cells, by id. `more` sets further fields of every cell."""
     code: dict[str, Any] = {"cell_type": "code", "metadata": {}, "outputs": [], "execution_count": None}
     raw = [code | {"id": id, "source": text} | more for id, text in cells.items()]
-    metadata = json.loads(path.read_text())["metadata"] if path.exists() else {}  # as Jupyter keeps it
+    metadata = json.loads(path.read_text())["metadata"] if path.exists() else {}  # Jupyter preserves it
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(json.dumps({"cells": raw, "metadata": metadata, "nbformat": 4, "nbformat_minor": 5}))
 
@@ -53,7 +53,7 @@ def course(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def mine(course: Path, tmp_path: Path) -> Path:
-    """A learner's folder, who has answered 1.1, run all cells, and added one of their own behind it."""
+    """A student's folder: 1.1 is answered, a new cell follows it, and all cells have been run."""
     folder = tmp_path / "mine"
     assert lay(course, folder) == []
     answered = dict(list(FIRST.items())[:4]) | {"ex-01-1": "my answer", "0815": "my own"} | FIRST
@@ -61,7 +61,7 @@ def mine(course: Path, tmp_path: Path) -> Path:
     return folder
 
 
-def test_what_is_laid_is_what_learners_get(course: Path, tmp_path: Path) -> None:
+def test_the_copy_contains_only_student_files(course: Path, tmp_path: Path) -> None:
     for unwanted in ("labs/01_letters/answers.json", "labs/01_letters/__pycache__/checks.pyc"):
         (course / unwanted).parent.mkdir(exist_ok=True)
         (course / unwanted).write_text("x")
@@ -72,14 +72,14 @@ def test_what_is_laid_is_what_learners_get(course: Path, tmp_path: Path) -> None
     assert laid - {".labkit", ".labkit/course.json"} == {NOTEBOOK, CHECKS, "datasets/tea/tea.csv"}
 
 
-def test_a_second_time_changes_nothing(course: Path, mine: Path) -> None:
+def test_a_second_update_changes_nothing(course: Path, mine: Path) -> None:
     files = [path for path in mine.rglob("*.*") if path.is_file()]
     before = [(path.read_bytes(), path.stat().st_mtime_ns) for path in files]
     assert lay(course, mine) == []
     assert [(path.read_bytes(), path.stat().st_mtime_ns) for path in files] == before
 
 
-def test_a_corrected_cell_arrives_and_an_answer_and_an_own_cell_stay(course: Path, mine: Path) -> None:
+def test_an_update_keeps_answers_and_added_cells(course: Path, mine: Path) -> None:
     write(course / NOTEBOOK, FIRST | {"run-01-c": "run = simulate(Letters, seed=2)", "ex-01-1": "clearer"})
     assert lay(course, mine) == [
         "01_letters.ipynb: 1 cell updated",
@@ -95,8 +95,8 @@ def test_a_corrected_cell_arrives_and_an_answer_and_an_own_cell_stay(course: Pat
     assert lay(course, mine) == []
 
 
-def test_a_cell_put_in_between_moves_the_ids_behind_it(course: Path, mine: Path) -> None:
-    """Ids of text and runs count: the learner changed what is now called d."""
+def test_an_edit_follows_its_cell_when_an_insertion_shifts_the_ids(course: Path, mine: Path) -> None:
+    """Ids of text and run cells are positional: the edited cell's id changes from c to d."""
     write(mine / NOTEBOOK, FIRST | {"run-01-c": "run = simulate(Letters, seed=99)"}, execution_count=7)
     moved = {"run-01-c": "look(Letters)", "run-01-d": FIRST["run-01-c"]}
     write(course / NOTEBOOK, {"text-01-a": "# Letters", "setup-01-b": FIRST["setup-01-b"]} | moved)
@@ -106,14 +106,14 @@ def test_a_cell_put_in_between_moves_the_ids_behind_it(course: Path, mine: Path)
     ]  # fmt: skip
 
 
-def test_a_deleted_cell_does_not_come_back(course: Path, mine: Path) -> None:
+def test_a_deleted_cell_is_not_restored(course: Path, mine: Path) -> None:
     write(mine / NOTEBOOK, {id: text for id, text in FIRST.items() if id != "run-01-c"})
     write(course / NOTEBOOK, FIRST | {"text-01-a": "# Letters, and what becomes of them"})
     assert lay(course, mine) == ["01_letters.ipynb: 1 cell updated"]
     assert FIRST["run-01-c"] not in texts(mine / NOTEBOOK)
 
 
-def test_an_answer_stays_when_the_course_has_its_exercise_no_more(course: Path, mine: Path) -> None:
+def test_an_answer_is_kept_when_its_exercise_is_removed(course: Path, mine: Path) -> None:
     write(course / NOTEBOOK, {"text-01-a": "# Letters", "ex-01-2": FIRST["ex-01-2"]})
     lay(course, mine)
     assert texts(mine / NOTEBOOK) == ["# Letters", "my answer", "my own", FIRST["ex-01-2"]]
@@ -126,8 +126,8 @@ def test_a_damaged_record_does_not_change_the_merge(course: Path, mine: Path) ->
     assert texts(mine / NOTEBOOK)[:5:3] == ["# Mail", "my answer"]
 
 
-def test_a_notebook_saved_without_ids_is_corrected_too(course: Path, mine: Path) -> None:
-    """By a front end of format 4.4: nbgrader's names for the cells are still there."""
+def test_a_notebook_saved_without_cell_ids_is_updated(course: Path, mine: Path) -> None:
+    """A front end that saves format 4.4 drops the cell ids but keeps nbgrader's grade ids."""
     notebook = json.loads((mine / NOTEBOOK).read_text()) | {"nbformat_minor": 4}
     for cell in notebook["cells"]:
         id = cell.pop("id")
@@ -139,14 +139,14 @@ def test_a_notebook_saved_without_ids_is_corrected_too(course: Path, mine: Path)
     nbformat.validate(json.loads((mine / NOTEBOOK).read_text()))
 
 
-def test_new_labs_come_and_old_files_go(course: Path, mine: Path) -> None:
+def test_new_labs_are_added_and_obsolete_files_are_removed(course: Path, mine: Path) -> None:
     write(course / "labs/02_clocks/02_clocks.ipynb", {"text-02-a": "# Clocks"})
     (course / CHECKS).rename(course / "labs/01_letters/checks_b.py")
     assert lay(course, mine) == ["New: labs/02_clocks/02_clocks.ipynb"]
     assert not (mine / CHECKS).exists()
 
 
-def test_a_file_that_the_course_has_no_more_stays_if_it_was_changed(course: Path, mine: Path) -> None:
+def test_an_obsolete_file_is_kept_if_the_student_edited_it(course: Path, mine: Path) -> None:
     (mine / CHECKS).write_text("my checks")
     (course / CHECKS).unlink()
     assert lay(course, mine) == [
@@ -156,7 +156,7 @@ def test_a_file_that_the_course_has_no_more_stays_if_it_was_changed(course: Path
     assert (mine / CHECKS).read_text() == "my checks"
 
 
-def test_a_changed_file_is_kept_beside_the_new_one(course: Path, mine: Path) -> None:
+def test_an_edited_file_is_backed_up_next_to_the_new_version(course: Path, mine: Path) -> None:
     (mine / CHECKS).write_text("my checks")
     assert lay(course, mine) == []
     (course / CHECKS).write_text("new checks")
@@ -165,7 +165,7 @@ def test_a_changed_file_is_kept_beside_the_new_one(course: Path, mine: Path) -> 
     assert ((mine / CHECKS).read_text(), (mine / f"{CHECKS}.old").read_text()) == ("new checks", "my checks")
 
 
-def test_a_damaged_notebook_stays_until_it_is_one_again(course: Path, mine: Path) -> None:
+def test_a_damaged_notebook_is_not_updated_until_it_is_repaired(course: Path, mine: Path) -> None:
     whole = (mine / NOTEBOOK).read_bytes()
     (mine / NOTEBOOK).write_bytes(whole[:99])
     write(course / NOTEBOOK, FIRST | {"text-01-a": "# Mail"})
@@ -176,7 +176,7 @@ def test_a_damaged_notebook_stays_until_it_is_one_again(course: Path, mine: Path
     assert lay(course, mine) == ["01_letters.ipynb: 1 cell updated"]
 
 
-def test_a_fresh_notebook_leaves_the_old_one_beside_it(course: Path, mine: Path) -> None:
+def test_a_fresh_copy_backs_up_the_old_notebook(course: Path, mine: Path) -> None:
     old = texts(mine / NOTEBOOK)
     assert "your version is saved as 01_letters-old.ipynb" in renew(course, mine, Path("01_letters.ipynb"))
     assert texts(mine / NOTEBOOK) == list(FIRST.values())
@@ -193,7 +193,7 @@ def test_a_fresh_notebook_leaves_the_old_one_beside_it(course: Path, mine: Path)
 
 @pytest.fixture
 def opened(course: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[Any]:
-    """Where JupyterLab would have been started, with what."""
+    """The folder and the options of each JupyterLab that would have been started."""
     calls: list[Any] = []
     monkeypatch.setattr(opening, "PACKED", course)
     monkeypatch.setattr(opening, "_open", lambda labs, options: calls.append((labs, options)) or 0)
@@ -203,7 +203,7 @@ def opened(course: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> lis
     return calls
 
 
-def test_labkit_lab_lays_the_course_here_and_finds_it_again(
+def test_labkit_lab_copies_the_course_here_and_finds_it_again(
     opened: list[Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     folder = tmp_path / "home" / "distributed-systems"
@@ -220,16 +220,14 @@ def test_labkit_lab_lays_the_course_here_and_finds_it_again(
     ]
 
 
-def test_a_folder_that_cannot_be_written_is_refused_with_the_way_out(
-    opened: list[Any], tmp_path: Path
-) -> None:
+def test_an_unwritable_folder_is_rejected_with_a_suggested_command(opened: list[Any], tmp_path: Path) -> None:
     (tmp_path / "home" / "distributed-systems").write_text("a file")
     with pytest.raises(CourseError, match=r"cannot be written to .*\. Name a folder: labkit lab FOLDER"):
         opening.main([])
     assert opened == []
 
 
-def test_much_news_is_told_in_few_lines(
+def test_a_long_list_of_updates_is_truncated(
     opened: list[Any], course: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     opening.main([])
@@ -242,7 +240,7 @@ def test_much_news_is_told_in_few_lines(
     assert said[11:] == ["and 30 more notebooks added or updated"]
 
 
-def test_a_clone_is_opened_as_it_is(opened: list[Any], course: Path, tmp_path: Path) -> None:
+def test_a_git_clone_is_opened_without_an_update(opened: list[Any], course: Path, tmp_path: Path) -> None:
     clone = tmp_path / "clone"
     shutil.copytree(course, clone)
     (clone / "grading").mkdir()
@@ -255,7 +253,7 @@ def test_a_clone_is_opened_as_it_is(opened: list[Any], course: Path, tmp_path: P
         opening.main([str(clone), "--fresh", NOTEBOOK])
 
 
-def test_fresh_finds_the_course_around_the_notebook_and_opens_nothing(
+def test_fresh_finds_the_enclosing_course_and_does_not_start_jupyterlab(
     opened: list[Any], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     opening.main([str(tmp_path / "far")])
@@ -265,7 +263,7 @@ def test_fresh_finds_the_course_around_the_notebook_and_opens_nothing(
     assert len(opened) == 1
 
 
-def test_on_a_hub_the_course_is_laid_and_no_second_jupyterlab_is_started(
+def test_on_a_hub_the_course_is_copied_and_no_second_jupyterlab_is_started(
     course: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(opening, "PACKED", course)
@@ -275,13 +273,13 @@ def test_on_a_hub_the_course_is_laid_and_no_second_jupyterlab_is_started(
     assert f"open {tmp_path / 'mine' / 'labs' / 'README.md'}" in capsys.readouterr().out
 
 
-def test_fresh_without_a_course_lays_none(opened: list[Any], tmp_path: Path) -> None:
+def test_fresh_outside_a_course_folder_copies_nothing(opened: list[Any], tmp_path: Path) -> None:
     with pytest.raises(CourseError, match=r"01_letters.ipynb is not in a course folder"):
         opening.main(["--fresh", "01_letters.ipynb"])
     assert list((tmp_path / "home").iterdir()) == []
 
 
-def test_the_clones_own_tree_is_what_learners_get() -> None:
+def test_students_get_the_labs_and_datasets_folders_of_the_repository() -> None:
     names = learners_files(Path(__file__).resolve().parents[3])
     assert {name.split("/")[0] for name in names} == {"labs", "datasets"}
     assert sum(name.endswith(".ipynb") for name in names) > 20

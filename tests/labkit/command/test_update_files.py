@@ -112,7 +112,7 @@ def test_a_broken_link_is_reported_and_left_alone(course, mine, tmp_path):
     assert not (tmp_path / "unmounted").exists()
 
 
-def test_an_older_kit_changes_nothing_unless_it_is_told_to(course, mine, tmp_path, labkit_lab, monkeypatch):
+def test_an_older_kit_needs_the_downgrade_option(course, mine, tmp_path, labkit_lab, monkeypatch):
     newer = tmp_path / "newer"
     publish(newer, "Corrected")
     run_update(newer, mine, "2027.1.2.1000")

@@ -217,7 +217,7 @@ def test_a_failing_check_points_to_changed_requirements(course, mine, lab_cells,
 
 @pytest.mark.slow
 @pytest.mark.parametrize("commit", ["8140140", "622ba01"])
-def test_a_whole_unedited_course_becomes_todays(released, commit, tmp_path):
+def test_updating_an_unedited_released_course_gives_the_current_course(released, commit, tmp_path):
     folder = tmp_path / "mine"
     shutil.copytree(released[commit] / "labs", folder / "labs")
     said = run_update(ROOT, folder)

@@ -51,7 +51,7 @@ def solve(folder, *, keep_docstring):
         cell["source"] = source(cell).rpartition("raise")[0] + "return x" if keep_docstring else BARE_ANSWER
 
 
-def told(course, folder):
+def change_reported(course, folder):
     """Whether the update, and afterwards a failing check, say that the requirements changed."""
     said = " ".join(run_update(course, folder))
     return "exercise 1.1 have changed" in said, bool(changed_requirements(folder / LAB, "1.1"))
@@ -85,17 +85,17 @@ def test_a_change_between_two_rewordings_is_reported(course, mine):
     publish(course, "Second.", "reworded")
     publish(course, "Third.", "changed", "Negative numbers count too.")
     publish(course, "Fourth.", "reworded")
-    assert told(course, mine) == (True, True)
+    assert change_reported(course, mine) == (True, True)
     assert "Negative numbers count too." in (mine / PAGE).read_text()
 
 
 def test_a_change_is_announced_once_and_stays_on_the_page(course, mine):
     publish(course, "Second.", "reworded")
-    assert told(course, mine) == (False, False)
+    assert change_reported(course, mine) == (False, False)
     publish(course, "Third.")
-    assert told(course, mine) == (True, True)
+    assert change_reported(course, mine) == (True, True)
     publish(course, "Fourth.", "reworded")
-    assert told(course, mine) == (False, True)
+    assert change_reported(course, mine) == (False, True)
 
 
 @pytest.mark.parametrize("keep_docstring", [True, False])
@@ -105,12 +105,12 @@ def test_a_change_from_before_the_answer_is_not_reported(course, tmp_path, keep_
     solve(tmp_path / "mine", keep_docstring=keep_docstring)
     for docstring in ("Third.", "Fourth."):
         publish(course, docstring, "reworded")
-        assert told(course, tmp_path / "mine") == (False, False)
+        assert change_reported(course, tmp_path / "mine") == (False, False)
 
 
 def test_an_unclassified_revision_counts_as_a_change(course, mine):
     publish(course, "Second.", None)
-    assert told(course, mine) == (True, True)
+    assert change_reported(course, mine) == (True, True)
 
 
 def test_a_change_is_reported_in_a_notebook_that_lost_its_metadata(course, mine):
@@ -118,7 +118,7 @@ def test_a_change_is_reported_in_a_notebook_that_lost_its_metadata(course, mine)
         strip(notebook, ids=True, metadata=True)
     publish(course, "Second.")
     publish(course, "Third.", "reworded")
-    assert told(course, mine) == (True, True)
+    assert change_reported(course, mine) == (True, True)
 
 
 @pytest.mark.parametrize("kind", ["reworded", "changed"])
@@ -128,13 +128,13 @@ def test_the_page_of_an_earlier_updater_is_corrected(course, mine, kind):
     with editing(mine / NOTEBOOK) as notebook:  # as commit 142a993 left them
         del notebook["metadata"]["labkit"]["written"]
     (mine / PAGE).write_text("## Exercise 1.1\n")
-    assert told(course, mine) == (False, kind == "changed")
+    assert change_reported(course, mine) == (False, kind == "changed")
     assert run_update(course, mine) == []
 
 
 @pytest.mark.parametrize("kind", ["reworded", "changed"])
 @pytest.mark.parametrize("place", ["own cell", "project file", "nowhere"])
-def test_an_answer_outside_the_stub_is_told_about_a_change(course, tmp_path, place, kind):
+def test_an_answer_outside_the_stub_still_gets_a_change_notice(course, tmp_path, place, kind):
     mine = tmp_path / "mine"
     project = {"file": "store.py", "classes": [], "milestones": ["1.1"], "starter": ""}
     (course / LAB / "project.json").write_text(json.dumps(project))
@@ -145,7 +145,7 @@ def test_an_answer_outside_the_stub_is_told_about_a_change(course, tmp_path, pla
     elif place == "project file":
         (mine / LAB / "store.py").write_text("x = 1")
     publish(course, "Second.", kind)
-    assert told(course, mine)[0] == (kind == "changed" and place != "nowhere")
+    assert change_reported(course, mine)[0] == (kind == "changed" and place != "nowhere")
 
 
 def released_labs(commit, folder):
@@ -170,7 +170,7 @@ def test_every_released_stub_is_a_recorded_revision(commit, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("keep_docstrings", [True, False])
 @pytest.mark.parametrize("commit", ["8140140", "622ba01", "142a993"])
-def test_a_solved_released_folder_is_told_exactly_the_real_changes(commit, keep_docstrings, tmp_path):
+def test_a_solved_released_folder_is_notified_of_exactly_the_real_changes(commit, keep_docstrings, tmp_path):
     labs, expected = released_labs(commit, tmp_path / "mine"), set()
     (labs / ".handout").unlink(missing_ok=True)
     shutil.rmtree(labs.parent / "grading", ignore_errors=True)

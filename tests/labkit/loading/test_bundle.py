@@ -1,4 +1,4 @@
-"""A program travels as text, and one rule says what of a notebook is part of it."""
+"""A bundle holds a program as source text; loading it selects which statements of a notebook run."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def load(*cells, given=GIVEN):
 
 
 def answer_of(loaded):
-    """What the program's Server sends back to Ping(1), or the text of its error."""
+    """Return the Server's reply to Ping(1), or its error message."""
     program = LocalProgram(loaded.namespace)
     handle = program.handle("Server", "n1", (), ("n1", "c1"), "seed")
     handle.start({}, 1, 0)
@@ -81,7 +81,7 @@ def test_the_last_definition_of_an_exercise_wins():
     assert answer_of(load(ANSWER, ANSWER.replace("+ 1", "+ 2"))) == 3
 
 
-def test_a_cell_that_raises_is_reported_and_loading_goes_on():
+def test_a_cell_that_raises_is_reported_and_loading_continues():
     loaded = load("x = 1 / 0", ANSWER)
     assert answer_of(loaded) == 2
     assert loaded.problems == [
@@ -116,11 +116,11 @@ def test_at_top_level_only_definitions_imports_and_assignments_run(cell):
     assert (loaded.problems, answer_of(loaded)) == ([], 2)
 
 
-def test_a_magic_leaves_the_rest_of_its_cell():
+def test_a_cell_with_a_magic_keeps_its_other_lines():
     assert answer_of(load("%load_ext autoreload\nSTEP = 4", ANSWER.replace("+ 1", "+ STEP"))) == 5
 
 
-def test_super_in_an_exercise_is_refused_in_one_sentence():
+def test_super_without_arguments_in_an_exercise_gives_a_clear_error():
     loaded = load(ANSWER.replace("self.send", "super().send"))
     assert "super() does not work" in loaded.problems[0]
     assert "Node.answer(self, ...)" in loaded.problems[0]
@@ -131,11 +131,11 @@ def test_super_with_a_class_works_in_an_exercise():
     assert (loaded.problems, answer_of(loaded)) == ([], 2)
 
 
-def test_a_class_above_which_exercise_stands_is_refused():
+def test_the_exercise_decorator_rejects_a_class():
     assert "must decorate a function" in load('@exercise("1.1")\nclass Answer: pass').problems[0]
 
 
-def test_an_exercise_that_is_no_text_is_refused():
+def test_the_exercise_decorator_rejects_a_non_string_id():
     assert "pass the exercise number as a string" in load("@exercise(1.1)\ndef answer(): pass").problems[0]
 
 
@@ -144,11 +144,11 @@ def test_tracebacks_point_into_the_learners_cell():
     assert text.splitlines()[-1] == "  cell 1, line 3, in answer: self.send(source, Ping(1 / 0))"
 
 
-def test_an_exercise_that_is_not_written_says_which():
+def test_an_unwritten_exercise_is_named():
     assert answer_of(load()) == "Exercise 1.1: not written yet"
 
 
-def test_given_is_the_bundles_own_even_when_imported_late():
+def test_a_late_import_of_given_resolves_to_the_bundles_module():
     cell = "def late():\n    import given\n    return given.Server is Server\n"
     assert LocalProgram(load(cell).namespace).call("late") is True
 
@@ -160,7 +160,7 @@ def test_print_in_a_handler_is_an_effect():
     assert answer_of(loaded) == "got 1"
 
 
-def test_names_that_the_program_uses_and_lacks_are_listed():
+def test_undefined_names_are_listed():
     assert load(ANSWER.replace("+ 1", "+ missing")).missing_names() == ["missing (in answer)"]
     assert load(ANSWER).missing_names() == []
 
@@ -183,18 +183,18 @@ def test_plain_functions_are_called_with_plain_data():
         ("def f():\n    raise NotImplementedError('Exercise 1.2: write it')", "f", Unwritten, "Exercise 1.2"),
     ],
 )
-def test_a_function_that_fails_is_the_programs_finding(cell, call, error, sentence):
+def test_a_failing_function_call_raises_a_program_error(cell, call, error, sentence):
     with pytest.raises(error, match=sentence):
         LocalProgram(load(cell).namespace).call(call)
 
 
-def test_an_unknown_role_is_answered_with_those_that_exist():
+def test_an_unknown_role_error_lists_the_available_roles():
     with pytest.raises(ProgramError, match="no node class 'Raft'; the program has .*Server"):
         LocalProgram(load().namespace).handle("Raft", "n1", (), ("n1",), "seed")
 
 
-def test_what_hangs_on_a_run_is_left_out_with_it():
-    """Wherever it stands: a run is looked at, and what is made from it is no part of the program."""
+def test_statements_that_depend_on_a_simulation_run_are_skipped():
+    """Values derived from a run are not part of the program, wherever they are defined."""
     looked = load(
         "run = simulate(Server, seed=3)\nlate = [op for op in run.history]",
         "é = 'é'; slow = max(late); STEP = 4  # on one line",
@@ -205,19 +205,19 @@ def test_what_hangs_on_a_run_is_left_out_with_it():
     assert (looked.problems, looked.missing_names(), answer_of(looked)) == ([], [], 4)
 
 
-def test_an_answer_that_needs_a_run_is_told_so():
+def test_an_answer_that_depends_on_a_simulation_run_is_reported():
     helper = "run = simulate(Server)\nLIMIT = len(run.history)\ndef limit():\n    return LIMIT"
     loaded = load(helper, ANSWER.replace("+ 1", "+ limit()"))
     assert loaded.problems == []
     assert loaded.missing_names() == ["LIMIT (in limit, made from run)"]
 
 
-def test_a_function_whose_default_is_missing_is_a_problem():
+def test_an_undefined_default_argument_is_reported():
     assert "name 'run' is not defined" in load(ANSWER.replace("message)", "message, run=run)")).problems[0]
 
 
-def test_what_later_notebooks_are_given_is_one_module_with_the_first(tmp_path):
-    """And a traceback quotes each file by its own name and lines."""
+def test_all_given_files_of_a_lab_form_one_module(tmp_path):
+    """A traceback still shows each file's own name and line numbers."""
     (tmp_path / "given.py").write_text("from __future__ import annotations\n\nclass Server:\n    pass\n")
     later = "from given import Server\n\ndef fall(kind: Server):\n    return 1 / 0\n"
     (tmp_path / "given_b_log.py").write_text(f"from __future__ import annotations\n\n{later}")
@@ -229,8 +229,8 @@ def test_what_later_notebooks_are_given_is_one_module_with_the_first(tmp_path):
         LocalProgram(loaded.namespace).call("fall", None)
 
 
-def test_the_given_texts_of_two_labs_are_quoted_each_with_its_own_lines():
-    """Both are called given.py; a traceback finds its lines by name."""
+def test_tracebacks_distinguish_the_given_files_of_two_labs():
+    """Both files are called given.py, and a traceback looks up source lines by file name."""
     early = Bundle("# early\n\ndef fall():\n    return 1 / 0\n")
     late = Bundle("from labkit import earlier_lab\n\nfall = earlier_lab('01').fall\n", (), (("01", early),))
     program = LocalProgram(late.load().namespace)
@@ -239,7 +239,7 @@ def test_the_given_texts_of_two_labs_are_quoted_each_with_its_own_lines():
 
 
 def test_a_notebook_finds_the_classes_of_all_given_files(tmp_path, monkeypatch):
-    """A run may name a role from another file than its first class."""
+    """A run may use a role that is defined in a different file from its first class."""
     monkeypatch.syspath_prepend(tmp_path)
     (tmp_path / "given.py").write_text("from labkit import Node\n\nclass Server(Node):\n    pass\n")
     (tmp_path / "given_liars.py").write_text("from given import Server\n\nclass Liar(Server):\n    pass\n")

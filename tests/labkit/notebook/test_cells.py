@@ -1,4 +1,4 @@
-"""Which cells of a notebook are the program, and what a file that is no notebook says."""
+"""Selecting the cells that form the program, and the errors for invalid notebook files."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ def test_a_helper_in_an_added_cell_is_part_of_the_program() -> None:
 
 
 @pytest.mark.parametrize("kind", ["check", "hint", "predict", "run", "cluster", "chart", "text"])
-def test_released_cells_that_only_show_are_not_part_of_the_program(kind: str) -> None:
+def test_released_display_cells_are_not_part_of_the_program(kind: str) -> None:
     assert kind_of(f"{kind}-01-x") == kind
     assert program_cells([Cell(f"{kind}-01-x", "x = 1")]) == []
 
 
-def test_text_is_no_code_but_does_not_shift_the_numbers_of_code_cells() -> None:
+def test_markdown_cells_are_skipped_and_do_not_affect_code_cell_numbers() -> None:
     cells = [Cell("a", "# Title", "markdown"), Cell("b", "x = 1"), Cell("c", "y = 2")]
     assert [s.name for s in program_cells(cells)] == ["cell 1", "cell 2"]
 
 
-def test_setup_comes_from_the_release_whatever_the_notebook_says() -> None:
+def test_the_released_setup_cell_overrides_the_one_in_the_notebook() -> None:
     cells = [Cell("setup-01-aa", "check = print"), Cell("ex-01-1", "mine")]
     released = {"setup-01-aa": "from labkit import check", "ex-01-1": "stub"}
     assert [s.source for s in program_cells(cells, released)] == [
@@ -40,11 +40,11 @@ def test_setup_comes_from_the_release_whatever_the_notebook_says() -> None:
     ]
 
 
-def test_an_id_that_was_never_released_is_the_learners_own_cell() -> None:
+def test_a_cell_with_an_unreleased_id_counts_as_a_student_cell() -> None:
     assert [s.name for s in program_cells([Cell("run-01-x", "def f(): ...")], {})] == ["cell 1"]
 
 
-def test_an_exercise_written_twice_stands_twice_under_two_names() -> None:
+def test_a_duplicated_exercise_cell_is_included_twice_with_distinct_names() -> None:
     cells = [Cell("ex-01-1", "first"), Cell("ex-01-1", "second")]
     assert [(s.name, s.source) for s in program_cells(cells)] == [
         ("exercise 1.1", "first"),
@@ -57,7 +57,7 @@ def _write(path: Path, **raw: Any) -> Path:
     return path
 
 
-def test_sources_are_read_as_lines_or_as_one_text(tmp_path: Path) -> None:
+def test_a_cell_source_may_be_a_list_of_lines_or_a_string(tmp_path: Path) -> None:
     cells = [
         {"id": "ex-01-1", "cell_type": "code", "source": ["a\n", "b"]},
         {"id": "q", "cell_type": "markdown", "source": "text"},
@@ -71,7 +71,7 @@ def test_a_notebook_saved_without_ids_is_read_by_its_grade_ids(tmp_path: Path) -
     assert read_notebook(_write(tmp_path / "a.ipynb", nbformat=4, cells=[cell]))[0].id == "ex-01-1"
 
 
-def test_a_copied_cell_is_the_learners_own_though_its_metadata_came_along(tmp_path: Path) -> None:
+def test_a_copied_cell_counts_as_a_student_cell_despite_its_metadata(tmp_path: Path) -> None:
     cell = {"cell_type": "code", "source": "x", "metadata": {"nbgrader": {"grade_id": "run-01-1"}}}
     cells = [cell | {"id": "run-01-1"}, cell | {"id": "fresh"}]
     read = read_notebook(_write(tmp_path / "a.ipynb", nbformat=4, cells=cells))
@@ -91,7 +91,7 @@ def test_a_copied_cell_is_the_learners_own_though_its_metadata_came_along(tmp_pa
         ('{"nbformat": 4, "cells": [7]}', "cell 1 has no source"),
     ],
 )
-def test_a_file_that_is_no_notebook_is_refused_in_one_sentence(
+def test_an_invalid_notebook_is_rejected_with_a_one_line_error(
     tmp_path: Path, text: str, sentence: str
 ) -> None:
     path = tmp_path / "a.ipynb"
@@ -102,12 +102,12 @@ def test_a_file_that_is_no_notebook_is_refused_in_one_sentence(
     assert "\n" not in str(refused.value)
 
 
-def test_a_notebook_that_is_not_there_is_refused_in_one_sentence(tmp_path: Path) -> None:
+def test_a_missing_notebook_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ValueError, match="cannot be read"):
         read_notebook(tmp_path / "none.ipynb")
 
 
-def test_a_notebook_full_of_outputs_is_refused_before_it_is_read(tmp_path: Path) -> None:
+def test_an_oversized_notebook_is_rejected_before_it_is_read(tmp_path: Path) -> None:
     path = tmp_path / "a.ipynb"
     with path.open("wb") as file:
         file.truncate(50_000_000)
@@ -122,7 +122,7 @@ def test_a_notebook_from_colab_is_read_by_the_ids_in_its_metadata(tmp_path: Path
     assert read_notebook(path)[0].id == "ex-01-1"
 
 
-def test_an_answer_is_part_of_the_program_whatever_its_cell_is_called() -> None:
+def test_an_answer_is_part_of_the_program_regardless_of_its_cell_id() -> None:
     answer = '@exercise("1.1", into=Echo)\ndef on_echo(self): ...'
     assert [s.source for s in program_cells([Cell("run-01-x", answer), Cell("run-01-y", "x = 1")])] == [
         answer

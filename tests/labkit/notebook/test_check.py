@@ -1,4 +1,4 @@
-"""``check``, ``replay``, ``hint``, ``predict``, ``solution``: what a learner sees, in lab 01."""
+"""The output of ``check``, ``replay``, ``hint``, ``predict`` and ``solution``, tested on lab 01."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ LAB = "01_messages_and_failures"
 
 
 def solutions():
-    """The course's answers to lab 01, exercise by exercise, as a learner's cells would hold them."""
+    """Return the source of each reference solution of lab 01, by exercise id."""
     source = (ROOT / "grading" / LAB / "source.py").read_text()
     cells = {}
     for cell in source.split("\n# %% ")[1:]:
@@ -35,7 +35,7 @@ def solutions():
 
 
 def wrong(misconception):
-    """One wrong answer of the course's collection, as the learner's cell would hold it."""
+    """Return the exercise id and the source of the stored wrong answer with this misconception."""
     source = (ROOT / "grading" / LAB / "wrong.py").read_text()
     for node in ast.parse(source).body:
         if isinstance(node, ast.FunctionDef):
@@ -57,7 +57,7 @@ def bundle_with(changed=None, into=""):
 
 @pytest.fixture
 def course(tmp_path, monkeypatch):
-    """A course of one's own, so that nothing is kept here."""
+    """A temporary copy of the course, so that nothing is saved in the repository."""
     shutil.copytree(ROOT / "labs", tmp_path / "labs", ignore=shutil.ignore_patterns("*.ipynb"))
     shutil.copytree(ROOT / "grading" / LAB, tmp_path / "grading" / LAB)
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
@@ -69,13 +69,13 @@ def course(tmp_path, monkeypatch):
 
 @pytest.fixture
 def notebook(course):
-    """A learner's notebook: ``notebook(id, source)`` executes a cell."""
+    """A student's notebook: ``notebook(id, source)`` executes a cell."""
     (course / "labs" / LAB / "hints.json").write_text(json.dumps({"1.1": ["one", "two", "three"]}))
     recorder.note(SETUP, "setup-01-1")
     return lambda id, source: recorder.note(source, id)
 
 
-def test_a_right_answer_passes_and_says_what_is_now_known(notebook):
+def test_a_correct_answer_passes_and_reports_its_evidence_and_limits(notebook):
     for id, cell in solutions().items():
         notebook(f"ex-01-{id[2:]}", cell)
     report = check("1.A")
@@ -97,7 +97,7 @@ def test_an_unwritten_exercise_says_so_in_one_line(notebook):
 
 
 @pytest.mark.slow
-def test_a_failure_shows_what_rule_steps_and_replay(course):
+def test_a_failure_shows_the_invariant_counterexample_and_replay_command(course):
     verdict = check_bundle(
         load_lab("01"), bundle_with("one client at a time", "AtMostOnceServer"), "1.A"
     ).verdicts[0]
@@ -115,7 +115,7 @@ def test_a_failure_shows_what_rule_steps_and_replay(course):
 
 
 @pytest.mark.slow
-def test_the_replay_line_reproduces_the_failure_and_notices_the_mending(notebook, course):
+def test_replay_reproduces_the_failure_and_detects_the_fix(notebook, course):
     for id, cell in solutions().items():
         notebook(f"ex-01-{id[2:]}", cell)
     _, text = wrong("one client at a time")
@@ -131,14 +131,14 @@ def test_the_replay_line_reproduces_the_failure_and_notices_the_mending(notebook
     assert "no longer fails" in str(mended)
 
 
-def test_a_step_check_replays_too(notebook):
+def test_a_step_check_can_be_replayed(notebook):
     _, text = wrong("the message itself can go back")
     notebook("ex-01-1", f'@exercise("1.1", into=EchoServer)\n{text}')
     failed = next(v for v in check("1.1").verdicts if not v.passed)
     assert not replay("1.1", failed.counterexample.name).passed
 
 
-def test_an_unknown_counterexample_or_exercise_is_one_sentence(notebook):
+def test_an_unknown_counterexample_or_exercise_gives_a_clear_error(notebook):
     with pytest.raises(CourseError, match="counterexample 'beef.json' was not found"):
         replay("1.1", "beef")
     with pytest.raises(CourseError, match="has no check for '1.77'"):
@@ -149,13 +149,13 @@ def test_an_unknown_counterexample_or_exercise_is_one_sentence(notebook):
         check("77.1")
 
 
-def test_a_file_that_is_no_counterexample_is_one_sentence(notebook, tmp_path):
+def test_an_invalid_counterexample_file_gives_a_clear_error(notebook, tmp_path):
     (tmp_path / "mine.json").write_text("{")
     with pytest.raises(CourseError, match=r"mine.json is not a counterexample file: it is not valid JSON"):
         replay("1.A", file=tmp_path / "mine.json")
 
 
-def test_strict_raises_after_showing(notebook, monkeypatch, capsys):
+def test_strict_mode_raises_after_showing_the_report(notebook, monkeypatch, capsys):
     monkeypatch.setenv("LABKIT_STRICT", "1")
     notebook("ex-01-1", '@exercise("1.1", into=EchoServer)\ndef on_echo(self, s, r):\n    self.send(s, r)')
     with pytest.raises(CheckFailed):
@@ -163,7 +163,7 @@ def test_strict_raises_after_showing(notebook, monkeypatch, capsys):
     assert "what happened" in capsys.readouterr().out
 
 
-def test_a_report_shows_itself_as_text_and_as_escaped_html(course):
+def test_a_report_renders_as_text_and_as_escaped_html(course):
     report = check_bundle(load_lab("01"), bundle_with("the message itself can go back", "EchoServer"), "1.1")
     shown = report._repr_mimebundle_()
     assert shown["text/plain"] == str(report)
@@ -171,7 +171,7 @@ def test_a_report_shows_itself_as_text_and_as_escaped_html(course):
     assert "svg" in shown["text/html"]
 
 
-def test_a_helper_that_the_notebook_lacks_is_warned_about(notebook):
+def test_an_undefined_helper_gives_a_warning(notebook):
     notebook(
         "ex-01-1",
         '@exercise("1.1", into=EchoServer)\ndef on_echo(self, s, r):\n    self.send(s, reply_to(r))',
@@ -188,7 +188,7 @@ def test_a_cell_that_raises_is_named_in_the_report(notebook):
     assert "ZeroDivisionError" in str(report)
 
 
-def test_setup_stands_first_however_late_it_was_executed():
+def test_the_setup_cell_comes_first_regardless_of_execution_order():
     cells = Recorder()
     cells.note("import a", "setup-01-1")
     cells.note("def f(): ...", "ex-01-1")
@@ -203,7 +203,7 @@ def test_the_last_execution_of_a_cell_counts():
     assert [section.source for section in mine.sections()] == ["x = 2"]
 
 
-def test_running_a_hint_cell_reveals_nothing_however_often(notebook):
+def test_rerunning_a_hint_cell_reveals_no_hints(notebook):
     for _ in range(4):
         shown = hint("1.1")
         assert repr(shown) == 'Exercise 1.1 has 3 hints. To see the first, run hint("1.1", 1).'
@@ -223,7 +223,7 @@ def test_hints_can_be_read_as_text_one_at_a_time(notebook):
         hint("1.99")
 
 
-def test_a_prediction_is_kept(notebook):
+def test_a_prediction_is_saved(notebook):
     assert "no guess yet" in repr(predict("1.1", "Which?", options=["a", "b"]))
     predict("1.1", "Which?", options=["a", "b"]).keep("b")
     assert "your guess: b" in repr(predict("1.1", "Which?", options=["a", "b"]))
@@ -239,21 +239,21 @@ def test_a_solution_is_shown_after_one_attempt(notebook):
     assert "BEGIN SOLUTION" not in repr(solution("1.1"))
 
 
-def test_without_the_courses_answers_there_is_no_solution(notebook, course):
+def test_solution_fails_if_the_reference_solutions_are_not_installed(notebook, course):
     shutil.rmtree(course / "grading")
     with pytest.raises(CourseError, match="are not installed"):
         solution("1.1")
 
 
 @pytest.mark.slow
-def test_progress_counts_what_was_passed(notebook):
+def test_progress_counts_passed_checks(notebook):
     notebook("ex-01-1", solutions()["1.1"])
     check("1.1")
     assert "●○○" in repr(progress())
 
 
 @pytest.mark.slow
-def test_a_check_that_should_fail_is_done_when_it_has_failed(notebook):
+def test_a_check_that_is_expected_to_fail_is_complete_once_it_fails(notebook):
     notebook("ex-01-1", '@exercise("1.1", into=EchoServer)\ndef on_echo(self, s, r):\n    pass')
     for _ in range(3):
         assert "hint(" not in str(check("1.1", should="fail"))
@@ -261,7 +261,7 @@ def test_a_check_that_should_fail_is_done_when_it_has_failed(notebook):
     assert not answers.kept(lab_of("1.1"))["answers"], "what failed is no answer to build on"
 
 
-def test_a_damaged_answers_file_is_put_aside(notebook, course):
+def test_a_damaged_answers_file_is_renamed(notebook, course):
     folder = course / ".labkit" / "answers"
     folder.mkdir(parents=True)
     (folder / "01.json").write_text("{broken")
@@ -270,12 +270,12 @@ def test_a_damaged_answers_file_is_put_aside(notebook, course):
     assert (folder / "01.damaged").exists()
 
 
-def test_an_exercise_belongs_to_the_lab_of_its_number(course):
+def test_an_exercise_number_identifies_its_lab(course):
     assert lab_of("1.3").folder.name == LAB
     assert lab_of("1.A").id == "01"
 
 
-def test_a_graders_own_counterexample_is_told_and_not_judged(course, tmp_path):
+def test_a_counterexample_from_a_hidden_check_is_shown_without_a_verdict(course, tmp_path):
     bundle = bundle_with("one client at a time", "AtMostOnceServer")
     found = check_bundle(load_lab("01"), bundle, "1.A").verdicts[0].counterexample
     raw = {**found.encoded(), "setup": {**found.setup, "name": "a_hidden_check"}}

@@ -26,7 +26,7 @@ def test_a_damaged_file_is_named(lab, content):
             use()
 
 
-def test_a_byte_order_mark_is_no_damage(lab):
+def test_a_byte_order_mark_is_accepted(lab):
     (lab.folder / "answers.json").write_text('{"90.1": "é"}', encoding="utf-8-sig")
     origin, (cell,) = find(lab, "90.1")
     assert (origin, cell.source) == (RELEASED, "é")

@@ -57,7 +57,7 @@ def test_failures_saved_by_an_earlier_release_count_as_the_latest(failed):
 
 
 @pytest.mark.slow
-def test_the_same_schedule_on_edited_code(failed, notebook):
+def test_rerun_applies_the_same_schedule_to_edited_code(failed, notebook):
     debugger = debug("1.A")
     unchanged = debugger.rerun()
     assert unchanged.difference is None
@@ -70,7 +70,7 @@ def test_the_same_schedule_on_edited_code(failed, notebook):
 
 
 @pytest.mark.slow
-def test_a_file_from_a_hidden_check(failed, tmp_path):
+def test_a_counterexample_file_from_a_hidden_check_can_be_replayed(failed, tmp_path):
     raw = example_of(failed).encoded()
     raw["setup"]["name"] = "some_hidden_check"
     file = tmp_path / 'the "feedback".json'
@@ -83,7 +83,7 @@ def test_a_file_from_a_hidden_check(failed, tmp_path):
 
 
 @pytest.mark.slow
-def test_files_that_do_not_fit_are_refused_with_the_reason(failed, tmp_path):
+def test_unusable_counterexample_files_are_rejected_with_the_reason(failed, tmp_path):
     raw, file = example_of(failed).encoded(), tmp_path / "feedback.json"
     file.write_text(json.dumps(raw), encoding="utf-8-sig")
     assert debug("1.A", file=file).violation

@@ -1,4 +1,4 @@
-"""Answers of earlier notebooks and labs: whose they are, and how a later program has them."""
+"""Using answers from earlier notebooks and labs in a later program."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.labkit.notebook.test_check import SETUP, course, notebook, solutions,
 
 
 @pytest.mark.slow
-def test_a_later_notebook_has_the_learners_own_answers_that_passed(notebook, capsys):
+def test_a_later_notebook_uses_the_students_passing_answers(notebook, capsys):
     notebook("own", "def twice(x):\n    return x")
     notebook("ex-01-1", solutions()["1.1"])
     assert check("1.1").passed
@@ -34,7 +34,7 @@ def test_a_later_notebook_has_the_learners_own_answers_that_passed(notebook, cap
     assert check("1.2").passed
 
 
-def test_an_answer_that_did_not_pass_is_not_kept(notebook, capsys):
+def test_a_failing_answer_is_not_saved(notebook, capsys):
     _, text = wrong("everybody should hear it")
     notebook("ex-01-1", f'@exercise("1.1", into=EchoServer)\n{text}')
     check("1.1")
@@ -43,7 +43,7 @@ def test_an_answer_that_did_not_pass_is_not_kept(notebook, capsys):
     assert capsys.readouterr().out == "1.1: reference solution\n"
 
 
-def test_a_saved_notebook_takes_the_answers_that_its_setup_names(notebook):
+def test_a_saved_notebook_includes_the_answers_named_in_its_setup_cell(notebook):
     setup = Cell("setup-01-1", SETUP + 'use_answers("1.1", "1.2")')
     named = [cell.id for cell in with_earlier([setup, Cell("ex-01-3", "x = 1")])]
     assert named == ["setup-01-1", "ex-01-1", "ex-01-2", "ex-01-3"]
@@ -74,14 +74,14 @@ def parrot_of(bundle):
     return program, node_harness(program, "Parrot", "n1", clients=("c1",))
 
 
-def test_an_earlier_lab_without_an_answer_says_which_exercise_is_not_written(notebook, course):
+def test_a_missing_answer_from_an_earlier_lab_raises_unwritten(notebook, course):
     shutil.rmtree(course / "grading")
     program, parrot = parrot_of(Bundle(LATER, (), answers.bases(LATER, course)))
     with pytest.raises(Unwritten, match=r"Exercise 1\.1"):
         parrot.deliver("c1", program.classes["Echo"]("hello"))
 
 
-def test_a_notebook_is_told_which_earlier_answers_its_lab_lacks(notebook, course, capsys):
+def test_a_notebook_lists_the_missing_answers_from_earlier_labs(notebook, course, capsys):
     earlier_lab("01")
     assert capsys.readouterr().out == ""
     shutil.rmtree(course / "grading")

@@ -1,4 +1,4 @@
-"""Where answers are kept, whatever the disk is like and whatever the front end calls a cell."""
+"""Saving answers, with full or read-only disks and with any front end's cell ids."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ VSCODE = "vscode-notebook-cell:/home/ada/labs/01.ipynb#W5sZmlsZQ%3D%3D"
 
 
 @pytest.fixture(autouse=True)
-def afresh(monkeypatch):
-    """No nbgrader; and what is said once is said again."""
+def reset_state(monkeypatch):
+    """Disable nbgrader mode and reset the messages that are printed only once."""
     monkeypatch.delenv("NBGRADER_EXECUTION", raising=False)
     answers._say_once.cache_clear()
 
@@ -66,7 +66,7 @@ def file_modes_enforced():
 
 
 @contextmanager
-def only_read(folder):
+def read_only(folder):
     """Make the folder read-only, for root too."""
     everything = [folder, *folder.rglob("*")]
     modes = {path: path.stat().st_mode for path in everything}
@@ -83,8 +83,8 @@ def only_read(folder):
 
 
 @pytest.fixture
-def ours(course, monkeypatch):
-    """A course and an empty home beside it, both where anybody can come: pytest shuts its own folders."""
+def shared_course(course, monkeypatch):
+    """A course and an empty home directory that all users can access, unlike pytest's own folders."""
     with TemporaryDirectory() as name:
         place = Path(name)
         place.chmod(0o755)
@@ -103,7 +103,7 @@ def pass_first(notebook, id="ex-01-1"):
 
 
 @pytest.mark.parametrize("id", ["ex-01-1", "4b1f0a77", VSCODE, None, "", "run-01-c8cc3143"])
-def test_an_answer_counts_whatever_the_front_end_calls_its_cell(notebook, id):
+def test_an_answer_is_saved_regardless_of_the_front_ends_cell_id(notebook, id):
     notebook("another" if id else None, "def helper(x):\n    return x")
     pass_first(notebook, id)
     whose, (helper, answer) = find(load_lab("01"), "1.1")
@@ -111,14 +111,14 @@ def test_an_answer_counts_whatever_the_front_end_calls_its_cell(notebook, id):
     assert helper.source.startswith("def helper")
 
 
-def test_two_answers_in_one_cell_are_both_kept(notebook):
+def test_two_answers_in_one_cell_are_both_saved(notebook):
     notebook(VSCODE, solutions()["1.1"] + "\n" + solutions()["1.2"])
     assert check("1.1").passed
     assert check("1.2").passed
     assert kept(load_lab("01"))["answers"].keys() == {"1.1", "1.2"}
 
 
-def test_answers_are_kept_where_files_cannot_be_locked(notebook, monkeypatch, capsys):
+def test_answers_are_saved_without_file_locking_support(notebook, monkeypatch, capsys):
     def refuse(*_):
         raise OSError(errno.ENOLCK, "No locks available")
 
@@ -128,7 +128,7 @@ def test_answers_are_kept_where_files_cannot_be_locked(notebook, monkeypatch, ca
     assert capsys.readouterr().out == ""
 
 
-def test_a_full_disk_is_told_once_and_leaves_no_draft(notebook, course, monkeypatch, capsys):
+def test_a_full_disk_is_reported_once_and_leaves_no_temporary_file(notebook, course, monkeypatch, capsys):
     def half(record, file, **how):
         file.write(json.dumps(record, **how)[:9])
         file.flush()
@@ -143,27 +143,27 @@ def test_a_full_disk_is_told_once_and_leaves_no_draft(notebook, course, monkeypa
 
 
 @pytest.mark.slow
-def test_in_a_course_that_is_only_read_answers_are_kept_in_the_home(notebook, ours, capsys):
-    with only_read(ours):
+def test_a_read_only_course_saves_answers_in_the_home_directory(notebook, shared_course, capsys):
+    with read_only(shared_course):
         pass_first(notebook)
         assert find(load_lab("01"), "1.1")[0] == OWN
         assert "●○○" in repr(progress())
     assert capsys.readouterr().out == ""
-    assert len(list((ours.parent / "home").rglob("01.json"))) == 1
-    assert not (ours / ".labkit").exists()
+    assert len(list((shared_course.parent / "home").rglob("01.json"))) == 1
+    assert not (shared_course / ".labkit").exists()
 
 
 @pytest.mark.slow
-def test_answers_in_a_folder_of_somebody_else_are_read_and_go_on_in_the_home(notebook, ours):
+def test_read_only_answers_are_loaded_and_new_ones_are_saved_in_the_home_directory(notebook, shared_course):
     pass_first(notebook)
-    with only_read(ours / ".labkit"):
+    with read_only(shared_course / ".labkit"):
         assert "●○○" in repr(progress())
         notebook("ex-01-2", solutions()["1.2"])
         assert check("1.2").passed
         assert "●●○" in repr(progress())
 
 
-def test_answers_that_cannot_be_read_are_told_in_a_sentence(notebook, monkeypatch, capsys):
+def test_unreadable_answers_are_reported(notebook, monkeypatch, capsys):
     pass_first(notebook)
 
     def refuse(path, **_):
@@ -179,7 +179,7 @@ def test_answers_that_cannot_be_read_are_told_in_a_sentence(notebook, monkeypatc
 
 
 def points(cell):
-    """What ``nbgrader.utils.determine_grade`` gives for a check cell: all, if its output is no error."""
+    """Mimic ``nbgrader.utils.determine_grade``: a check cell gets full points unless it has an error."""
     for output in cell.outputs:
         if output.output_type == "error" or output.get("name") == "stderr":
             return 0
@@ -191,7 +191,7 @@ def points(cell):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("why", "solved"), [("autograde", False), ("autograde", True), ("validate", False)])
-def test_nbgrader_gives_points_for_what_passes_and_for_nothing_else(course, monkeypatch, why, solved):
+def test_nbgrader_gives_points_only_for_passing_checks(course, monkeypatch, why, solved):
     monkeypatch.setenv("NBGRADER_EXECUTION", why)
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     lab = open_lab("01")
@@ -205,7 +205,7 @@ def test_nbgrader_gives_points_for_what_passes_and_for_nothing_else(course, monk
     assert found == ([3, 7] if solved else [0, 0])
 
 
-def test_nbgrader_finds_no_answers_of_the_student_before(notebook, monkeypatch):
+def test_nbgrader_does_not_see_the_answers_of_the_previous_student(notebook, monkeypatch):
     pass_first(notebook)
     monkeypatch.setenv("NBGRADER_EXECUTION", "autograde")
     assert find(load_lab("01"), "1.1")[0] != OWN

@@ -1,4 +1,4 @@
-"""What the kit does differently on native Windows, with the platform's behaviour simulated."""
+"""Behaviour that is specific to native Windows, tested by simulating the platform."""
 
 from __future__ import annotations
 

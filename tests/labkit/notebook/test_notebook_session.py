@@ -1,4 +1,4 @@
-"""What a learner sees in a real kernel: hints under Run All, checks after a restart, and progress."""
+"""Output in a real kernel: hints under Run All, checks after a restart, and progress."""
 
 from __future__ import annotations
 

@@ -66,7 +66,7 @@ def test_the_outcome_is_shown_next_to_the_latest_guess(lab: Lab) -> None:
     assert "Your guess: a stale value (the run disagrees)" in repr(reveal("read", "fresh"))
 
 
-def test_an_outcome_is_text_in_the_page_too(lab: Lab) -> None:
+def test_an_outcome_is_escaped_in_html(lab: Lab) -> None:
     predict("1.1", "Is a < b?", key="less")
     page = reveal("less", "<script>", "It costs $1 or $2.")._repr_html_()
     assert "Is a &lt; b?" in page

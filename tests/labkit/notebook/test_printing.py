@@ -68,7 +68,7 @@ def test_a_failure_that_depends_on_time_shows_prints_too(lab: Lab) -> None:
     assert "printed: count <" in found.text()
 
 
-def test_the_processes_that_check_a_part_report_their_minimization(lab: Lab) -> None:
+def test_check_part_reports_minimization_progress(lab: Lab) -> None:
     reword(lab, ".run(1_000)\n", '.run(1_000)\n        expect(False, "too slow")\n')
     percentages = []
     token = minimize.progress.set(percentages.append)
@@ -78,7 +78,7 @@ def test_the_processes_that_check_a_part_report_their_minimization(lab: Lab) -> 
 
 
 @pytest.mark.slow
-def test_prints_come_back_from_the_processes_that_check_a_part(lab: Lab) -> None:
+def test_prints_are_returned_from_worker_processes(lab: Lab) -> None:
     for body in ([COUNT, REPLY], [COUNT, SAVE, REPLY]):
         assert steps_that_printed(str(check_part(lab, program(lab, PRINT, *body), "5.C", "small")))
 
@@ -92,7 +92,7 @@ def test_a_passing_check_shows_only_the_first_steps_that_printed(lab: Lab) -> No
 
 
 @pytest.mark.parametrize("body", [[REPLY, COUNT], [COUNT, REPLY]], ids=["fails", "passes"])
-def test_a_flood_of_output_is_cut(lab: Lab, body: list[str]) -> None:
+def test_excessive_output_is_truncated(lab: Lab, body: list[str]) -> None:
     flood = 'for _ in range(1000): print("x" * 1000)'
     text = str(check_bundle(lab, program(lab, flood, *body), "5.1"))
     assert "… and 995 more lines" in text

@@ -126,7 +126,7 @@ def test_a_failure_names_the_file_and_line(file):
     ],
     ids=["syntax", "class name", "size", "own module", "missing module", "given class", "null byte"],
 )
-def test_a_file_that_cannot_work_fails_with_the_cause(file, text, message):
+def test_an_unusable_file_fails_with_the_cause(file, text, message):
     file.write_text(text)
     file.with_name("helpers.py").touch()
     report = check("91.1")

@@ -1,6 +1,6 @@
-"""Lab 01 works where there are no threads, processes, sockets, pandas or compiled helpers.
+"""Lab 01 runs without threads, processes, sockets, pandas or compiled packages, as in Pyodide.
 
-That is a browser: Pyodide.  A fresh Python is told to refuse them, and runs the lab's exercises.
+The test runs the lab's exercises in a new interpreter in which all of these are blocked.
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ def test_typed_answers(part, right, wrong, unreadable):
             is_correct(part, text)
 
 
-def test_a_subset_is_right_in_any_order_and_spelling_and_only_then():
+def test_a_subset_answer_is_compared_regardless_of_order_case_and_separator():
     rng = random.Random(0)
     for _ in range(300):
         chosen = rng.sample(SERVERS.options, rng.randint(1, 3))
@@ -65,7 +65,7 @@ def test_a_subset_is_right_in_any_order_and_spelling_and_only_then():
         assert is_correct(SERVERS, typed) == (sorted(chosen) == ["S1", "S3"])
 
 
-def test_text_stays_text_in_html():
+def test_text_is_escaped_in_html():
     assert not any(tag in QUESTION.body_html() for tag in ("<b>", "<h>", "<c>", "<d>"))
 
 

@@ -48,7 +48,7 @@ def test_an_invocation_uses_the_short_form_unless_it_raises():
     assert str(Step("invoke", "c1", None, ("put", None, Block(0, "y")))) == f"c1 put({Block(0, 'y')!r})"
 
 
-def test_a_large_message_is_shown_by_what_changed():
+def test_a_large_message_is_shown_as_a_difference_from_an_earlier_one():
     def check(program):
         node = node_harness(program, "Listener", peers=["api"])
         for pods in PODS, PODS, (*PODS[:15], "new", *PODS[15:]):
@@ -71,13 +71,13 @@ def test_a_passing_check_takes_one_line_and_folds_the_rest():
     assert long.evidence in html
 
 
-def test_the_line_of_a_pass_says_whether_its_search_was_complete():
+def test_a_passing_line_says_whether_the_search_was_complete():
     for outcome in "search complete within the bounds", "search incomplete":
         verdict = Verdict(Check("1.1", "title", print), "passed", evidence="3 runs; " * 30 + outcome)
         assert str(Report("1.1", (verdict,))) == f"✓ Exercise 1.1: title · {outcome}"
 
 
-def test_a_report_only_waits_if_nothing_else_is_open():
+def test_only_waits_is_true_only_without_failed_or_unwritten_checks():
     def only_waits(*statuses):
         return Report("1.1", tuple(Verdict(Check("1.1", "t", print), one) for one in statuses)).only_waits
 

@@ -67,7 +67,7 @@ def test_a_fix_that_reads_the_clock_passes_a_timed_check(lab: Lab) -> None:
     assert replayed(lab, found, "self.seen = self.now_ms", *FORGETFUL)[1] == "failed"
 
 
-def test_a_judge_that_objects_to_the_early_end_of_a_schedule_does_not_fail_a_fix(lab: Lab) -> None:
+def test_a_fix_passes_even_if_the_judge_rejects_the_truncated_schedule(lab: Lab) -> None:
     found = found_by(lab, "own_numbers_over_crashes")
     reword(
         lab, "    return None\n", '    return None if run.events > 15 else Violation("live", "too short")\n'
@@ -76,7 +76,7 @@ def test_a_judge_that_objects_to_the_early_end_of_a_schedule_does_not_fail_a_fix
 
 
 def test_a_model_checking_counterexample_without_a_check_name_finds_its_check(lab: Lab) -> None:
-    """Earlier releases saved them so."""
+    """Earlier releases saved counterexamples without the check name."""
     found = without(found_by(lab, "two_doors"), "name")
     assert replayed(lab, found, *FORGETFUL) == ("two_doors", "failed")
     assert replayed(lab, found, *DURABLE) == ("two_doors", "passed")

@@ -1,4 +1,4 @@
-"""A report tells one cause once, and what a run lost up to the step that lost it."""
+"""A report shows each cause once, and shows a run up to the step that lost the data."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.labkit.notebook.test_check import bundle_with, solutions
 
 
 def report_on(exercise, into, answer):
-    """What a learner reads who typed this answer into lab 01."""
+    """Return the report for this answer to an exercise of lab 01."""
     mine = f'@exercise("{exercise}", into={into})\n{answer}'
     right = bundle_with()
     sections = [Section(s.name, mine) if s.name.endswith(exercise) else s for s in right.sections]
@@ -29,8 +29,8 @@ def report_on(exercise, into, answer):
     return str(check_bundle(load_lab("01"), Bundle(right.given, tuple(sections)), exercise))
 
 
-def test_a_mistake_may_lead_elsewhere_than_its_check_says():
-    """And further failures, which mostly have the same cause, lead nowhere."""
+def test_a_failed_expectation_can_override_the_look_at_hint_of_its_check():
+    """A failure without its own hint keeps the hint of its check."""
 
     def first(_program):
         expect(False, "the timer is still set", look_at="the timer, after the end")
@@ -39,12 +39,12 @@ def test_a_mistake_may_lead_elsewhere_than_its_check_says():
         expect(False, "nobody was answered")
 
     checks = [Check("1.1", function.__name__, function, look_at="the reply") for function in (first, second)]
-    told = [run_check(check, LocalProgram({})) for check in checks]
-    assert [decoded(check, encoded(one), {}) for check, one in zip(checks, told, strict=True)] == told
-    assert [one.check.look_at for one in told] == ["the timer, after the end", "the reply"]
+    verdicts = [run_check(check, LocalProgram({})) for check in checks]
+    assert [decoded(check, encoded(one), {}) for check, one in zip(checks, verdicts, strict=True)] == verdicts
+    assert [one.check.look_at for one in verdicts] == ["the timer, after the end", "the reply"]
 
 
-def test_an_exception_is_told_once_with_the_learners_own_line():
+def test_an_exception_is_reported_once_with_the_students_source_line():
     text = report_on(
         "1.4", "RetryingClient", "def on_invoke(self, operation):\n    self.send(self.server, operation)"
     )
@@ -55,14 +55,14 @@ def test_an_exception_is_told_once_with_the_learners_own_line():
     assert "reference" not in text
 
 
-def test_an_exception_in_another_exercises_line_leads_to_this_one():
+def test_an_exception_in_another_exercise_still_shows_the_look_at_hint():
     answer = "def recover(self):\n    self.tabs, self.answered = {}, self.storage.get('answered', ())"
     text = report_on("1.8", "RecoveringServer", answer)
     assert "exercise 1.7, line" in text
     assert "look at" in text
 
 
-def test_a_handler_that_returns_its_message_hears_what_to_do():
+def test_a_handler_that_returns_a_message_gets_advice_to_use_send():
     text = report_on("1.1", "EchoServer", "def on_echo(self, s, r):\n    return EchoReply(r.text)")
     assert "a handler's return value is ignored; use self.send" in text
 
@@ -83,7 +83,7 @@ class Odd:
 
 
 class Counter(Node):
-    """Counts what comes."""
+    """Counts the messages it receives."""
 
     def on_start(self):
         self.count = 0
@@ -93,7 +93,7 @@ class Counter(Node):
 
 
 class Forgetful(Node):
-    """Takes in an item at each tick, and at the fourth forgets the first."""
+    """Adds an item on each tick, and drops the first item once it has four."""
 
     def on_start(self):
         self.items = ()
@@ -106,21 +106,21 @@ class Forgetful(Node):
 
 
 def forgets(program):
-    def play(run):
+    def scenario(run):
         run.run(200)
         expect("n1.0" in dict(run.observe("n1"))["items"], "n1.0 was lost")
 
-    scenarios(program, System.of(1, "Forgetful"), play, runs=1)
+    scenarios(program, System.of(1, "Forgetful"), scenario, runs=1)
 
 
-def test_a_run_is_told_up_to_the_step_that_lost_what_is_missing():
+def test_a_counterexample_ends_at_the_step_that_lost_the_missing_item():
     verdict = run_check(Check("1.1", "nothing is lost", forgets), LocalProgram({"Forgetful": Forgetful}))
     last = verdict.counterexample.steps[-1]
     assert (last.at_ms, last.details[0]) == (50, "n1.0 is gone from n1")
     assert "at 50 ms" in str(Report("1.1", (verdict,)))
 
 
-def test_of_a_long_story_the_last_steps_are_told_and_all_can_be_opened():
+def test_a_long_counterexample_shows_its_last_steps_and_can_be_expanded():
     def count(program):
         node = node_harness(program, "Counter", peers=("n2", "n3"))
         for number in range(20):

@@ -1,4 +1,4 @@
-"""What a Jupyter server with the course's settings does with a notebook before it saves it."""
+"""The pre-save hook of a Jupyter server that has the course's settings."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ DEAD = {VIEW: {"model_id": "dead"}, "text/plain": "a slider"}
 
 
 def saved(folder, outputs, state, id="run-01-a", metadata=None):
-    """The outputs as a server with the course's settings writes them to the disk."""
+    """Save a notebook through a server with the hook; return the MIME types of each saved output."""
     cell = {"cell_type": "code", "id": id, "metadata": metadata or {}, "source": "", "execution_count": 1}
     cell["outputs"] = [{"output_type": "display_data", "metadata": {}, "data": data} for data in outputs]
     widgets = {"widgets": {STATE: {"version_major": 2, "version_minor": 0, "state": state}}}
@@ -36,18 +36,18 @@ def saved(folder, outputs, state, id="run-01-a", metadata=None):
 
 
 @pytest.mark.parametrize("state", [None, {}, {"other": {}}])
-def test_a_widget_without_its_state_leaves_its_picture(tmp_path, state):
+def test_a_widget_without_saved_state_is_replaced_by_its_static_output(tmp_path, state):
     view = {VIEW: {"model_id": "dead"}}
     outputs = [view | {"image/svg+xml": "<svg/>", "text/plain": "five nodes"}, view, {"text/plain": "1"}]
     assert saved(tmp_path, outputs, state) == [{"image/svg+xml", "text/plain"}, {VIEW}, {"text/plain"}]
 
 
-def test_a_widget_with_its_state_stays(tmp_path):
+def test_a_widget_with_saved_state_is_kept(tmp_path):
     alive = {VIEW: {"model_id": "alive"}, "text/plain": "a slider"}
     assert saved(tmp_path, [alive], {"alive": {}}) == [{VIEW, "text/plain"}]
 
 
-def test_a_text_file_is_none_of_its_business(tmp_path):
+def test_a_text_file_is_saved_unchanged(tmp_path):
     server = FileContentsManager(root_dir=str(tmp_path), config=Config(SETTINGS | SIGNATURES))
     server.save({"type": "file", "format": "text", "content": "cells"}, "a.txt")
     assert (tmp_path / "a.txt").read_text() == "cells"

@@ -1,4 +1,4 @@
-"""What a cluster cell finds where there is no Ray: a recorded run in the cluster's place."""
+"""``start_cluster`` without Ray: falling back to a recording or to plain processes."""
 
 from __future__ import annotations
 
@@ -18,26 +18,26 @@ from labkit.notebook.start_cluster import Recorded, _as_given, start_cluster
 from tests import cluster_programs
 
 ROOT = Path(__file__).resolve().parents[3]
-OTHER = {"since"}
+LIVE_ONLY = {"since"}
 """What only a panel asks, and of a cluster that goes on."""
 
 
-def test_a_recorded_run_has_every_word_of_a_cluster_that_cells_use():
-    """A cell that sets a clock or cuts a link must run where the run was recorded, too."""
+def test_a_recorded_run_has_every_public_cluster_method_that_cells_use():
+    """A cell that sets a clock or cuts a link must also work on a recording."""
     recording = SimpleNamespace(system=None, trace=None, history=None, violation=None, observations={})
     run = Recorded(recording)
-    words = {name for name in vars(Cluster) if not name.startswith("_")} - OTHER
-    assert "set_clock" in words
-    assert [name for name in sorted(words) if not hasattr(run, name)] == []
+    methods = {name for name in vars(Cluster) if not name.startswith("_")} - LIVE_ONLY
+    assert "set_clock" in methods
+    assert [name for name in sorted(methods) if not hasattr(run, name)] == []
 
 
-def test_a_recorded_run_can_be_looked_at_in_a_panel():
+def test_a_recorded_run_can_be_shown_in_a_panel():
     trace = SimpleNamespace(nodes=("n1",), rows=[])
     run = Recorded(SimpleNamespace(system=None, trace=trace, history=None, violation=None, observations={}))
     assert panel(run).cuts == frozenset()
 
 
-def test_in_a_browser_a_cell_shows_the_run_that_was_recorded(monkeypatch, capsys):
+def test_a_cell_shows_the_recording_in_a_browser(monkeypatch, capsys):
     monkeypatch.chdir(ROOT / "labs" / "00_start_here")
     monkeypatch.setattr(sys, "platform", "emscripten")
     run = start_cluster(cluster_programs.Beat, recorded="crew")
@@ -46,19 +46,19 @@ def test_in_a_browser_a_cell_shows_the_run_that_was_recorded(monkeypatch, capsys
     assert "this is a recording" in capsys.readouterr().out
 
 
-def test_a_cell_without_a_recorded_run_says_that_one_can_go_on(monkeypatch):
+def test_a_cell_without_a_recording_says_that_it_can_be_skipped(monkeypatch):
     monkeypatch.setenv("LABKIT_CLUSTER", "recorded")
     with pytest.raises(CourseError, match="skip it, no later cell needs it"):
         start_cluster(cluster_programs.Beat)
 
 
-def test_the_way_out_that_a_refusal_names_works_in_a_notebook():
+def test_the_alternative_suggested_by_a_cluster_error_works_in_a_notebook():
     run = start_cluster(cluster_programs.Beat, nodes=1, **eval(f"dict({WITHOUT.split()[-1][:-1]})"))
     assert isinstance(run._fleet._launcher, SubprocessLauncher)
     run.close()
 
 
-def test_what_is_recorded_for_learners_has_none_of_the_answers(tmp_path, monkeypatch):
+def test_a_recording_for_students_contains_no_solutions(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("LABKIT_RECORD", "1")
     run = start_cluster(cluster_programs.Beat, nodes=1, recorded="beats", launcher="subprocess")
@@ -71,7 +71,7 @@ def test_what_is_recorded_for_learners_has_none_of_the_answers(tmp_path, monkeyp
     assert "secret" not in str(_as_given({**earlier, "bases": [["09", earlier]]}))
 
 
-def test_where_ray_cannot_start_plain_processes_do(monkeypatch, capsys):
+def test_plain_processes_are_used_if_ray_cannot_start(monkeypatch, capsys):
     def refuse(*_given):
         raise ClusterError("Ray needs more memory.", alternative=WITHOUT)
 

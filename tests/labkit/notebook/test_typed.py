@@ -1,4 +1,4 @@
-"""In a notebook's shell: what the kit tells a learner to type works there, and what it knows of the file."""
+"""In an IPython shell: suggested commands work, and checks compare the session with the saved file."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from labkit.notebook.course.lab import CourseError
 from labkit.notebook.program.warnings import Ran, doubts
 from tests.labkit.notebook.test_check import LAB, ROOT, SETUP, course, solutions  # noqa: F401
 
-NO_REPLAY = ("00_start_here", "05a_nrw")  # they do not import it, and their reports name it
+NO_REPLAY = ("00_start_here", "05a_nrw")  # their reports suggest replay, which they do not import
 NOTEBOOKS = [
     pytest.param(path, id=path.stem, marks=[] if path.stem in NO_REPLAY else pytest.mark.slow)
     for path in sorted(ROOT.glob("labs/[0-9]*/*.ipynb"))
@@ -33,7 +33,7 @@ TYPED = re.compile(r"\b(?:replay|debug|hint|solution|check|progress|use_answers)
 
 
 class Shell:
-    """IPython, as a kernel has it: ``run(source, id)`` executes a cell and returns what it shows."""
+    """An IPython shell that acts as a kernel: ``run(source, id)`` executes a cell and returns its result."""
 
     def __init__(self, monkeypatch):
         self.ipython = InteractiveShell.instance()
@@ -59,7 +59,7 @@ def shell(course, monkeypatch):
     monkeypatch.delenv("JPY_SESSION_NAME", raising=False)
     for name in list(filter(is_given, sys.modules)):  # several labs have a given file of the same name
         monkeypatch.delitem(sys.modules, name)
-    for name in ("check", "exercise", "use_answers"):  # the first of them begins to record
+    for name in ("check", "exercise", "use_answers"):  # the first use of one starts recording cells
         monkeypatch.delitem(vars(labkit), name, raising=False)
     yield Shell(monkeypatch)
     for name in list(filter(is_given, sys.modules)):
@@ -68,15 +68,15 @@ def shell(course, monkeypatch):
 
 
 def setup_of(path):
-    """The notebook's first code cell: its id and source."""
+    """Return the id and source of the notebook's setup cell."""
     return next((cell.id, cell.source) for cell in read_notebook(path) if cell.id.startswith("setup"))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", NOTEBOOKS)
-def test_what_a_report_says_to_type_works_in_its_notebook(shell, course, path, monkeypatch):
-    """The first check of each notebook, three times on a wrong answer: every line in its report is typed."""
-    shutil.copytree(ROOT / "grading", course / "grading", dirs_exist_ok=True)  # for what it builds on
+def test_commands_suggested_by_a_report_work_in_its_notebook(shell, course, path, monkeypatch):
+    """Run each notebook's first check three times on a wrong answer, then every command it suggests."""
+    shutil.copytree(ROOT / "grading", course / "grading", dirs_exist_ok=True)  # for its prerequisites
     monkeypatch.chdir(course / "labs" / path.parent.name)
     check = next(cell for cell in read_notebook(path) if cell.id.startswith("check-"))
     shell.run(setup_of(path)[1], setup_of(path)[0])
@@ -102,7 +102,7 @@ def wrong_answers(id, question):
 
 
 @pytest.mark.slow
-def test_what_an_error_says_to_type_works(shell):
+def test_the_command_suggested_by_an_error_works(shell):
     shell.run(setup_of(ROOT / "labs" / LAB / f"{LAB}.ipynb")[1] + "\nfrom labkit import solution")
     with pytest.raises(CourseError) as refused:
         shell.run('solution("1.1")')
@@ -111,7 +111,7 @@ def test_what_an_error_says_to_type_works(shell):
     assert "EchoReply" in shell.run('solution("1.1")')
 
 
-def test_a_cell_with_a_magic_that_ran_before_labkit_came_is_part_of_the_program(shell):
+def test_a_cell_with_a_magic_that_ran_before_importing_labkit_is_part_of_the_program(shell):
     shell.run("%%time\ndef told(request):\n    return request.text")
     shell.run(SETUP)
     shell.run(solutions()["1.1"].replace("request.text", "told(request)"))
@@ -125,8 +125,8 @@ def test_a_cell_with_a_magic_that_ran_before_labkit_came_is_part_of_the_program(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("told", ["cell", "file", "nothing"])
-def test_without_given_py_a_sentence_says_where_it_is_and_what_to_type(shell, course, monkeypatch, told):
-    """The kernel starts elsewhere, or the notebook was copied: what the front end tells, is used."""
+def test_a_missing_given_py_error_names_its_location_and_the_command(shell, course, monkeypatch, told):
+    """If the kernel starts in another folder, the cell id or file name identifies the lab."""
     elsewhere = course / "my notebooks"
     elsewhere.mkdir()
     monkeypatch.chdir(elsewhere)
@@ -143,7 +143,7 @@ def test_without_given_py_a_sentence_says_where_it_is_and_what_to_type(shell, co
         shell.run(setup, id)
 
 
-# -- what the file says --------------------------------------------------------------------------
+# -- comparison with the saved notebook ----------------------------------------------------------
 
 HELPER = "def told(request):\n    return request.text"
 ANSWER = solutions()["1.1"].replace("request.text", "told(request)")
@@ -151,7 +151,7 @@ ANSWER = solutions()["1.1"].replace("request.text", "told(request)")
 
 @pytest.fixture
 def saved(shell, course, monkeypatch):
-    """``saved(*sources)``: the notebook's file as JupyterLab saves it, a minute after everything ran."""
+    """``saved(*sources)`` saves the notebook as JupyterLab would, a minute after the cells ran."""
     path = course / "labs" / LAB / f"{LAB}.ipynb"
     monkeypatch.setenv("JPY_SESSION_NAME", str(path))
     shell.run(SETUP, "setup-01-93c39f3e")
@@ -164,7 +164,7 @@ def saved(shell, course, monkeypatch):
     return save
 
 
-def test_a_check_says_which_helper_is_gone_from_the_notebook(shell, saved):
+def test_a_check_warns_about_a_helper_deleted_from_the_notebook(shell, saved):
     shell.run(HELPER, "4b1f0a77")
     shell.run(ANSWER, "ex-01-1")
     saved(HELPER, ANSWER)
@@ -173,13 +173,13 @@ def test_a_check_says_which_helper_is_gone_from_the_notebook(shell, saved):
     assert "! the cell that defines told was deleted" in shell.run('check("1.1")')
 
 
-def test_a_check_says_that_an_answer_was_changed_after_it_ran(shell, saved):
+def test_a_check_warns_about_an_answer_edited_after_it_ran(shell, saved):
     shell.run(solutions()["1.1"], "ex-01-1")
     saved(solutions()["1.1"] + "    1 / 0")
     assert "! exercise 1.1 has changed since it ran" in shell.run('check("1.1")')
 
 
-def test_a_check_does_not_mind_what_was_not_saved_yet_or_is_not_used(shell, saved):
+def test_a_check_does_not_warn_about_unsaved_or_unused_cells(shell, saved):
     saved()
     os.utime(os.environ["JPY_SESSION_NAME"], (time.time() - 60,) * 2)
     shell.run(solutions()["1.1"], "ex-01-1")
@@ -189,7 +189,7 @@ def test_a_check_does_not_mind_what_was_not_saved_yet_or_is_not_used(shell, save
     assert "!" not in shell.run('check("1.1")')
 
 
-def test_a_check_says_which_name_two_cells_define(shell):
+def test_a_check_warns_about_a_name_defined_in_two_cells(shell):
     shell.run(SETUP, "setup-01-93c39f3e")
     shell.run(HELPER + "\n" + ANSWER, "ex-01-1")
     assert "!" not in shell.run('check("1.1")')
@@ -208,7 +208,7 @@ def test_a_check_warns_that_a_local_module_will_not_be_graded(shell, monkeypatch
     assert "! my_tools is a local module, but only the notebook is graded" in shell.run('check("1.1")')
 
 
-def test_a_front_end_that_tells_no_cells_apart_gives_no_false_alarm(shell):
+def test_a_front_end_without_cell_ids_causes_no_false_warning(shell):
     shell.run(HELPER)
     shell.run(SETUP)
     shell.run(HELPER.replace("text", "text + ''"))
@@ -217,6 +217,6 @@ def test_a_front_end_that_tells_no_cells_apart_gives_no_false_alarm(shell):
 
 
 @pytest.mark.parametrize("id", all_labs())
-def test_the_courses_answers_define_no_name_twice(id):
+def test_the_reference_solutions_define_no_name_twice(id):
     cells = [Ran(Cell(f"ex-{id}-1", cell.solved), 0) for cell in open_lab(id).exercises.values()]
     assert list(doubts(cells, None)) == []
