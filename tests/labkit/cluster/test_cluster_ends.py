@@ -53,7 +53,7 @@ def test_an_unresponsive_node_does_not_block_the_others() -> None:
 def test_a_process_that_exits_counts_as_a_crash() -> None:
     with make(p.Leaving) as cluster:
         wait(cluster, lambda: not cluster.is_up("n1"))
-        happened = [e.kind for e in cluster.trace if e.node == "n1" and e.kind != "drop"]  # sent to n1
+        happened = [e.kind for e in cluster.trace if e.node == "n1" and e.kind != "drop"]  # skip lost sends
         assert happened[-1] == "crash"
         assert cluster.observe("n1") == {}
 

@@ -20,7 +20,7 @@ from tests.ray_runs import fresh
 
 @pytest.fixture
 def asked(monkeypatch: pytest.MonkeyPatch) -> list[str | None]:
-    """The addresses at which Ray was wanted.  It never starts."""
+    """Record the addresses at which Ray is requested, without starting it."""
     addresses = []
 
     def refuse(_session: object, address: str | None) -> None:
