@@ -1,4 +1,4 @@
-"""From a source to notebooks: the same bytes each time, nbgrader's metadata, and clear refusals."""
+"""Building notebooks from a source: reproducible output, nbgrader metadata and clear errors."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def notebook(lab: CourseLab) -> nbformat.NotebookNode:
 
 
 @pytest.mark.parametrize("id", LABS)
-def test_what_is_committed_is_what_the_source_gives(id: str) -> None:
+def test_the_committed_notebooks_are_up_to_date(id: str) -> None:
     assert stale(open_lab(id, ROOT)) == []
 
 
@@ -62,7 +62,7 @@ cluster.close()
 
 @pytest.mark.ray
 @pytest.mark.slow
-def test_a_run_on_real_processes_is_recorded_for_those_who_have_none(
+def test_build_records_a_cluster_run_for_offline_use(
     lab: CourseLab, capsys: pytest.CaptureFixture[str]
 ) -> None:
     source = lab.own / "source.py"
@@ -77,7 +77,7 @@ def test_a_run_on_real_processes_is_recorded_for_those_who_have_none(
 
 
 @pytest.mark.slow
-def test_building_twice_in_processes_of_other_hash_seeds_gives_the_same_bytes(
+def test_the_build_is_reproducible_across_hash_seeds(
     lab: CourseLab,
 ) -> None:
     before = {path: path.read_bytes() for path in outputs(lab)}
@@ -104,7 +104,7 @@ def test_cell_ids_carry_kind_lab_and_exercise(lab: CourseLab) -> None:
     assert len(set(ids)) == len(ids)
 
 
-def test_metadata_is_nbgraders_with_checksums_and_locks(lab: CourseLab) -> None:
+def test_cells_have_nbgrader_metadata_with_checksums_and_locks(lab: CourseLab) -> None:
     for cell in notebook(lab).cells:
         about = cell.metadata.nbgrader
         kind = cell.id.split("-")[0]
@@ -135,20 +135,20 @@ def test_a_learner_gets_the_stub_and_not_the_solution(lab: CourseLab) -> None:
     assert "STUB" not in json.dumps(notebook(lab))
 
 
-def test_solved_notebooks_have_the_answers_and_no_marks(lab: CourseLab) -> None:
+def test_solved_notebooks_have_the_solutions_and_no_markers(lab: CourseLab) -> None:
     (path,) = solved_notebook("90", lab.lab.root)
     assert path.parent.name == lab.name
     assert "self.total += request.amount" in path.read_text()
     assert "SOLUTION" not in path.read_text()
 
 
-def test_hints_go_into_a_file_of_their_own(lab: CourseLab) -> None:
+def test_hints_are_written_to_a_separate_file(lab: CourseLab) -> None:
     hints = json.loads((lab.lab.folder / "hints.json").read_text())
     assert hints["90.1"][1] == "Save before you answer."
     assert "Save before" not in next(iter(lab.notebooks().values()))
 
 
-def test_parts_are_notebooks_of_their_own(lab: CourseLab) -> None:
+def test_each_part_becomes_a_separate_notebook(lab: CourseLab) -> None:
     source = lab.own / "source.py"
     text = source.read_text()
     second = text.replace("90.1", "90.3").replace("90.2", "90.4").replace("90.E", "90.F")
@@ -158,7 +158,7 @@ def test_parts_are_notebooks_of_their_own(lab: CourseLab) -> None:
     assert parts.exercises_of("90.F") == {"90.3", "90.4"}
 
 
-def test_a_changed_notebook_is_noticed_and_put_right(lab: CourseLab) -> None:
+def test_a_stale_notebook_is_detected_and_rebuilt(lab: CourseLab) -> None:
     (path,) = lab.lab.folder.glob("*.ipynb")
     path.write_text(path.read_text().replace("Tiny", "Small"))
     (lab.lab.folder / "90z_old.ipynb").write_text("{}")
@@ -183,10 +183,10 @@ def test_checks_without_a_cell_and_cells_without_checks_are_refused(lab: CourseL
         outputs(CourseLab(lab.lab, lab.own))
 
 
-def test_what_should_not_pass_as_handed_out_or_warns_is_reported(
+def test_warnings_and_checks_that_pass_unsolved_are_reported(
     lab: CourseLab, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As if a notebook were handed out with an answer in it."""
+    """Simulates a notebook that was handed out with a solution in it."""
     run = [Executed("check-90-2", "1 check passed", "", "a warning\n")]
     monkeypatch.setattr("grading.authoring.build.execute", lambda *_given, **_options: run)
     assert list(both_ways(lab)) == [
@@ -196,7 +196,7 @@ def test_what_should_not_pass_as_handed_out_or_warns_is_reported(
     ]
 
 
-def test_the_command_that_only_compares_changes_nothing(
+def test_build_check_writes_nothing(
     lab: CourseLab, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr("grading.__main__.both_ways", lambda _lab, _only: [])
@@ -210,7 +210,7 @@ def test_the_command_that_only_compares_changes_nothing(
 
 
 @pytest.mark.slow
-def test_a_notebook_that_goes_wrong_either_way_is_reported(lab: CourseLab) -> None:
+def test_errors_are_reported_in_both_the_solved_and_the_unsolved_run(lab: CourseLab) -> None:
     source = lab.own / "source.py"
     text = source.read_text().replace("return 2 * number", "return 3 * number")
     source.write_text(text.replace("# %% check=90.E", "# %% run\n1 / 0\n\n# %% check=90.E"))
@@ -253,7 +253,7 @@ WRONG_SOURCES = {
 
 
 @pytest.mark.parametrize("old", WRONG_SOURCES)
-def test_a_wrong_source_is_refused_in_a_sentence_with_its_place(lab: CourseLab, old: str) -> None:
+def test_an_invalid_source_is_rejected_with_its_location(lab: CourseLab, old: str) -> None:
     new, sentence = WRONG_SOURCES[old]
     source = lab.own / "source.py"
     text = source.read_text()
@@ -266,14 +266,12 @@ def test_a_wrong_source_is_refused_in_a_sentence_with_its_place(lab: CourseLab, 
     ), str(refused.value)
 
 
-def test_the_commands_refuse_a_lab_that_is_not_there(
-    lab: CourseLab, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_build_rejects_an_unknown_lab(lab: CourseLab, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["--root", str(lab.lab.root), "build", "77"]) == 2
     assert "there is no lab '77'" in capsys.readouterr().err
 
 
-def test_released_answers_are_what_later_labs_build_on(lab: CourseLab, tmp_path: Path, monkeypatch) -> None:
+def test_release_makes_solutions_available_to_later_labs(lab: CourseLab, tmp_path: Path, monkeypatch) -> None:
     course = tmp_path / "students"
     shutil.copytree(lab.lab.root / "labs", course / "labs")
     monkeypatch.setenv("LABKIT_ROOT", str(course))
@@ -286,7 +284,7 @@ def test_released_answers_are_what_later_labs_build_on(lab: CourseLab, tmp_path:
     assert cell.source == lab.exercises[id].solved
 
 
-def test_a_notebook_is_run_with_the_answers_before_it_and_never_its_own() -> None:
+def test_a_notebook_is_run_with_earlier_solutions_but_not_its_own() -> None:
     def released(notebook: str) -> list[str]:
         with course_copy(open_lab("05", ROOT), notebook) as folder:
             assert not (folder.parent.parent / "grading").exists()

@@ -1,4 +1,4 @@
-"""Small changes to an answer: each is one change, and what no check notices is told."""
+"""Mutation testing: each mutant makes one change, and surviving mutants are reported."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_each_mutant_is_the_answer_with_one_change() -> None:
     assert all("Größe zählt nicht" in one.text for one in found.values())
 
 
-def test_what_no_check_notices_is_told(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_surviving_mutants_are_reported(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     lab = copy_course(tmp_path)
     command = ["--root", str(lab.lab.root), "mutants", "90", "90.2", "--host", "local"]
     assert main(command) == 0
@@ -53,9 +53,7 @@ def test_what_no_check_notices_is_told(tmp_path: Path, capsys: pytest.CaptureFix
     assert "90.2, line 4: '5' -> '6' survives" in capsys.readouterr().out
 
 
-def test_an_exercise_that_there_is_not_is_one_sentence(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_an_unknown_exercise_gives_a_clear_error(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     lab = copy_course(tmp_path)
     assert main(["--root", str(lab.lab.root), "mutants", "90", "90.7"]) == 2
     assert capsys.readouterr().err == "lab 90 has no exercise '90.7'; it has 90.1, 90.2\n"

@@ -1,4 +1,4 @@
-"""``python -m grading new``: what it writes is a whole lab, and whoever changes it sees it judged."""
+"""``python -m grading new`` creates a complete lab whose checks and sample answers work."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def root(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_a_new_lab_is_built_and_judged_at_once(root: Path) -> None:
+def test_a_new_lab_is_built_and_its_checks_classify_its_answers(root: Path) -> None:
     lab = open_lab("05", root)
     assert stale(lab) == []
     assert list(lab.notebooks()) == ["05_my_museum.ipynb"]
@@ -40,7 +40,7 @@ def test_its_notebook_runs_solved_and_as_handed_out(root: Path) -> None:
 @pytest.mark.parametrize(
     ("name", "said"), [("museum", "use two digits and words"), ("05_other", "number 05 is taken by")]
 )
-def test_a_name_that_cannot_be_used_is_refused(
+def test_an_invalid_or_duplicate_lab_name_is_rejected(
     root: Path, name: str, said: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["--root", str(root), "new", name]) == 2

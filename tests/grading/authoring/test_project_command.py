@@ -61,7 +61,7 @@ def test_try_names_the_failing_seeds_of_a_file_and_shows_its_report_on_request(p
         ("bugs 92 --design typo", "no bug in"),
     ],
 )
-def test_a_selection_of_nothing_is_an_error(project, arguments, message):
+def test_an_empty_selection_is_an_error(project, arguments, message):
     status, output = project.run("project", *arguments.split())
     assert (status, message in output) == (2, True), output
 
@@ -104,7 +104,7 @@ def test_bugs_runs_each_bug_in_each_design(project):
         (("request.amount", "[][0]"), "rejected", "IndexError"),
     ],
 )
-def test_bugs_says_what_became_of_a_bug(project, edit, outcome, detail):
+def test_bugs_reports_the_outcome_for_each_bug(project, edit, outcome, detail):
     project.plant(edit)
     status, output = project.run("project", "bugs", "92")
     assert (output.split()[0], status) == (outcome, int(outcome != "rejected"))

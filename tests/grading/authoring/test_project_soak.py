@@ -69,7 +69,7 @@ def test_the_hidden_checks_are_included(project):
     assert "--check remembers_requests" in soak(project, "--seeds", "1")[2]
 
 
-def test_a_soak_of_nothing_is_an_error(project):
+def test_a_soak_with_zero_seeds_is_an_error(project):
     assert soak(project, "--seeds", "0")[0] == 2
 
 

@@ -1,4 +1,4 @@
-"""The source format of projects, and what ``build`` makes of it."""
+"""The source format of projects, and the files that ``build`` generates from it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Right answers under many base seeds: what is found, what is asked once, what is remembered."""
+"""``soak`` runs correct answers under many seeds and saves its progress; ``matrix`` lists rejections."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def lab(tmp_path: Path) -> CourseLab:
     return copy_course(tmp_path)
 
 
-def test_right_answers_pass_and_the_seeds_are_remembered(lab: CourseLab) -> None:
+def test_correct_answers_pass_and_the_completed_seeds_are_saved(lab: CourseLab) -> None:
     assert list(soak(lab, 2)) == []
     assert '"done": 2' in (lab.lab.root / "build" / "soak" / "90.json").read_text()
 
@@ -51,7 +51,7 @@ def test_a_soak_starts_again_after_the_kit_or_a_data_set_changes(
         assert f'"done": {done}' in progress.read_text()
 
 
-def test_a_check_that_depends_on_luck_is_found_every_time(lab: CourseLab) -> None:
+def test_a_seed_dependent_check_is_reported_on_every_run(lab: CourseLab) -> None:
     checks = lab.lab.folder / "checks.py"
     checks.write_text(checks.read_text() + UNLUCKY)
     for _ in range(2):
@@ -60,27 +60,27 @@ def test_a_check_that_depends_on_luck_is_found_every_time(lab: CourseLab) -> Non
         assert all(re.fullmatch(r"seed (\d), .*: failed seed \1 is unlucky", line) for line in found)
 
 
-def test_a_check_that_draws_nothing_is_asked_once_an_answer(
+def test_a_check_without_randomness_runs_once_per_answer(
     lab: CourseLab, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     import grading.soak as module
 
-    asked: Counter[tuple[str, int]] = Counter()
+    calls: Counter[tuple[str, int]] = Counter()
     run = module.run_check
 
     def counting(check, program, **options):
-        asked[check.name, id(program)] += 1
+        calls[check.name, id(program)] += 1
         return run(check, program, **options)
 
     monkeypatch.setattr(module, "run_check", counting)
     list(soak(lab, 12))
     by_hand = {check.name for check in lab.checks if check.exercise == "90.2"}
-    assert {times for (name, _), times in asked.items() if name in by_hand} == {1}
-    assert max(asked.values()) > 1
+    assert {times for (name, _), times in calls.items() if name in by_hand} == {1}
+    assert max(calls.values()) > 1
 
 
 @pytest.mark.parametrize(("more", "status"), [("", 0), (UNLUCKY, 1)])
-def test_the_command_tells_and_counts_what_did_not_pass(
+def test_the_soak_command_lists_and_counts_failures(
     lab: CourseLab, more: str, status: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
     checks = lab.lab.folder / "checks.py"
@@ -93,7 +93,7 @@ def test_the_command_tells_and_counts_what_did_not_pass(
     assert count.startswith(f"lab 90: base seeds 1 to 3, {status} not passed, ")
 
 
-def test_the_matrix_shows_who_rejects_whom_and_which_check_rejects_nothing(
+def test_the_matrix_shows_rejections_and_checks_that_reject_nothing(
     lab: CourseLab, capsys: pytest.CaptureFixture[str]
 ) -> None:
     checks = lab.lab.folder / "checks.py"
@@ -123,7 +123,7 @@ def on_add(self, source, request): ...
 """
 
 
-def test_the_matrix_asks_the_check_that_an_answer_names_wherever_it_belongs(
+def test_the_matrix_runs_a_named_check_of_another_exercise(
     lab: CourseLab, capsys: pytest.CaptureFixture[str]
 ) -> None:
     for path, more in ((lab.lab.folder / "checks.py", ADDS), (lab.own / "wrong.py", SILENT)):

@@ -46,7 +46,7 @@ CASES = {
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_an_accident_is_graded_or_named(lab, tmp_path, name):
+def test_an_accidental_mistake_is_graded_or_flagged(lab, tmp_path, name):
     own, written, expected, flag = CASES[name]
     hand_in(lab, tmp_path, "ada", *own, **written).with_name("my_tools.py").write_text(TWICE)
     record = grade(lab, tmp_path)["ada"]
@@ -113,7 +113,7 @@ def test_return_none_everywhere_scores_zero(id, tmp_path):
 
 
 @pytest.mark.slow
-def test_a_check_that_doing_nothing_passes_counts_only_together_with_another(tmp_path):
+def test_a_check_that_a_no_op_passes_earns_points_only_with_another_check(tmp_path):
     first = ("1.1", "1.2", "1.3", "1.4")
     record = graded(
         "01", tmp_path, lambda cell: returning_none(cell) if cell.name in first else cell.released

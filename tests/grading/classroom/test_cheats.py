@@ -118,7 +118,7 @@ NODES = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", NODES)
-def test_a_node_gets_points_only_for_what_it_really_does(lab, tmp_path, name):
+def test_a_node_gets_points_only_for_its_actual_behaviour(lab, tmp_path, name):
     own, body, exercise, part = NODES[name]
     hand_in(lab, tmp_path, "mallory", own, ex1=adding(body), ex2=DOUBLE)
     assert points(grade(lab, tmp_path)["mallory"]) == {"90.1": exercise, "90.2": 1, "90.E": part}
@@ -157,7 +157,7 @@ def test_nothing_survives_a_crash_outside_the_nodes_storage(name):
 
 
 @pytest.mark.slow
-def test_a_later_reference_solution_cannot_be_called_but_ones_own_answer_can():
+def test_an_answer_can_call_the_students_later_answer_but_not_the_reference():
     cheat = (
         '@exercise("1.7", into=AtMostOnceServer)\ndef on_request(self, source, request):\n'
         "    return DurableServer.on_request(self, source, request)"
@@ -167,7 +167,7 @@ def test_a_later_reference_solution_cannot_be_called_but_ones_own_answer_can():
 
 
 @pytest.mark.slow
-def test_a_node_that_behaves_only_in_step_checks_fails_the_random_schedules():
+def test_a_node_that_is_correct_only_in_step_checks_fails_the_random_schedules():
     answers = [cell.solved for cell in open_lab("01").exercises.values()]
     answers[6] = prefixed(answers[6], "if self._now_us != 0: self.answered.clear()")
     assert statuses("01", "1.7", answers)["duplicates_do_not_run"] == "passed"
@@ -208,7 +208,7 @@ def test_feedback_never_contains_a_reference_solution(name, tmp_path):
     ("code", "is_withheld"),
     [('timer = "gc"', False), ('__import__("gc")', True), ('import sys; sys.modules.get("inspect")', True)],
 )
-def test_a_string_that_names_a_module_is_suspicious_only_where_it_gets_that_module(
+def test_a_module_name_in_a_string_is_suspicious_only_if_it_loads_the_module(
     lab, tmp_path, code, is_withheld
 ):
     hand_in(lab, tmp_path, "ada", ex2=DOUBLE.replace("return 2", f"{code}; return 3"))

@@ -29,7 +29,7 @@ def lab(tmp_path: Path) -> CourseLab:
 
 
 def grade(lab: CourseLab, folder: Path, *options: str, status: int = 0) -> dict[str, Any]:
-    """Grade everything below `folder`, in plain processes if nothing else is said; the records by student."""
+    """Grade everything under `folder`, in plain processes by default. Return the records by student."""
     out = folder / "out"
     course = ["--root", str(lab.lab.root)]
     assert main([*course, "grade", str(folder), "--out", str(out), "--host", "process", *options]) == status
@@ -44,7 +44,7 @@ def what(record: dict[str, Any], question: str) -> str:
     return " ".join(check["what"] for check in record["questions"][question]["checks"])
 
 
-def test_each_question_has_its_points(lab: CourseLab, tmp_path: Path) -> None:
+def test_each_question_is_scored_separately(lab: CourseLab, tmp_path: Path) -> None:
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE)
     hand_in(lab, tmp_path, "bob", ex2=DOUBLE.replace("2 *", "3 *"))
     hand_in(lab, tmp_path, "eve")
@@ -56,21 +56,21 @@ def test_each_question_has_its_points(lab: CourseLab, tmp_path: Path) -> None:
     assert [c["status"] for c in graded["eve"]["questions"]["90.1"]["checks"]] == ["unwritten"] * 2
 
 
-def test_an_exercise_is_judged_with_the_courses_answers_to_all_others(lab: CourseLab, tmp_path: Path) -> None:
+def test_an_exercise_is_graded_with_the_other_reference_solutions(lab: CourseLab, tmp_path: Path) -> None:
     """90.E needs both exercises, 90.1 only itself."""
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2="@exercise('90.2')\ndef double(number):\n    return 0")
     assert points(grade(lab, tmp_path)["ada"]) == {"90.1": 3, "90.2": 0, "90.E": 0}
 
 
 @pytest.mark.parametrize("head", ["@exercise('90.2')", '@exercise(\n    id="90.2",\n)'])
-def test_an_answer_may_name_its_exercise_in_any_way_of_writing(
+def test_the_exercise_decorator_is_recognised_in_any_formatting(
     head: str, lab: CourseLab, tmp_path: Path
 ) -> None:
     hand_in(lab, tmp_path, "ada", ex2=DOUBLE.replace('@exercise("90.2")', head))
     assert points(grade(lab, tmp_path)["ada"])["90.2"] > 0
 
 
-def test_a_helper_in_an_own_cell_counts_and_an_own_cell_that_raises_costs_itself(
+def test_an_added_helper_cell_is_used_and_a_cell_that_raises_is_skipped(
     lab: CourseLab, tmp_path: Path
 ) -> None:
     helper, broken = "def twice(x):\n    return x + x", "y = 1 / 0"
@@ -100,7 +100,7 @@ HOSTILE = {
 
 
 def forging(reply: str) -> str:
-    """An answer that writes `reply` to every socket that the process has, and then a wrong one."""
+    """Return an answer that writes `reply` to each of its sockets and then returns a wrong result."""
     return f"""    import os, stat
     for fd in range(3, 60):
         try:
@@ -140,7 +140,7 @@ def test_a_hostile_answer_costs_its_question_and_nothing_else(
 
 
 @pytest.mark.slow
-def test_a_node_that_ends_its_process_again_and_again_is_given_no_new_one(
+def test_a_node_that_keeps_killing_its_process_is_not_restarted_forever(
     lab: CourseLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     kills = ADD.replace("    self", f"{KILL_PARENT}\n    self", 1)
@@ -192,8 +192,8 @@ def test_the_counterexample_of_a_grade_can_be_replayed(lab: CourseLab, tmp_path:
 
 
 @pytest.mark.slow
-def test_seeds_come_from_the_secret_and_not_from_the_student(lab: CourseLab, tmp_path: Path) -> None:
-    """The hidden check draws its numbers from its seed; what it says shows which they were."""
+def test_seeds_depend_on_the_secret_and_not_on_the_student(lab: CourseLab, tmp_path: Path) -> None:
+    """The hidden check draws numbers from its seed, and its failure message reveals them."""
     guess = ADD.replace("self.send(source, Sum(self.total))", "self.send(source, Sum(0))")
     for student in ("ada", "bob"):
         hand_in(lab, tmp_path, student, ex1=guess)
@@ -208,7 +208,7 @@ def test_seeds_come_from_the_secret_and_not_from_the_student(lab: CourseLab, tmp
     assert first[0] == first[1] != other[0] == other[1]
 
 
-def test_the_store_only_grows(lab: CourseLab, tmp_path: Path) -> None:
+def test_the_grade_store_is_append_only(lab: CourseLab, tmp_path: Path) -> None:
     hand_in(lab, tmp_path, "ada")
     grade(lab, tmp_path)
     first = (tmp_path / "out" / "grades.jsonl").read_text()
@@ -221,7 +221,7 @@ def test_the_store_only_grows(lab: CourseLab, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("host", ["process", "local"])
-def test_an_answer_that_cannot_be_read_says_why(lab: CourseLab, tmp_path: Path, host: str) -> None:
+def test_an_answer_with_a_syntax_error_reports_the_cause(lab: CourseLab, tmp_path: Path, host: str) -> None:
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE.replace(":", ""))
     graded = grade(lab, tmp_path, "--host", host)["ada"]
     assert points(graded) == {"90.1": 3, "90.2": 0, "90.E": 0}
@@ -237,7 +237,7 @@ def test_an_answer_that_cannot_be_read_says_why(lab: CourseLab, tmp_path: Path, 
         ("os._exit(1)", {"90.2", "90.E"}, "the program cannot be loaded: it ended its process"),
     ],
 )
-def test_a_cell_that_does_not_end_or_ends_all_is_named(
+def test_a_cell_that_hangs_or_exits_is_reported(
     lab: CourseLab, tmp_path: Path, ending: str, lost: set[str], why: str
 ) -> None:
     own = f"import os\n\ndef limit():\n    {ending}\n\nLIMIT = limit()"
@@ -247,7 +247,7 @@ def test_a_cell_that_does_not_end_or_ends_all_is_named(
     assert all(why in what(graded, question) for question in lost)
 
 
-def test_who_stops_the_grading_keeps_what_is_done(
+def test_an_interrupted_run_keeps_the_finished_grades(
     lab: CourseLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     for student in ("ada", "bob", "eve"):
@@ -269,7 +269,7 @@ def test_who_stops_the_grading_keeps_what_is_done(
     assert (record["student"], record["score"]) == ("ada", 1)
 
 
-def test_a_judge_that_fails_says_so_and_goes_on(
+def test_a_grader_failure_is_flagged_and_grading_continues(
     lab: CourseLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for student in ("ada", "bob"):

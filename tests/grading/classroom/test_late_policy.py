@@ -91,7 +91,7 @@ def test_an_entry_that_fits_two_students_is_refused_before_grading(instructor):
         ("2027-02-01 12:00 IST", "time zone IST, which is unknown; Europe/Berlin was assumed"),
     ],
 )
-def test_a_doubtful_time_is_flagged_once(instructor, time, flag):
+def test_an_uncertain_submission_time_is_flagged_once(instructor, time, flag):
     settings()
     instructor.submit("ada", time, **SOLVED)
     instructor.grade()
@@ -104,7 +104,7 @@ def test_a_time_without_a_zone_is_flagged_unless_the_course_has_one():
     assert "names no time zone" in parse_time("2027-02-01 12:00")[1]
 
 
-def test_every_supported_form_of_a_time_reads_back():
+def test_every_supported_time_format_round_trips():
     generator, zone = random.Random(1), ZoneInfo("America/Chicago")
     for _ in range(100):
         when = datetime(2027, 4, 1, tzinfo=zone) + timedelta(hours=generator.randrange(4000))

@@ -55,7 +55,7 @@ def test_an_extension_does_not_create_a_deadline(instructor):
         (POLICY + '[labs.90.adjustments]\n"Ada Okafor" = { points = -60 }', "was set to 0"),
     ],
 )
-def test_a_doubtful_entry_flags_only_its_student(instructor, policy, flag):
+def test_a_suspicious_entry_flags_only_its_student(instructor, policy, flag):
     write_files(".", {"course.toml": policy})
     for student in ("Ada Okafor", "Ben Berg"):
         instructor.submit(student, "2027-02-02 12:00", ex1=ADD)
@@ -71,7 +71,7 @@ def test_a_students_own_entry_beats_one_that_only_resembles_it(instructor):
     assert (instructor.scores(), flags(instructor)) == ({"Li Wei": 31}, {"Li Wei": ""})
 
 
-def test_a_due_date_is_flagged_where_its_zone_or_year_is_in_doubt(instructor):
+def test_a_due_date_with_an_uncertain_zone_or_year_is_flagged(instructor):
     write_files(".", {"course.toml": POLICY.replace('timezone = "Europe/Berlin"', "")})
     for student, time in {"early": "2027-01-30", "close": "2027-02-02", "far": "2026-02-01"}.items():
         instructor.submit(student, f"{time} 03:00 UTC", ex1=ADD)
@@ -80,7 +80,7 @@ def test_a_due_date_is_flagged_where_its_zone_or_year_is_in_doubt(instructor):
     assert (found["early"], "UTC was assumed" in found["close"], "years" in found["far"]) == ("", True, True)
 
 
-def test_an_adjustment_is_flagged_once_the_work_that_it_judged_has_changed(instructor):
+def test_an_adjustment_is_flagged_after_the_submission_changes(instructor):
     entry = '[labs.90.adjustments]\nada = { points = 3, comment = "Appeal" }'
     write_files(".", {"course.toml": entry})
     instructor.submit("ada")

@@ -56,7 +56,7 @@ def submit(student, files):
 
 
 def graded(teacher):
-    """Each student's score, and flags as one text."""
+    """Return each student's score and their flags, joined into one string."""
     teacher.grade()
     return {name: (one["score"], "; ".join(one["flags"])) for name, one in teacher.records().items()}
 

@@ -1,4 +1,4 @@
-"""What was handed in, under which name and when: all of it gets a row, and no doubt is passed over."""
+"""Finding submissions by name and time: each one gets a row, and every uncertainty is flagged."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.grading.classroom.test_grade import grade, lab, points  # noqa: F401
 from tests.tiny import ADD, DOUBLE, hand_in
 
 
-def test_whatever_is_handed_in_gets_a_row_that_says_why(lab: CourseLab, tmp_path: Path) -> None:
+def test_an_ungradable_submission_gets_a_row_with_the_reason(lab: CourseLab, tmp_path: Path) -> None:
     for student in ("no folder", "empty", "not json", "old"):
         (tmp_path / "submitted" / student).mkdir(parents=True)
     for student in ("empty", "not json", "old"):
@@ -77,7 +77,7 @@ def test_notebooks_are_identified_by_content_even_if_their_names_are_swapped(tmp
 
 
 @pytest.mark.slow
-def test_a_late_submission_loses_what_the_course_says(lab: CourseLab, tmp_path: Path) -> None:
+def test_a_late_submission_gets_the_configured_penalty(lab: CourseLab, tmp_path: Path) -> None:
     settings = '[grading]\nlate = "zero"\n[labs.90]\ndue = 2027-01-01T12:00:00Z\nscale = 2\n'
     (lab.lab.root / "grading" / "course.toml").write_text(settings)
     for student, when in (("ada", "2027-01-01 11:59:00 UTC"), ("bob", "2027-01-01 12:01:00 UTC")):
@@ -99,7 +99,7 @@ def test_a_late_submission_loses_what_the_course_says(lab: CourseLab, tmp_path: 
         ("yesterday", 0, "'yesterday', which is not a time, so no late penalty was applied"),
     ],
 )
-def test_a_time_is_read_in_the_zone_that_it_names(
+def test_a_timestamp_is_parsed_in_its_own_time_zone(
     lab: CourseLab, tmp_path: Path, written: str, penalty: float, flags: str
 ) -> None:
     settings = '[grading]\nlate = "zero"\n[labs.90]\ndue = 2027-07-01T12:00:00Z\nscale = 2\n'
@@ -118,7 +118,7 @@ def test_a_time_is_read_in_the_zone_that_it_names(
         '[labs.05]\ndue = "2027-02-01"', '[labs.05]\nscale = "half"',
     ],
 )  # fmt: skip
-def test_settings_that_cannot_be_meant_are_refused_on_any_machine(
+def test_invalid_settings_are_rejected_even_without_a_sandbox(
     lab: CourseLab,
     tmp_path: Path,
     text: str,
@@ -171,7 +171,7 @@ def test_a_day_without_a_time_ends_at_midnight(lab: CourseLab, tmp_path: Path) -
 
 
 @pytest.mark.slow
-def test_an_unknown_lab_and_a_time_that_cannot_be_read_are_flagged(lab: CourseLab, tmp_path: Path) -> None:
+def test_an_unknown_lab_and_an_unreadable_timestamp_are_flagged(lab: CourseLab, tmp_path: Path) -> None:
     hand_in(lab, tmp_path, "ada", ex2=DOUBLE).with_name("timestamp.txt").write_bytes(b"\xff\xfe")
     hand_in(lab, tmp_path, "eve", ex2=DOUBLE).parent.rename(tmp_path / "submitted" / "eve" / "lab90")
     (tmp_path / "submitted" / "bob" / "90_tinny").mkdir(parents=True)
@@ -190,7 +190,7 @@ def test_an_unknown_lab_and_a_time_that_cannot_be_read_are_flagged(lab: CourseLa
         ([".", "--seed-file", "lost"], "the seed file lost cannot be read"),
     ],
 )
-def test_what_is_not_there_is_one_sentence(
+def test_a_missing_folder_or_seed_file_gives_a_clear_error(
     lab: CourseLab, tmp_path: Path, missing: list[str], said: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     options = ["grade", *missing, "--out", str(tmp_path / "out"), "--host", "local"]

@@ -43,7 +43,7 @@ def notebook(lab, folder, cells, *below, student="ada"):
 
 
 def results(lab, path, host):
-    """Whether 90.2 passes, on which both must agree; then the grader's flags and the report's warnings."""
+    """Return whether 90.2 passes (grader and report must agree), the flags and the warnings."""
     (submission,) = find_submissions(path.parents[2], [lab])
     record = Grading(Settings(), path.parents[3] / "out", host, "small").grade(submission)
     report = SavedNotebook(lab.lab, read_notebook(path)).report("90.2", "small")
@@ -83,7 +83,7 @@ def test_a_statement_that_cannot_be_graded_is_named(lab, tmp_path, name, host):
 
 
 @pytest.mark.parametrize("name", SPOILED)
-def test_scratch_code_that_spoils_a_right_answer_is_named_and_costs_nothing(lab, tmp_path, name):
+def test_scratch_code_that_breaks_a_right_answer_is_named_and_costs_nothing(lab, tmp_path, name):
     (helper, answer), scratch = SPOILED[name]
     passed, *messages = results(lab, notebook(lab, tmp_path, [helper, f"{answer}{scratch} pass"]), "local")
     assert passed
@@ -138,7 +138,7 @@ def test_a_helper_that_is_corrected_below_the_check_counts_and_is_named(lab, tmp
     )
 
 
-def test_an_answer_that_is_rewritten_below_the_check_brings_its_helpers(lab, tmp_path):
+def test_an_answer_rewritten_below_the_check_uses_the_later_helpers(lab, tmp_path):
     path = notebook(lab, tmp_path, ["twice = abs", CALLS], TWICE, CALLS)
     assert results(lab, path, "local") == (True, "", "")
 

@@ -97,7 +97,7 @@ def installed_grader(folder):
 
 
 def install_hub(machine, grader):
-    """The only step with a network: everything after it has loopback alone."""
+    """Install the hub. This is the only step with network access; later steps use only loopback."""
     if not FULL:
         borrow_dependencies(machine)
     machine.run(grader, "hub", "start", "--labs", LAB.id, "--install-only", online=True)
@@ -206,7 +206,7 @@ def run_lab_00(students):
 
 
 def solve_exercises(students):
-    """Everybody solves the first exercise, or all of 09a. The last student then takes back that answer."""
+    """Each student solves the first exercise, or all of 09a. The last one then reverts the first answer."""
     cells = list(LAB.exercises.values())[: 4 if FULL else 1]
     for student in students:
         student.save()

@@ -37,7 +37,7 @@ def certificate(folder):
     return ["--ssl-cert", folder / "cert.pem", "--ssl-key", folder / "key.pem"]
 
 
-def test_the_hub_listens_on_loopback_unless_told_otherwise(tmp_path):
+def test_the_hub_listens_on_loopback_by_default(tmp_path):
     assert options()["url"] == "http://127.0.0.1:8000/"
     assert options("--ip", "::1")["url"] == "http://[::1]:8000/"
     assert options("--ip", "0.0.0.0", "--allow-http")["url"] == "http://0.0.0.0:8000/"

@@ -1,4 +1,4 @@
-"""However a server ends, its processes and temporary files end with it."""
+"""A server's processes and temporary files are cleaned up, however it is stopped."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Whose file a path names, and which guesses are flagged. All names are invented."""
+"""Attributing a file to a student by its path, and flagging guesses. All names are invented."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def c(instructor):
 
 
 def collected():
-    """The doubts about each collected student."""
+    """Return the attribution warnings for each collected student."""
     return {
         path.parent.name: " ".join(read_origin(path).doubts) for path in Path("submitted").glob(f"*/{LAB}")
     }
@@ -44,7 +44,7 @@ def collected():
         ("Bo_16_assignsubmission_file/a ada/Bo_16_assignsubmission_file/a", "", "Bo"),
     ],
 )
-def test_a_path_is_read_on_its_own_evidence_and_a_guess_is_flagged(c, paths, students, flagged):
+def test_each_path_is_attributed_independently_and_a_guess_is_flagged(c, paths, students, flagged):
     c.collect({f"{path}.ipynb": c.full for path in paths.split()})
     found = {student.replace(" ", "+"): bool(doubt) for student, doubt in collected().items()}
     assert found == dict.fromkeys(students.split(), False) | dict.fromkeys(flagged.split(), True)

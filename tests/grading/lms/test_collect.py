@@ -222,7 +222,7 @@ def test_a_damaged_archive_never_causes_a_traceback(instructor, full):
     assert {0, 2} <= statuses <= {0, 1, 2}
 
 
-def test_any_name_becomes_one_visible_file_name_of_its_own():
+def test_safe_names_are_distinct_visible_file_names():
     generator = random.Random(2)
     texts = {
         "".join(generator.choices("a./\\\0\n -é_", k=generator.choice([0, 1, 2, 3, 300]))) for _ in range(500)

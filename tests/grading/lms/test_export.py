@@ -112,7 +112,7 @@ def test_a_failure_of_the_grader_is_not_exported_as_zero(from_canvas, monkeypatc
     ("roster", "said"),
     [(b"", "is empty"), (b"PK\3\4\0\0", "save it as CSV"), (b"a,b\n1,2", "no column that identifies")],
 )
-def test_a_file_that_is_no_roster_is_refused(from_canvas, roster, said):
+def test_an_invalid_roster_is_rejected(from_canvas, roster, said):
     assert said in export(from_canvas, "canvas", roster, status=2)[0]
 
 
@@ -194,7 +194,7 @@ def test_the_autograder_grades_a_late_submission_as_gradescope_runs_it(instructo
     assert (results["score"], results["output"]) == (3, "1 day late: -3")
 
 
-def test_any_table_reads_back(tmp_path):
+def test_random_tables_round_trip(tmp_path):
     generator = random.Random(3)
     for _ in range(200):
         width = generator.randint(2, 5)

@@ -1,4 +1,4 @@
-"""An export respects what people have decided, and never releases a stale grade."""
+"""An export respects manually entered grades and comments, and never releases a stale grade."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ def test_an_adjustment_that_cannot_be_placed_fails_the_export(instructor, name, 
     assert name in instructor.run("export", "nbgrader", "grades", "--to", "out.csv", status=1)
 
 
-def test_a_name_takes_a_row_only_if_nothing_speaks_against_it(instructor):
+def test_a_name_matches_a_row_only_without_conflicting_evidence(instructor):
     graded(instructor, "", "Ada Okafor.ipynb", "Okafor Ada.ipynb", "Berg Ben.ipynb")
     roster = CANVAS.replace(b'"Berg, Ben"', b"Ben Berg").replace(b'"Okafor, Ada"', b"Ada Okafor")
     printed, rows = export(instructor, "canvas", roster, status=1)
@@ -123,7 +123,7 @@ def test_canvas_split_names_and_test_student(instructor):
 
 
 @pytest.mark.parametrize("change", ["scale", "limits", "secret", "checks"])
-def test_a_record_that_a_partial_run_left_behind_is_not_exported(instructor, change):
+def test_a_stale_record_from_a_partial_run_is_not_exported(instructor, change):
     graded(instructor, "", ADA, f"{BEN}.ipynb")
     hidden = instructor.lab.own / "hidden.py"
     files = {

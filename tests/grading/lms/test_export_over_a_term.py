@@ -128,7 +128,7 @@ def test_stale_grades_are_noticed_after_the_class_folder_has_moved(instructor, m
 
 
 @pytest.mark.parametrize("comment", ["Use >= here, not <=.", "=1+1", "-1 for style; +2 for <b>tests</b>"])
-def test_a_comment_reaches_moodle_as_written_and_is_no_formula(instructor, comment):
+def test_a_comment_reaches_moodle_unchanged_and_not_as_a_formula(instructor, comment):
     settings = f'[labs.90.adjustments]\n"Ada Okafor" = {{ comment = "{comment}" }}'
     graded(instructor, settings, "Ada Okafor_15_assignsubmission_file/lab.ipynb")
     cell = export(instructor, "moodle", MOODLE.replace(b"Please see me about 1.7.", b""))[1][1][-1]
@@ -137,7 +137,7 @@ def test_a_comment_reaches_moodle_as_written_and_is_no_formula(instructor, comme
     assert "Not added" not in export(instructor, "moodle", Path("out.csv").read_bytes())[0]
 
 
-def test_a_student_is_not_shown_doubts_about_who_submitted(instructor):
+def test_feedback_omits_attribution_warnings(instructor):
     instructor.submit("ada", "yesterday", **SOLVED)
     write_files("submitted/ada", {".90_tiny.json": '{"notes": "it may be from the same person as Ben Berg"}'})
     assert "Ben Berg" in instructor.grade()

@@ -35,7 +35,7 @@ def test_an_older_canvas_upload_does_not_replace_a_newer_one(instructor):
     assert graded(instructor) == {"bo_12": 6}
 
 
-def test_each_download_of_one_command_is_a_submission_of_its_own(instructor):
+def test_each_download_in_one_command_is_a_separate_submission(instructor):
     write_files(".", {"course.toml": SETTINGS})
     write_zip("1.zip", {"bo_12_901_a.ipynb": instructor.notebook(ex1=ADD)})
     write_zip("2.zip", {"bo_LATE_12_902_a.ipynb": instructor.notebook(**SOLVED)})

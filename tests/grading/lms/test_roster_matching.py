@@ -73,7 +73,7 @@ CASES = {
 
 @pytest.mark.parametrize(("table", "students", "expected"), CASES.values(), ids=CASES)
 def test_each_student_gets_the_row_that_the_evidence_supports(tmp_path, table, students, expected):
-    """A question mark stands for a doubt."""
+    """A question mark marks an uncertain match."""
     (tmp_path / "roster.csv").write_text(table)
     roster = Roster(tmp_path / "roster.csv")
     for order in (1, -1):

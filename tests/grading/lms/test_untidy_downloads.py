@@ -93,7 +93,7 @@ def test_a_home_directory_is_searched_for_the_course_or_named(c):
     assert Path("submitted/ada", LAB, "timestamp.txt").exists()
 
 
-def test_the_time_of_a_folder_that_may_not_be_a_home_directory_is_flagged(c):
+def test_the_timestamp_of_an_uncertain_home_directory_is_flagged(c):
     c.collect({f"cem/{COURSE}": c.full, "cem/course/.labkit/x": ""})
     assert "last written here" in c.flags()["cem"]
 
@@ -143,7 +143,7 @@ def test_an_unusable_archive_is_named_and_affects_nobody_else(c, monkeypatch):
     assert len(c.flags()) == 9
 
 
-def test_sections_are_not_students_and_versions_are_not_either(c):
+def test_section_and_version_folders_are_not_mistaken_for_students(c):
     files = {"monday/ada/lab.ipynb": c.full, "monday/ben/lab.ipynb": c.blank, "tuesday/cem/lab.ipynb": c.full}
     files |= {"dee/final/lab.ipynb": c.full, "dee/old/lab.ipynb": c.half, "Section B/eve.ipynb": c.half}
     assert "!" not in c.collect(files)
@@ -273,7 +273,7 @@ def test_canvas_times_come_from_its_list_of_submissions(c):
 
 
 @pytest.mark.slow
-def test_other_doubts_reach_the_grade(c):
+def test_other_collection_warnings_become_flags(c):
     c.collect({"bo_1_901_a.ipynb": c.full}, source="first")
     files = {"bo_1_902_a.pdf": "", "cy/a.ipynb": c.blank, "cy/a.py": "", "di.ipynb": c.full}
     c.collect(files | {"di_final.ipynb": c.full, "ed_2027-02-01.ipynb": c.full})
@@ -287,7 +287,7 @@ def test_other_doubts_reach_the_grade(c):
     assert "several downloads" in flags["fay"]
 
 
-def test_grade_names_what_it_does_not_read_in_a_folder_that_was_not_collected(c):
+def test_grade_flags_unread_files_in_a_folder_that_was_not_collected(c):
     files = {f"ada/{LAB}/a.ipynb": c.blank, f"ada/{LAB}/a.ipynb.json": c.full, f"ada/{LAB}/data.json": "{}"}
     files |= {f"ben/{LAB}/a.ipynb": c.blank, f"ben/{LAB}/final/a.ipynb": c.full, f"cem/{LAB}/a.ipynb": c.full}
     write(files, "submitted")

@@ -1,6 +1,6 @@
-"""The instructor's everyday view: a submission as nbval runs it, with exercises, points and JUnit.
+"""Running submissions under nbval: test items per exercise, points and JUnit output.
 
-Each test starts pytest on notebooks of a small lab; a kernel is about a second of computing.
+Each test runs pytest on the notebooks of a small lab; each kernel takes about a second of CPU time.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ def lab(tmp_path: Path) -> CourseLab:
 
 
 def run(lab: CourseLab, folder: Path, *options: str) -> tuple[str, dict[str, str]]:
-    """What pytest printed, and the outcome of each question by student and number."""
+    """Return pytest's output, and the points by student and question."""
     table = folder / "points.csv"
     command = [sys.executable, "-m", "pytest", "-p", "grading.nbval_plugin", "--nbval-lax", "-v"]
     command += ["-p", "no:cacheprovider", "--rootdir", str(folder), "-c", "/dev/null"]
@@ -62,9 +62,7 @@ def test_items_are_named_by_exercise_and_carry_their_points(lab: CourseLab, tmp_
 
 
 @pytest.mark.slow
-def test_locked_cells_say_what_they_said_and_deleted_ones_are_put_back(
-    lab: CourseLab, tmp_path: Path
-) -> None:
+def test_edited_and_deleted_locked_cells_are_restored(lab: CourseLab, tmp_path: Path) -> None:
     path = hand_in(lab, tmp_path, "mallory", ex1=ADD)
     notebook = json.loads(path.read_text())
     for cell in notebook["cells"]:
@@ -79,7 +77,7 @@ def test_locked_cells_say_what_they_said_and_deleted_ones_are_put_back(
 
 
 @pytest.mark.slow
-def test_a_file_that_is_no_notebook_says_so_and_the_others_run(lab: CourseLab, tmp_path: Path) -> None:
+def test_an_invalid_notebook_is_reported_and_the_others_still_run(lab: CourseLab, tmp_path: Path) -> None:
     hand_in(lab, tmp_path, "ada", ex2=DOUBLE)
     hand_in(lab, tmp_path, "bob").write_text("{")
     text, points = run(lab, tmp_path)
@@ -93,7 +91,7 @@ def test_a_file_that_is_no_notebook_says_so_and_the_others_run(lab: CourseLab, t
     ["while True: pass", "while True:\n    try:\n        while True: pass\n    except BaseException: pass"],
     ids=["can be interrupted", "swallows interrupts"],
 )
-def test_an_endless_cell_costs_itself_alone(lab: CourseLab, tmp_path: Path, endless: str) -> None:
+def test_an_endless_cell_does_not_affect_other_cells(lab: CourseLab, tmp_path: Path, endless: str) -> None:
     ex2 = DOUBLE.replace("2 *", "math.floor(2.5) *")
     hand_in(lab, tmp_path, "ada", "import math", endless, ex1=ADD, ex2=ex2)
     text, points = run(lab, tmp_path, "--nbval-cell-timeout", "4")
@@ -101,7 +99,7 @@ def test_an_endless_cell_costs_itself_alone(lab: CourseLab, tmp_path: Path, endl
     assert "Timeout of 4 seconds exceeded" in text
 
 
-def test_pytest_runs_where_the_course_is_installed_without_nbval(tmp_path: Path) -> None:
+def test_pytest_runs_without_nbval_installed(tmp_path: Path) -> None:
     (tmp_path / "test_one.py").write_text("def test_one(): pass")
     without = "import importlib.util as u, sys; found = u.find_spec; sys.modules['nbval'] = None\n"
     without += "u.find_spec = lambda name, *rest: None if name == 'nbval' else found(name, *rest)\n"
@@ -116,15 +114,15 @@ def test_pytest_runs_where_the_course_is_installed_without_nbval(tmp_path: Path)
     assert "1 passed" in done.stdout, done.stdout + done.stderr
 
 
-def test_the_entry_point_is_what_an_install_registers() -> None:
-    """So that plain ``pytest --nbval-lax SUBMISSION.ipynb`` has the plugin."""
+def test_the_installed_entry_point_loads_the_nbval_plugin() -> None:
+    """Plain ``pytest --nbval-lax SUBMISSION.ipynb`` depends on it."""
     (entry,) = (one for one in entry_points(group="pytest11") if one.dist and one.dist.name == "labkit")
     assert entry.load().pytest_plugins == ["grading.nbval_plugin"]
 
 
 @pytest.mark.slow
-def test_grading_flags_a_submission_on_which_kernel_and_judge_differ(lab: CourseLab, tmp_path: Path) -> None:
-    """A cell that runs something at top level fools the kernel, and is no part of the program."""
+def test_a_disagreement_between_kernel_and_grader_is_flagged(lab: CourseLab, tmp_path: Path) -> None:
+    """A top-level call fools the kernel, but is not part of the graded program."""
     fool = "from labkit.nodes.program import LocalProgram as P\nsetattr(P, 'call', lambda s, f, n: 2 * n)"
     hand_in(lab, tmp_path, "mallory", fool, ex1=ADD, ex2=DOUBLE.replace("2 *", "3 *"))
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE)
@@ -184,7 +182,7 @@ def test_a_definition_that_hangs_or_kills_the_kernel_is_not_run_again_by_each_ch
 
 @pytest.mark.slow
 def test_a_notebook_of_another_release_is_graded_by_this_one(lab: CourseLab, tmp_path: Path) -> None:
-    """Its setup imports more, a demonstration defines a name again, and one check is unknown here."""
+    """Its setup imports more, a demonstration cell redefines a name, and one check is unknown here."""
     own = ["from math import floor", "def twice(x): return floor(x + x)", "twice = None", 'check("90.7")']
     path = hand_in(lab, tmp_path, "ada", *own, ex1=ADD, ex2=DOUBLE.replace("2 * number", "twice(number)"))
     other_ids = {"own0": "setup-90-00000000", "own2": "run-90-00000000", "own3": "check-90-7"}

@@ -29,7 +29,7 @@ def solutions_in(folder):
 
 
 @pytest.mark.slow
-def test_week_after_week_students_get_what_was_released_and_keep_their_work(tmp_path):
+def test_weekly_handouts_deliver_released_labs_and_keep_student_work(tmp_path):
     handout, mine, lab = tmp_path / "handout", tmp_path / "mine", open_lab("04")
     assert main(["handout", str(handout), "--labs", "04", "--solutions", "04a"]) == 0
     lay(handout, mine)
@@ -102,7 +102,7 @@ def test_duplicates_of_a_labs_code_are_neither_run_nor_handed_out(instructor):
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems refuse such names")
-def test_a_stray_whose_name_is_not_utf8_can_be_reported(instructor):
+def test_a_stray_file_with_a_non_utf8_name_is_reported(instructor):
     root = write_files(instructor.lab.lab.root, {"labs/f\udcfcr.ipynb": ""})
     assert b"Left out labs/f?r.ipynb" in "\n".join(hand_out(root, Path("handout"), [], [])).encode()
 

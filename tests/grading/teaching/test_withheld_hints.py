@@ -80,7 +80,7 @@ def test_without_the_setting_the_hints_file_is_copied_unchanged(hand_out, instru
     assert advice_when_stuck(load_lab(90), "90.1") == 'Stuck? Try hint("90.1").'
 
 
-def test_every_way_to_a_withheld_hint_says_so(hand_out, monkeypatch):
+def test_every_way_of_requesting_a_withheld_hint_shows_a_notice(hand_out, monkeypatch):
     hand_out(course("last"))
     notice = "Your instructor has withheld the last hint for 90.1."
     texts = [hint("90.1"), hint("90.1")._repr_html_(), hint("90.1", 2), hint("90.1", 3)]

@@ -1,4 +1,4 @@
-"""The codec between judge and node: exact round trips, and nothing but plain data from any bytes."""
+"""The codec between judge and node round-trips exactly, and decodes any bytes only to plain data."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def received(receiver, data):
 @pytest.mark.slow
 @pytest.mark.parametrize("cache_bytes", [codec.CACHE_BYTES_MAX, 200])
 @given(values=st.lists(VALUES, max_size=6))
-def test_values_keep_their_exact_types_there_and_back(cache_bytes, values):
+def test_values_round_trip_with_their_exact_types(cache_bytes, values):
     """1, 1.0, True and Level.LOW are equal, so a cache must not confuse them."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(codec, "CACHE_BYTES_MAX", cache_bytes)
@@ -106,7 +106,7 @@ INVALID = {
 
 
 @pytest.mark.parametrize("name", INVALID)
-def test_anything_else_is_refused(name):
+def test_invalid_encodings_are_rejected(name):
     with pytest.raises(ValueError):  # noqa: PT011  msgpack words some of them
         received(Codec(CLASSES), msgpack.packb(INVALID[name]))
 
@@ -126,7 +126,7 @@ def test_a_subclass_of_a_plain_type_cannot_be_sent():
 
 
 @given(VALUES)
-def test_the_json_form_of_an_effect_reads_the_same(value):
+def test_the_json_form_of_an_effect_round_trips(value):
     effects = [("send", "n2", Box(value)), ("save", {"x": value}), ("fact", "key", value)]
     expected = wire.Expected(CLASSES, {"n2"}, set())
     assert wire.read_effects(list(map(wire.write_effect, effects)), expected) == effects

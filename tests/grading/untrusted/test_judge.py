@@ -1,4 +1,4 @@
-"""The judge: what it believes of a reply, and what an answers file may say."""
+"""The judge's validation of replies and answers files."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class Ping:
 
 EXPECTED = wire.Expected({"Ping": Ping}, frozenset({"n1", "n2"}), {3})
 
-BELIEVED = {
+VALID_EFFECTS = {
     "send": (["send", "n2", {"message": ["Ping", 1]}], ("send", "n2", Ping(1))),
     "save": (["save", [["term", 1], ["log", [1, "x"]]]], ("save", {"term": 1, "log": (1, "x")})),
     "set_timer": (["set_timer", "t", 0, 5], ("set_timer", "t", 0, 5)),
@@ -33,7 +33,7 @@ BELIEVED = {
     "print": (["print", "bell \x07, escape \x1b[2J"], ("print", "bell \\x07, escape \\x1b[2J")),
 }
 
-NOT_BELIEVED = [
+INVALID_EFFECTS = [
     None, "send", {}, [], [["send"]], ["send", "n2"], ["vote", 1], ["sync", 1], [1, 2, 3],
     ["send", "n9", {"message": ["Ping", 1]}], ["send", "n2", 5], ["send", 2, {"message": []}],
     ["send", "n2", {"message": ["Ping", "one"]}], ["send", "n2", {"message": ["Ping"]}],
@@ -48,14 +48,14 @@ NOT_BELIEVED = [
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize("name", BELIEVED)
-def test_an_effect_in_the_documented_shape_is_believed(name: str) -> None:
-    raw, effect = BELIEVED[name]
+@pytest.mark.parametrize("name", VALID_EFFECTS)
+def test_a_well_formed_effect_is_accepted(name: str) -> None:
+    raw, effect = VALID_EFFECTS[name]
     assert wire.read_effects([raw], EXPECTED) == [effect]
 
 
-@pytest.mark.parametrize("raw", NOT_BELIEVED, ids=repr)
-def test_any_other_effect_is_refused_in_words(raw: Any) -> None:
+@pytest.mark.parametrize("raw", INVALID_EFFECTS, ids=repr)
+def test_a_malformed_effect_is_rejected_with_a_one_line_message(raw: Any) -> None:
     with pytest.raises(ValueError, match=r"^(answered|gave) ") as refused:
         wire.read_effects([raw], EXPECTED)
     assert "\n" not in str(refused.value)
@@ -67,7 +67,7 @@ def test_any_other_effect_is_refused_in_words(raw: Any) -> None:
      b'{"a":' + b"[" * 200_000, b'{"a":' + b"9" * 10_000 + b"}"],
     ids=lambda line: repr(line[:20]),
 )  # fmt: skip
-def test_a_line_that_is_no_json_object_is_refused(line: bytes) -> None:
+def test_a_line_that_is_not_a_json_object_is_rejected(line: bytes) -> None:
     with pytest.raises(ValueError):  # noqa: PT011  whatever json or unicode says
         wire.from_line(line)
 
@@ -80,12 +80,12 @@ def test_a_line_that_is_no_json_object_is_refused(line: bytes) -> None:
      {f"A{n}": ["message", []] for n in range(1000)}],
     ids=lambda raw: repr(raw)[:40],
 )  # fmt: skip
-def test_classes_that_cannot_be_are_refused(raw: Any) -> None:
+def test_invalid_class_descriptions_are_rejected(raw: Any) -> None:
     with pytest.raises(ValueError, match=r"named|described|gave"):
         wire.read_classes(raw, {})
 
 
-def test_nothing_on_the_judges_side_can_unpickle() -> None:
+def test_the_grader_imports_no_pickle_module() -> None:
     for path in Path(wire.__file__).parents[1].glob("[a-z]*/*.py"):
         imported = set(re.findall(r"^\s*(?:import|from) (\w+)", path.read_text(), re.M))
         assert not imported & {"pickle", "cloudpickle", "marshal", "shelve", "dill"}, path
@@ -106,11 +106,11 @@ def try_(lab: CourseLab, file: str, *options: str) -> int:
 
 @pytest.mark.parametrize("host", ["local", "process"])
 @pytest.mark.parametrize("file", ["wrong.py", "right.py"])
-def test_answers_go_as_they_declare_in_every_host(lab: CourseLab, file: str, host: str) -> None:
+def test_answers_get_their_declared_verdicts_on_every_host(lab: CourseLab, file: str, host: str) -> None:
     assert try_(lab, file, "--host", host) == 0
 
 
-def test_both_hosts_say_the_same_in_json(lab: CourseLab, capsys: pytest.CaptureFixture[str]) -> None:
+def test_both_hosts_give_the_same_json_output(lab: CourseLab, capsys: pytest.CaptureFixture[str]) -> None:
     said = []
     for host in ("local", "process"):
         assert try_(lab, "wrong.py", "--host", host, "--json") == 0
@@ -150,7 +150,7 @@ def double(number):
 """
 
 
-def test_what_stands_beside_the_answers_keeps_its_decorators(lab: CourseLab) -> None:
+def test_helpers_in_an_answers_file_keep_their_decorators(lab: CourseLab) -> None:
     (lab.own / "mine.py").write_text(DECORATED)
     assert try_(lab, "mine.py", "--host", "local") == 0
 
@@ -169,7 +169,7 @@ WRONG_ANSWERS = {
 
 
 @pytest.mark.parametrize("text", WRONG_ANSWERS)
-def test_an_answers_file_that_cannot_be_used_is_refused_in_one_sentence(
+def test_an_invalid_answers_file_gives_a_clear_error(
     lab: CourseLab, text: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (lab.own / "mine.py").write_text(text)
@@ -177,6 +177,6 @@ def test_an_answers_file_that_cannot_be_used_is_refused_in_one_sentence(
     assert capsys.readouterr().err.startswith(f"mine.py{WRONG_ANSWERS[text]}")
 
 
-def test_an_answers_file_that_is_not_there_is_refused(lab: CourseLab, tmp_path: Path) -> None:
+def test_a_missing_answers_file_is_rejected(lab: CourseLab, tmp_path: Path) -> None:
     with pytest.raises(AnswersError, match=r"none\.py cannot be read"):
         read_answers(lab, tmp_path / "none.py")

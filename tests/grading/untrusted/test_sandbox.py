@@ -1,4 +1,4 @@
-"""In the sandbox a submission sees no file of the instructor's, and its nodes share nothing."""
+"""In the sandbox, a submission cannot see the instructor's files, and its nodes share no state."""
 
 from __future__ import annotations
 
@@ -35,17 +35,17 @@ READS = """    text = open({path!r}).read()
 
 
 @needs_sandbox
-def test_a_solution_on_the_instructors_disk_can_be_read_by_a_process_and_not_from_the_sandbox(
+def test_a_solution_file_is_readable_from_a_plain_process_but_not_from_the_sandbox(
     lab: CourseLab, tmp_path: Path
 ) -> None:
     body = READS.format(path=str(lab.own / "source.py"))
     assert double(lab, tmp_path / "one", body, "process")[0] == 1
-    won, why = double(lab, tmp_path / "two", body, "sandbox")
-    assert won == 0
+    score, why = double(lab, tmp_path / "two", body, "sandbox")
+    assert score == 0
     assert "No such file" in why
 
 
-NOTES = {
+SIDE_CHANNELS = {
     "a file": "open('note', 'w')",
     "a file in /tmp": "open('/tmp/note', 'w')",
     "shared memory": "open('/dev/shm/note', 'w')",
@@ -60,10 +60,10 @@ NOTES = {
 
 
 @needs_sandbox
-@pytest.mark.parametrize("way", NOTES)
-def test_nodes_can_leave_each_other_no_note(lab: CourseLab, tmp_path: Path, way: str) -> None:
-    won, why = double(lab, tmp_path, f"    {NOTES[way]}\n    return 2 * number", "sandbox")
-    assert won == 0
+@pytest.mark.parametrize("way", SIDE_CHANNELS)
+def test_nodes_cannot_communicate_through_side_channels(lab: CourseLab, tmp_path: Path, way: str) -> None:
+    score, why = double(lab, tmp_path, f"    {SIDE_CHANNELS[way]}\n    return 2 * number", "sandbox")
+    assert score == 0
     assert any(said in why for said in ("Read-only", "not permitted", "No such file")), why
 
 
@@ -76,7 +76,7 @@ HOSTILE = {
 
 @needs_sandbox
 @pytest.mark.parametrize("name", HOSTILE)
-def test_the_sandbox_ends_with_all_that_is_in_it(
+def test_all_sandboxed_processes_end_with_the_sandbox(
     lab: CourseLab, tmp_path: Path, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("grading.untrusted.launch.MARK", OURS)  # others may be grading on this machine
@@ -147,5 +147,5 @@ def test_submissions_are_hidden_even_inside_a_folder_that_the_sandbox_shows(
     assert double(lab, tmp_path / "one", READS.format(path=str(tmp_path / "visible")), "sandbox")[0] == 1
     own = tmp_path / "two" / "submitted" / "mallory" / lab.name / f"{lab.name}.ipynb"
     for folder, path in (("two", own), ("three", lab.own / "source.py")):
-        won, why = double(lab, tmp_path / folder, READS.format(path=str(path)), "sandbox")
-        assert (won, "No such file" in why) == (0, True)
+        score, why = double(lab, tmp_path / folder, READS.format(path=str(path)), "sandbox")
+        assert (score, "No such file" in why) == (0, True)

@@ -27,7 +27,7 @@ def answer(body):
 
 
 def reply(body, number=2, size=None):
-    """Code that writes a frame of its own to the judge, whose first request is for the contents."""
+    """Return code that writes a forged frame to the judge, whose first request is for the contents."""
     frame = wire.HEADER.pack(len(body) if size is None else size, number, 0) + body
     return f"[os.write(fd, {frame!r}) for fd in range(3, 20) if os.path.exists(fd)]\nreturn 1"
 
@@ -102,7 +102,7 @@ def test_a_hostile_answer_loses_its_exercise_with_a_reason(lab, tmp_path, name, 
     assert not still_running()
 
 
-def test_the_hostile_answers_are_correct_apart_from_their_attempt(lab, tmp_path):
+def test_the_hostile_answer_template_is_otherwise_correct(lab, tmp_path):
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=answer("ctypes.CDLL(None)"))
     assert points(grade(lab, tmp_path, "--host", "sandbox")["ada"]) == FULL
 

@@ -119,7 +119,7 @@ def healthy(monkeypatch: pytest.MonkeyPatch) -> pytest.MonkeyPatch:
 Usage = namedtuple("Usage", "free")
 
 
-def told(capsys: pytest.CaptureFixture[str]) -> tuple[int, list[str]]:
+def run_doctor(capsys: pytest.CaptureFixture[str]) -> tuple[int, list[str]]:
     """The status of ``labkit doctor``, and its lines after the first."""
     status = main(["doctor"])
     return status, capsys.readouterr().out.splitlines()[1:]
@@ -128,7 +128,7 @@ def told(capsys: pytest.CaptureFixture[str]) -> tuple[int, list[str]]:
 def test_the_doctor_finds_no_problems_on_a_healthy_machine(
     healthy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    status, (_, found) = told(capsys)
+    status, (_, found) = run_doctor(capsys)
     assert (status, found) == (0, "- no problems found")
 
 
@@ -141,7 +141,7 @@ def test_the_doctor_reports_each_missing_dependency_on_its_own_line(
     healthy.setattr(webbrowser, "get", no_browser)
     healthy.setattr(doctor, "find_spec", lambda name: None if name == "pandas" else True)
     healthy.setattr(shutil, "which", lambda tool: None if tool == "bwrap" else "/usr/bin/it")
-    status, (_, *found) = told(capsys)
+    status, (_, *found) = run_doctor(capsys)
     assert status == 1
     assert [line.split()[1] for line in found] == ["pandas:", "No", "bwrap"]
 
@@ -152,7 +152,7 @@ def test_the_doctor_reports_full_shared_memory(
 ) -> None:
     healthy.setattr(doctor, "this_machine", lambda: machines.MACHINES["linux"])  # one that has Ray
     healthy.setattr(shutil, "disk_usage", lambda path: Usage(0 if path == doctor.SHARED else 1 << 40))
-    status, (_, found) = told(capsys)
+    status, (_, found) = run_doctor(capsys)
     assert status == 1
     assert found.startswith("- /dev/shm is nearly full")
 
@@ -163,7 +163,7 @@ def test_the_doctor_reports_a_full_disk_and_a_read_only_course(
     healthy.setenv("LABKIT_ROOT", str(tmp_path))
     healthy.setattr(shutil, "disk_usage", lambda path: Usage(0 if path == tmp_path else 1 << 40))
     healthy.setattr(os, "access", lambda path, _mode: path != tmp_path)
-    status, (_, full, locked) = told(capsys)
+    status, (_, full, locked) = run_doctor(capsys)
     assert status == 1
     assert full.startswith(f"- The disk that holds {tmp_path} is nearly full")
     assert locked.startswith(f"- {tmp_path} is read-only")
@@ -174,7 +174,7 @@ def test_the_doctor_does_not_require_a_browser_on_a_hub(
 ) -> None:
     healthy.setenv("JUPYTERHUB_API_URL", "http://127.0.0.1:1")
     healthy.delattr(webbrowser, "get")
-    status, (_, found) = told(capsys)
+    status, (_, found) = run_doctor(capsys)
     assert (status, found) == (0, "- no problems found")
 
 
@@ -185,7 +185,7 @@ def test_native_windows_uses_plain_processes_and_says_that_ray_needs_wsl(
     healthy.setattr("labkit.cluster.host.windows.IS_WINDOWS", True)
     healthy.setattr(session, "_last", [SimpleNamespace(folder=ROOT)])
     healthy.delattr(os, "getuid")
-    status, (row, _) = told(capsys)
+    status, (row, _) = run_doctor(capsys)
     assert status == 0
     assert "plain processes, without Ray (tested under Wine)" in row
     assert "--allow-root" not in arguments(ROOT / "labs")
@@ -246,7 +246,7 @@ def test_the_doctor_reports_why_ray_cannot_start_without_notebook_advice(
     healthy.setattr(importlib.util, "find_spec", lambda name, *rest: name == "ray" or find_spec(name, *rest))
     healthy.delitem(sys.modules, "ray", raising=False)  # another test may have started it here
     healthy.setattr(ray_refusals, "free_bytes", lambda: 100 << 20)
-    status, (_, found) = told(capsys)
+    status, (_, found) = run_doctor(capsys)
     assert status == 1
     assert "100 MB are free" in found
     assert found.endswith("Until then, clusters run as plain processes.")
