@@ -25,9 +25,11 @@ from labkit.cluster.recording import ENDS, Decoder, Recording, history_of, lag_m
 from labkit.cluster.waiting import text_of, waiting
 from labkit.cluster.watch import Watch
 from labkit.loading.bundle import Bundle
+from labkit.nodes import network_change
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
+from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Node
 from labkit.nodes.system import System, sides_of
 from labkit.nodes.trace import Event, Trace
@@ -201,7 +203,7 @@ class Cluster:
             self._watch.add(self._fleet.kill(id))
 
     def crash_within(self, id: NodeId, effects: int | None) -> None:
-        """Crash the node in its next handler after `effects` sends, saves or other effects. None cancels."""
+        """Crash the node after `effects` effects (sends, saves) of its next handler. Pass None to cancel."""
         if self._open().members[id].up:
             self._fleet.tell(id, "crash_within", effects)
 
@@ -228,7 +230,7 @@ class Cluster:
     def partition(self, *groups: Iterable[NodeId]) -> None:
         """Partition the network: cut the links between different groups in both directions."""
         sides = sides_of(groups)
-        self._change("partition", " | ".join(" ".join(side) for side in sides), "partition", *sides)
+        self._change("partition", network_change.partition(sides), "partition", *sides)
 
     def isolate(self, id: NodeId) -> None:
         """Cut all links of one node, including those to clients."""
@@ -236,24 +238,23 @@ class Cluster:
 
     def cut(self, source: NodeId, destination: NodeId) -> None:
         """Drop all messages from `source` to `destination` until ``heal``."""
-        self._change("cut link", f"{source} ✗ {destination}", "cut", source, destination)
+        self._change("cut link", network_change.cut(source, destination), "cut", source, destination)
 
     def slow(self, id: NodeId, delay_ms: tuple[float, float]) -> None:
         """Set the latency of this node's links to the range `delay_ms`, until ``heal``."""
-        self._change("slow", f"{id} takes up to {delay_ms[1]:g} ms", "slow", id, delay_ms)
+        self._change("slow", network_change.slow(id, delay_ms), "slow", id, delay_ms)
 
     def heal(self, *ids: NodeId) -> None:
         """Undo cuts, partitions and ``slow`` for `ids` (default: all nodes). ``set_link`` is not undone."""
         for id in ids or (None,):
-            self._change("", f"{id or ''} healed".strip(), "heal", id)
+            self._change("", network_change.heal_link(id, None), "heal", id)
 
     def set_link(
         self, source: NodeId | None = None, destination: NodeId | None = None, **changes: Any
     ) -> None:
         """Configure one direction of a link, or all links: ``set_link(loss=0.1, delay_ms=(5, 9))``."""
-        where = f"{source} → {destination}" if source and destination else "all links"
-        what = ", ".join(f"{name}={value}" for name, value in changes.items())
-        self._change("link", f"{where}: {what}", "set_link", source, destination, **changes)
+        change = network_change.set_link((source, destination) if source and destination else (), changes)
+        self._change("link", change, "set_link", source, destination, **changes)
 
     def set_clock(self, id: NodeId, *, skew_ms: float = 0, drift_ppm: int = 0) -> None:
         """Offset the node's clock by `skew_ms`, and make it run fast by `drift_ppm` parts per million."""
@@ -293,8 +294,8 @@ class Cluster:
             raise ClusterError("this cluster is closed. Start a new one.")
         return self._fleet
 
-    def _change(self, fault: str, text: str, method: str, *given: Any, **named: Any) -> None:
+    def _change(self, fault: str, change: NetworkChange, method: str, *given: Any, **named: Any) -> None:
         at_us = self._open().change_links(method, *given, **named)
-        self._watch.mark("net", "", text, at_us)
+        self._watch.mark("net", "", change.encoded(), at_us)
         if fault:
             self.faults[fault] += 1

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from labkit.nodes import network_change
 from labkit.nodes.message import NodeId
 from labkit.runs.network import Network
 
@@ -24,5 +25,4 @@ class Links:
 
     def heal(self, source: NodeId | None = None, destination: NodeId | None = None) -> None:
         """Restore a one-way link (two arguments), a node's links (one argument) or all links (default)."""
-        ends = source, destination
-        self._heal("", f"{' → '.join(filter(None, ends))} healed".strip(), "heal", *ends)
+        self._heal("", network_change.heal_link(source, destination), "heal", source, destination)

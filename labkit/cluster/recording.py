@@ -19,6 +19,7 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId, decode, encode
+from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.nodes.trace import Event, Trace
@@ -132,6 +133,8 @@ def event_of(row: Row, decoded: Decoder, numbers: Mapping[int, int]) -> tuple[An
     value = decoded(data)
     if kind == "save":
         value = dict(value)
+    elif kind == "net":
+        value = NetworkChange(*value)
     elif kind in BROKEN:
         kind, id = "error", list(BROKEN).index(kind)
     elif kind == "invoke" or kind in ENDS:
@@ -180,6 +183,9 @@ class Recording:
             "bundle": self.bundle.encoded(),
             "system": self.system.encoded(),
             "trace": self.trace.encoded(),
+            "network_changes": [
+                [row, event.data.encoded()] for row, event in enumerate(self.trace) if event.kind == "net"
+            ],
             "said": [[encode(part) for part in said] for said in self.said],
             "observations": {id: encode(tuple(seen.items())) for id, seen in self.observations.items()},
             "lag_ms": self.lag_ms,
@@ -196,10 +202,13 @@ def load_recording(path: str | Path, classes: Mapping[str, type] | None = None) 
     bundle = Bundle.from_encoded(raw["bundle"])
     known = LocalProgram(bundle.load().namespace).classes if classes is None else classes
     system = System.from_encoded(raw["system"], known)
+    trace = Trace.from_encoded([id for id, _ in system.members], raw["trace"], known)
+    for row, fields in raw.get("network_changes", ()):  # older recordings have only the text
+        trace.rows[row] = trace[row]._replace(data=NetworkChange(*fields))
     return Recording(
         bundle,
         system,
-        Trace.from_encoded([id for id, _ in system.members], raw["trace"], known),
+        trace,
         [[decode(part, known) for part in said] for said in raw["said"]],
         {id: dict(decode(seen, known)) for id, seen in raw["observations"].items()},
         raw["lag_ms"],

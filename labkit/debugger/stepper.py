@@ -13,6 +13,7 @@ from typing import Any
 
 from labkit.debugger.steps import NodeState, Numbering, Step
 from labkit.debugger.values import snapshot
+from labkit.nodes import network_change
 from labkit.nodes.handle import Handle
 from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.node import Node
@@ -167,7 +168,7 @@ class Stepper(Runtime):
             detail = data
         elif kind == "net":
             clocks = {id: (member.skew_us, member.drift_ppm) for id, member in self._members.items()}
-            event, detail = event._replace(data="healed"), (frozenset(), clocks)
+            event, detail = event._replace(data=network_change.heal()), (frozenset(), clocks)
         with self._step(detail):
             self._perform(event, detail)
         return self._taken

@@ -23,7 +23,7 @@ error          a handler raised; nothing after it ran     the text
 drop           message ``id`` was lost on its way here    the message         its source
 crash          it crashed                                 None or "within"
 pause resume   it was paused or resumed
-net            links changed; ``node`` is ""              the text
+net            links changed; ``node`` is ""              a NetworkChange
 note           any other event                            the text
 =============  =========================================  ==================  ===========
 
@@ -38,7 +38,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any, NamedTuple
 
+from labkit.nodes.legacy_text import read_network_change
 from labkit.nodes.message import NodeId, canonical, decode, encode
+from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.plain import counted, words
 
 HANDLERS = ("start", "deliver", "timer", "invoke")
@@ -70,13 +72,18 @@ event_of: Callable[[tuple[Any, ...]], Event] = partial(tuple.__new__, Event)
 
 
 class Trace:
-    """The events of one run, in order. ``nodes`` lists the servers and then the clients."""
+    """The events of one run, in order. ``nodes`` lists the servers and then the clients.
 
-    __slots__ = ("nodes", "rows")
+    A call of a simulation's ``network.heal`` is not an event. Figures find it in ``unlogged_heals``, under
+    the index of the next row.
+    """
+
+    __slots__ = ("nodes", "rows", "unlogged_heals")
 
     def __init__(self, nodes: Iterable[NodeId], rows: list[tuple[Any, ...]] | None = None) -> None:
         self.nodes = tuple(nodes)
         self.rows: list[tuple[Any, ...]] = [] if rows is None else rows
+        self.unlogged_heals: dict[int, list[Event]] = {}
 
     def __iter__(self) -> Iterator[Event]:
         return map(event_of, self.rows)
@@ -89,7 +96,10 @@ class Trace:
 
     def last(self, count: int) -> Trace:
         """Return a new trace that contains only the last `count` events."""
-        return Trace(self.nodes, self.rows[-count:] if count else [])
+        tail = Trace(self.nodes, self.rows[-count:] if count else [])
+        skipped = len(self) - len(tail)
+        tail.unlogged_heals = {row - skipped: heals for row, heals in self.unlogged_heals.items()}
+        return tail
 
     def of_kind(self, *kinds: str) -> list[Event]:
         """The events of these kinds, in order."""
@@ -129,10 +139,16 @@ def _row(
     time_us: Any, kind: str, node: str, peer: Any, data: Any, id: int, *, classes: Any
 ) -> tuple[Any, ...]:
     value = decode(data, classes)
-    return time_us, kind, node, peer, dict(value) if kind == "save" else value, id
+    if kind == "save":
+        value = dict(value)
+    elif kind == "net":
+        value = read_network_change(value)
+    return time_us, kind, node, peer, value, id
 
 
 def _storable(data: Any) -> Any:
+    if isinstance(data, NetworkChange):
+        return str(data)
     return tuple(sorted(data.items())) if isinstance(data, dict) else data
 
 

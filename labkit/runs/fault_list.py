@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import islice
 
 from labkit.nodes.formatting import brief, cut
+from labkit.nodes.network_change import NetworkChange
+from labkit.nodes.trace import Event
 from labkit.runs.excerpt import Excerpt
 from labkit.runs.fault_names import fault_counts
-from labkit.runs.interception import INTERCEPTION, LIFTED
+from labkit.runs.interception import INTERCEPTION
 from labkit.runs.scripted import FAULTS, MESSAGE_FAULTS, Injected, ScriptedSimulation
 
 LINES_MAX = 6
@@ -70,10 +72,35 @@ def _described(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
     texts = cut(", ".join(run.trace[one.row].data for one in group), 90)
     if kind == "clock":
         return texts
-    ending = LIFTED.format(event.data) if kind == INTERCEPTION else "healed"
-    healed = next((one[0] for one in later if one[1] == "net" and one[4].endswith(ending)), None)
-    until = "" if healed is None else f", until {milliseconds(healed)}"
+    end_us = _lift_time(run, row) if kind == INTERCEPTION else _heal_time(run, group)
+    until = "" if end_us is None else f", until {milliseconds(end_us)}"
     return f"{'partition ' * (kind == 'partition')}{texts}{until}"
+
+
+def _network_changes(run: ScriptedSimulation, first_row: int) -> Iterator[tuple[int, Event]]:
+    """Yield the ``net`` events from `first_row` on, each with its index in the trace."""
+    events = islice(enumerate(run.trace), first_row, None)
+    return ((row, event) for row, event in events if event.kind == "net")
+
+
+def _lift_time(run: ScriptedSimulation, row: int) -> int | None:
+    """Return the time at which the message rule that was added at `row` is lifted, or None."""
+    rule = run.trace[row].data
+    changes = (event for _, event in _network_changes(run, row))
+    return next((e.time_us for e in changes if e.data.action == "lift" and e.data.rule == rule), None)
+
+
+def _heal_time(run: ScriptedSimulation, group: Sequence[Injected]) -> int | None:
+    """Return the time at which the last link affected by the faults in `group` is healed, or None."""
+    rows = {fault.row for fault in group}
+    remaining: list[NetworkChange] = []
+    for row, event in _network_changes(run, min(rows)):
+        if row in rows:
+            remaining.append(event.data)
+        remaining = [rest for fault in remaining if (rest := fault.after(event.data)) is not None]
+        if not remaining and row > max(rows):
+            return event.time_us
+    return None
 
 
 def _outage(run: ScriptedSimulation, fault: Injected) -> str:

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from labkit.nodes.message import NodeId
+from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Effect
 from labkit.runs.runtime import Member, Runtime
 
@@ -24,8 +25,6 @@ Delivery = tuple[NodeId, NodeId, int]
 DROP, HOLD, COPY, CRASH = "drop", "hold", "copy", "crash"
 INTERCEPTION = "interception"
 """The key in ``Simulation.faults`` for the number of messages dropped, held or copied by rules."""
-LIFTED = "no longer {}"
-"""The text template for the trace event that is recorded when a rule is lifted."""
 
 
 @dataclass(eq=False)
@@ -50,7 +49,7 @@ class Rule:
         if self in self._run._rules:
             self._run._rules.remove(self)
             if self._action != CRASH:
-                self._run._announce(LIFTED.format(self.what))
+                self._run._announce(NetworkChange(f"no longer {self.what}", "lift", rule=self.what))
 
     def release(self) -> None:
         """Lift the rule, and deliver the held messages now. Cut links and other rules still apply to them."""

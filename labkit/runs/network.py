@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import random
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, fields, replace
 from enum import Enum
 from functools import lru_cache
@@ -134,6 +134,7 @@ class Network:
         self._slow: dict[NodeId, tuple[float, float]] = {}
         self.channels: dict[tuple[NodeId, NodeId], Channel] = {}
         self.faults: Counter[str] = Counter()
+        self.on_heal: Callable[[NodeId | None, NodeId | None], None] | None = None
 
     def set_link(
         self, source: NodeId | None = None, destination: NodeId | None = None, **changes: Any
@@ -173,6 +174,12 @@ class Network:
         If only `source` is given, restore all links to and from that node. With no arguments, restore every
         link.
         """
+        self.restore(source, destination)
+        if self.on_heal:
+            self.on_heal(source, destination)
+
+    def restore(self, source: NodeId | None = None, destination: NodeId | None = None) -> None:
+        """Like ``heal``, but without calling ``on_heal``, for a caller that records the change itself."""
         if source is None:
             self.cut_links.clear()
             self._slow.clear()

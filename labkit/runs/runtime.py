@@ -18,6 +18,7 @@ from labkit.nodes.handle import Handle
 from labkit.nodes.history import History
 from labkit.nodes.loading_guard import refuse_while_loading
 from labkit.nodes.message import NodeId
+from labkit.nodes.network_change import Ends as Ends
 from labkit.nodes.node import Effect, Node
 from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import Call, Members, System
@@ -31,10 +32,6 @@ Derive = Callable[[Event], Iterable[tuple[Any, Any]]]
 It must be pure, because the model checker reuses its results. If it has a ``kinds`` attribute, a runtime
 calls it only for events of those kinds.
 """
-
-
-Ends = tuple[NodeId, NodeId]
-"""The source and the destination of a link."""
 
 
 def by_kind(derive: Iterable[Derive]) -> dict[str, list[Derive]]:
@@ -188,7 +185,7 @@ class Runtime:
         first = len(self._rows) - 1
         crash_after = member.crash_after
         if crash_after is not None:
-            member.crash_after, effects = None, _before_crash(effects, crash_after)
+            member.crash_after, effects = None, before_crash(effects, crash_after)
         id = member.id
         for effect in effects:
             kind = effect[0]
@@ -199,7 +196,7 @@ class Runtime:
             else:
                 self._effect(member, kind, effect)
         if crash_after is not None:
-            self._crash(member, sum(effect[0] != "print" for effect in effects))
+            self._crash(member, count_effects(effects))
         if self._derive and self.violation is None:
             self._derive_facts(first)
         if self.events >= self._events_max:
@@ -290,7 +287,12 @@ class Runtime:
         self._rows.append((self.now_us, kind, node, peer, data, id))
 
 
-def _before_crash(effects: list[Effect], count: int) -> list[Effect]:
+def count_effects(effects: list[Effect]) -> int:
+    """Count the effects after which a node can crash, which are all except prints."""
+    return sum(effect[0] != "print" for effect in effects)
+
+
+def before_crash(effects: list[Effect], count: int) -> list[Effect]:
     """Return the first `count` effects. Prints do not count, so a debug print does not move the crash."""
     places = [place for place, effect in enumerate(effects) if effect[0] != "print"]
     return effects[: places[count]] if count < len(places) else effects

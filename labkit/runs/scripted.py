@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId, canonical, decode, encode
+from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Effect, Node
 from labkit.nodes.program import Program
 from labkit.nodes.system import System, sides_of
@@ -259,4 +260,6 @@ def link_of(script: Mapping[str, Any]) -> Link:
 
 
 def _plain(value: Any) -> Any:
+    if isinstance(value, NetworkChange):
+        return str(value)
     return tuple(map(_plain, value)) if type(value) in (list, tuple) else value

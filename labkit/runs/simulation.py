@@ -9,16 +9,21 @@ event, so idle time costs nothing. Handlers take no virtual time.
 
 from __future__ import annotations
 
+import weakref
 from collections import Counter
 from collections.abc import Callable, Iterable
+from functools import partial
 from heapq import heappop, heappush
 from typing import Any
 
+from labkit.nodes import network_change
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
+from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Node
 from labkit.nodes.program import Program
 from labkit.nodes.system import System, sides_of
+from labkit.nodes.trace import Event
 from labkit.runs.disk import Damage
 from labkit.runs.interception import Interception
 from labkit.runs.network import Link, Network, Stream
@@ -48,6 +53,7 @@ class Simulation(Interception):
         super().__init__(program, system, seed=seed, derive=derive, events_max=events_max)
         self.now_us: int = 0
         self.network = Network(seed, link, fifo=system.fifo)
+        self.network.on_heal = partial(_record_heal, weakref.ref(self))  # a cycle would delay freeing the run
         self.faults = self.network.faults
         self._cuts, self._channels = self.network.cut_links, self.network.channels
         self._heap: list[tuple[Any, ...]] = []
@@ -139,7 +145,7 @@ class Simulation(Interception):
         """Cut all links between nodes in different groups, in both directions."""
         sides = sides_of(groups)
         self.network.partition(*sides)
-        self._fault("partition", " | ".join(" ".join(side) for side in sides))
+        self._fault("partition", network_change.partition(sides))
 
     def isolate(self, id: NodeId) -> None:
         """Cut all links of one node, including those to clients."""
@@ -148,31 +154,30 @@ class Simulation(Interception):
     def cut(self, source: NodeId, destination: NodeId) -> None:
         """Drop all messages from `source` to `destination`, until ``heal``."""
         self.network.cut(source, destination)
-        self._fault("cut link", f"{source} ✗ {destination}")
+        self._fault("cut link", network_change.cut(source, destination))
 
     def slow(self, id: NodeId, delay_ms: tuple[float, float]) -> None:
         """Delay every message to or from this node by `delay_ms`, a (min, max) pair, until ``heal``."""
         self.network.slow(id, delay_ms)
-        self._fault("slow", f"{id} takes up to {delay_ms[1]:g} ms")
+        self._fault("slow", network_change.slow(id, delay_ms))
 
     def set_link(self, *ends: NodeId, **changes: Any) -> None:
         """Change one directed link or all links: ``set_link("n1", "n2", loss=0.1, delay_ms=(5, 9))``."""
         self.network.set_link(*ends, **changes)
-        what = ", ".join(f"{name}={value}" for name, value in changes.items())
-        self._fault("link", f"{' → '.join(ends) or 'all links'}: {what}")
+        self._fault("link", network_change.set_link(ends, changes))
 
     def heal(self, *ids: NodeId) -> None:
         """Restore all links, or only those of the given nodes."""
         for id in ids or (None,):
-            self.network.heal(id)
-        self._announce(f"{' '.join(ids)} healed".strip())
+            self.network.restore(id)
+        self._announce(network_change.heal(*ids))
 
     def set_clock(self, id: NodeId, *, skew_ms: float = 0, drift_ppm: int = 0) -> None:
         """Offset the node's clock by `skew_ms`, and make it run fast by `drift_ppm` parts per million."""
         member = self._members[id]
         member.skew_us, member.drift_ppm = round(skew_ms * 1000), drift_ppm
         member.is_on_time = not (skew_ms or drift_ppm)
-        self._fault("clock", f"{id}'s clock: {skew_ms:+g} ms, {drift_ppm:+d} ppm")
+        self._fault("clock", NetworkChange(f"{id}'s clock: {skew_ms:+g} ms, {drift_ppm:+d} ppm"))
 
     def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> None:
         """Add an operation to the end of a client's workload."""
@@ -290,11 +295,18 @@ class Simulation(Interception):
         wait_us = 0 if first else round(self.system.gap_ms * 1000)
         self._push(self.now_us + wait_us, INVOKE, "", member.id, member.waiting, None)
 
-    def _fault(self, kind: str, text: str) -> None:
+    def _fault(self, kind: str, change: NetworkChange) -> None:
         self.faults[kind] += 1
-        self._announce(text)
+        self._announce(change)
 
     def _announce(self, text: str) -> None:
-        self._log("net", "", text)
+        self._log("net", "", text if isinstance(text, NetworkChange) else NetworkChange(text))
         clocks = {id: (m.skew_us, m.drift_ppm) for id, m in self._members.items() if not m.is_on_time}
         self.fault_details[len(self._rows) - 1] = self.network.cuts, clocks
+
+
+def _record_heal(owner: weakref.ref[Simulation], source: NodeId | None, destination: NodeId | None) -> None:
+    """Record a direct call of ``run.network.heal``, so that figures can end the fault's band."""
+    if (run := owner()) is not None:
+        event = Event(run.now_us, "net", "", None, network_change.heal_link(source, destination))
+        run.trace.unlogged_heals.setdefault(len(run.trace), []).append(event)

@@ -34,6 +34,7 @@ from labkit.nodes.node import Effect
 from labkit.nodes.program import Program
 from labkit.nodes.system import Call, System
 from labkit.runs.network import Network, Stream
+from labkit.runs.runtime import before_crash, count_effects
 
 LAG_EVERY_S = 0.1
 LAG_NOTED_S = 0.05
@@ -95,7 +96,7 @@ class Incarnation:
         time_us = self.clock.tick()
         effects = self.handle.start(self._storage, self.number, self._local_us())
         self.running = True
-        self._apply(effects, time_us, "start", self.id, None, pack(None), self.number, len(effects))
+        self._apply(effects, time_us, "start", None, pack(None), self.number)
         for source, frames in self._early:
             self.arrived(source, frames)
         self._early.clear()
@@ -138,30 +139,42 @@ class Incarnation:
             self._add("error", f"{source} sent {self.id} a message that cannot be decoded: {error}")
             return
         effects = self.handle.deliver(source, message, self._local_us())
-        self._apply(effects, time_us, "deliver", self.id, source, body, number, len(effects))
+        self._apply(effects, time_us, "deliver", source, body, number)
 
     def _fire(self, name: Any) -> None:
         del self._timers[name]
         time_us = self.clock.tick()
         effects = self.handle.fire(name, self._local_us())
-        self._apply(effects, time_us, "timer", self.id, None, pack(name), 0, len(effects))
+        self._apply(effects, time_us, "timer", None, pack(name), 0)
         self._flush()
 
     def _invoke(self, operation: Operation, machine_ns: int) -> None:
         time_us = self.clock.tick()
         effects = self.handle.invoke(operation, self._local_us())
         call = pack((operation.f, operation.key, operation.value))
-        self._apply(effects, time_us, "invoke", self.id, None, call, operation.id, len(effects), machine_ns)
+        self._apply(effects, time_us, "invoke", None, call, operation.id, machine_ns)
         self._flush()
 
     # -- effects --------------------------------------------------------------------------------
 
-    def _apply(self, effects: list[Effect], *row: Any) -> None:
-        self._log.add(row)
-        for effect in effects[: self.crash_after]:
+    def _apply(
+        self,
+        effects: list[Effect],
+        time_us: int,
+        kind: str,
+        peer: NodeId | None,
+        data: bytes,
+        id: int,
+        *rest: int,
+    ) -> None:
+        """Log the event that ran a handler, and apply the handler's effects."""
+        self._log.add((time_us, kind, self.id, peer, data, id, count_effects(effects), *rest))
+        if self.crash_after is not None:
+            effects = before_crash(effects, self.crash_after)
+        for effect in effects:
             self._effect(effect)
         if self.crash_after is not None:
-            self._add("crash", "within", min(self.crash_after, len(effects)))
+            self._add("crash", "within", count_effects(effects))
             self._flush()
             strike(os.getpid(), "SIGKILL")
 

@@ -7,9 +7,9 @@ dead.
 
 A row is ``[time_us, kind, node, peer, data, id, effects, machine_ns]`` in msgpack; see ``labkit.nodes.trace``
 for the first six fields. ``data`` is the output of ``pack``, because messages are already in that form.
-``effects`` is the number of sends, saves and other effects that a handler returned; if fewer rows follow, the
-node was killed partway. ``machine_ns`` is the monotonic clock, for client events. A row may omit the last two
-fields if they do not apply.
+``effects`` is the number of sends, saves and other effects that a handler returned, not counting prints; if
+fewer rows follow, the node was killed partway. ``machine_ns`` is the monotonic clock, for client events. A
+row may omit the last two fields if they do not apply.
 
 There is no fsync: a machine failure can lose the tail of the log. Only the simulator models the loss of
 unsynced writes in a node crash.
@@ -41,10 +41,10 @@ READ_BYTES = 16 << 20
 EFFECTS = frozenset(
     (
         "send", "save", "sync", "set_timer", "cancel_timer", "ok", "fail", "info",
-        "fact", "print", "error", "unwritten",
+        "fact", "error", "unwritten",
     )
 )  # fmt: skip
-"""The kinds of rows that record a handler's effects, one row per effect."""
+"""The kinds of rows that record a handler's effects, one row per effect. Prints do not count."""
 
 URGENT = frozenset(("start", "crash", "drop", "fact", "error", "unwritten", "storm"))
 """The kinds of rows that ``parse`` never skips, because a ``Cluster`` must notice them immediately."""

@@ -1,0 +1,91 @@
+"""The data of a trace's ``net`` events: links that are cut, slowed down, reconfigured or healed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from itertools import permutations
+from typing import Any, Literal
+
+from labkit.nodes.message import NodeId
+
+Ends = tuple[NodeId, NodeId]
+"""The source and the destination of a link."""
+
+Action = Literal["cut", "slow", "heal", "lift", "other"]
+
+
+class NetworkChange(str):
+    """A change in network conditions. It is the text that figures show, with fields for code to read.
+
+    ``action`` says what happens to the directed ``links``, or to all links of the ``nodes``. A heal with
+    neither applies to the whole network. A "lift" ends the message rule that is described by ``rule``.
+    """
+
+    action: Action
+    links: frozenset[Ends]
+    nodes: frozenset[NodeId]
+    rule: str
+
+    def __new__(
+        cls,
+        text: str,
+        action: Action = "other",
+        links: Iterable[Ends] = (),
+        nodes: Iterable[NodeId] = (),
+        rule: str = "",
+    ) -> NetworkChange:
+        change = super().__new__(cls, text)
+        change.action, change.rule = action, rule
+        change.links = frozenset((source, destination) for source, destination in links)
+        change.nodes = frozenset(nodes)
+        return change
+
+    def encoded(self) -> tuple[Any, ...]:
+        """Return the constructor's arguments as plain data."""
+        return str(self), self.action, tuple(sorted(self.links)), tuple(sorted(self.nodes)), self.rule
+
+    def after(self, later: NetworkChange) -> NetworkChange | None:
+        """Return the part of this cut or slowdown that remains after a later change, or None if it ends."""
+        if later.action != "heal":
+            return self
+        if not later.links and not later.nodes:
+            return None
+        links = {ends for ends in self.links - later.links if later.nodes.isdisjoint(ends)}
+        nodes = self.nodes - later.nodes
+        return NetworkChange(self, self.action, links, nodes) if links or nodes else None
+
+
+def partition(sides: list[tuple[NodeId, ...]]) -> NetworkChange:
+    """Describe a partition, which cuts the links between different `sides` in both directions."""
+    links = ((a, b) for side, other in permutations(sides, 2) for a in side for b in other if a != b)
+    return NetworkChange(" | ".join(" ".join(side) for side in sides), "cut", links)
+
+
+def cut(source: NodeId, destination: NodeId) -> NetworkChange:
+    """Describe the failure of one directed link."""
+    return NetworkChange(f"{source} ✗ {destination}", "cut", [(source, destination)])
+
+
+def slow(id: NodeId, delay_ms: tuple[float, float]) -> NetworkChange:
+    """Describe a delay on all links of one node."""
+    return NetworkChange(f"{id} takes up to {delay_ms[1]:g} ms", "slow", nodes=[id])
+
+
+def set_link(ends: Iterable[NodeId], settings: Mapping[str, Any]) -> NetworkChange:
+    """Describe new `settings` for one directed link, or for all links if `ends` is empty."""
+    what = ", ".join(f"{name}={value}" for name, value in settings.items())
+    return NetworkChange(f"{' → '.join(ends) or 'all links'}: {what}")
+
+
+def heal(*ids: NodeId) -> NetworkChange:
+    """Describe the repair of all links of the given nodes, or of the whole network."""
+    return NetworkChange(f"{' '.join(ids)} healed".strip(), "heal", nodes=ids)
+
+
+def heal_link(source: NodeId | None, destination: NodeId | None) -> NetworkChange:
+    """Describe the effect of ``Network.heal``, which can also repair one directed link."""
+    if source is None:
+        return heal()
+    if destination is None:
+        return heal(source)
+    return NetworkChange(f"{source} → {destination} healed", "heal", [(source, destination)])
