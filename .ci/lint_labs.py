@@ -18,12 +18,14 @@ FIRST_TYPED_LAB = "14"
 
 
 def modules_of(lab: Path) -> dict[str, Path]:
-    """Return a lab's source files by unique file name: all but notebook sources and test answers.
+    """Return a lab's source files by unique relative path: all but notebook sources and test answers.
 
     A project's programs are whole modules, so they are included.
     """
     grading = Path("grading", lab.name)
     modules = {path.name: path for path in sorted(lab.glob("*.py"))}
+    for package in ("checks", "support"):
+        modules |= {path.relative_to(lab).as_posix(): path for path in sorted(lab.glob(f"{package}/**/*.py"))}
     for path in sorted(grading.rglob("*.py")):
         if path.name not in ("source.py", "right.py") and not path.name.startswith("wrong"):
             modules["_".join(("grading", *path.relative_to(grading).parts))] = path
@@ -37,6 +39,7 @@ def problems_of(lab: Path) -> str:
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     for name, path in modules.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(_with_current_imports(path.read_text(encoding="utf-8")), encoding="utf-8")
     report = _failure("mypy", str(folder))
     for name, path in modules.items():

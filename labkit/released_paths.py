@@ -1,13 +1,16 @@
 """Keep old import paths working as aliases, such as ``labkit.network`` for ``labkit.runs.network``.
 
-An old path returns the same module object as the current one.
+An old path returns the same module object as the current one. This also applies to the modules of a lab: the
+table ``[moved]`` in its ``lab.toml`` lists their old names, which saved notebooks still import.
 """
 
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from importlib import import_module
 from importlib.machinery import ModuleSpec
+from pathlib import Path
 from types import ModuleType
 
 _KEPT_THEIR_NAME = {
@@ -68,21 +71,49 @@ def current_path(path: str) -> str:
     return path if moved_package == package else current_path(f"{moved_package}.{module}")
 
 
+def moved_modules(lab_folder: Path) -> dict[str, str]:
+    """Map the old names of a lab's modules to their current import paths.
+
+    The result is empty if ``lab.toml`` is missing or damaged. ``read_listing`` reports a damaged file.
+    """
+    try:
+        text = (lab_folder / "lab.toml").read_text(encoding="utf-8-sig")
+        moved = import_module("tomllib").loads(text)["moved"]  # imported late, to keep `import labkit` fast
+        return {old: current for old, current in moved.items() if isinstance(current, str)}
+    except (OSError, ValueError, KeyError, AttributeError):
+        return {}
+
+
+def _moved_in_kit(name: str) -> str | None:
+    return current_path(name) if name.startswith("labkit.") else None
+
+
+def _moved_in_lab(name: str) -> str | None:
+    """Look up `name` in the labs on ``sys.path``, which has the notebook's folder in a kernel."""
+    folders = (Path(entry) for entry in sys.path if isinstance(entry, str) and "." not in name)
+    return next(filter(None, (moved_modules(folder).get(name) for folder in folders)), None)
+
+
 class _Aliases:
     """An import finder and loader that makes an old module path an alias of the moved module."""
 
+    def __init__(self, moved_to: Callable[[str], str | None]) -> None:
+        self._moved_to = moved_to
+
     def find_spec(self, name: str, *_: object) -> ModuleSpec | None:
-        is_old = name.startswith("labkit.") and current_path(name) != name
+        is_old = self._moved_to(name) not in (None, name)
         return ModuleSpec(name, self) if is_old else None  # type: ignore[arg-type]
 
     def create_module(self, spec: ModuleSpec) -> None:
         """Let Python create an empty module, which ``exec_module`` then replaces in ``sys.modules``."""
 
     def exec_module(self, module: ModuleType) -> None:
-        sys.modules[module.__name__] = import_module(current_path(module.__name__))
+        sys.modules[module.__name__] = import_module(str(self._moved_to(module.__name__)))
 
 
 def install() -> None:
     """Register the old paths. Nothing is imported until one of them is used."""
-    # The finder must come first. Otherwise a module of a moved package would be loaded a second time.
-    sys.meta_path.insert(0, _Aliases())
+    # This finder must come first. Otherwise a module of a moved package would be loaded a second time.
+    sys.meta_path.insert(0, _Aliases(_moved_in_kit))
+    # This one comes last, so that a student may give an old name to a file of their own.
+    sys.meta_path.append(_Aliases(_moved_in_lab))

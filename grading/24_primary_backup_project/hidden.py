@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from checks_0_driver import WRITERS, Driver
-from checks_1_one_server import late_requests, lossy_clients, lost_replies, on_one_server
-from checks_2_backup import (
+from checks.driver import WRITERS, Driver
+from checks.milestone1_one_server import late_requests, lossy_clients, lost_replies, on_one_server
+from checks.milestone2_backup import (
     backup_with_gaps,
     long_workload_after_a_crash,
     lossy_replication,
@@ -15,15 +15,15 @@ from checks_2_backup import (
     unreachable_backup,
     warm_up,
 )
-from checks_3_new_backups import (
+from checks.milestone3_new_backups import (
     CAUSES,
     interrupted_transfer,
     random_crashes,
     replace_server,
     with_restarts,
 )
-from checks_4a_fencing import deposed_primary, with_partitions
-from checks_4b_rejoining import chaos, rejoin, rejoin_with_leftovers
+from checks.milestone4_fencing import deposed_primary, with_partitions
+from checks.milestone4_rejoining import chaos, rejoin, rejoin_with_leftovers
 
 from labkit import checks
 from labkit.nodes.program import Program

@@ -23,8 +23,8 @@ from given import *
 # We killed the primary, restarted it with empty memory, and then did the same to its successor.
 
 # %% chart
-from failover import can_fail_over, kill_primaries, recorded_failover
-from failover_chart import failover_chart
+from support.failover import can_fail_over, kill_primaries, recorded_failover
+from support.failover_chart import failover_chart
 
 recording = recorded_failover()
 failover_chart(recording)
@@ -35,7 +35,7 @@ failover_chart(recording)
 # The **history**, the record of all client operations, is **linearizable**: each operation appears to take effect at one instant between its invocation and its reply, as if there were a single store that never failed.
 
 # %% claim
-from failover import RECORDING, longest_outage_ms, verdict, views_of
+from support.failover import RECORDING, longest_outage_ms, verdict, views_of
 from labkit.nodes.message import is_message
 crashes, views = recording.trace.of_kind("crash"), views_of(recording)
 assert len(crashes) == 2
@@ -436,7 +436,7 @@ assert "20 of 20 goals reached" in output
 # A row that your program cannot run yet shows a dash.
 
 # %% run
-from scorecard import scorecard
+from support.scorecard import scorecard
 
 figures = scorecard(load_project())
 
@@ -445,7 +445,7 @@ figures = scorecard(load_project())
 # For example, batching operations saves messages between replicas, but an operation must then wait for its batch.
 
 # %% claim solved
-from scorecard import REFERENCE
+from support.scorecard import REFERENCE
 assert figures == REFERENCE
 assert "too high" not in output
 
@@ -480,7 +480,7 @@ assert any(op.outcome == "ok" and op.invoked_us > real.trace.of_kind("crash")[-1
 # Each region has one server and one client, which gives up after a second. The view service is in Amsterdam, so that region's server normally pings first and becomes the primary.
 
 # %% run
-from cap import store_explorer
+from support.cap import store_explorer
 
 explorer = store_explorer()
 explorer
@@ -494,7 +494,7 @@ explorer
 # To run both stores on Ray, as 21 processes, call `store_explorer(on="ray")` in a new cell. Processes start in any order, so the primary may then be in another region. Press **Stop processes** when you are done.
 
 # %% claim solved
-from cap import store_explorer
+from support.cap import store_explorer
 tour = explorer.tour()
 assert (tour.steps["write"].cp.status, tour.steps["read"].cp.status) == ("acknowledged", "unavailable")
 assert tour.cp.linearizable

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from functools import partial
 
-from checks_driver import drive
-from checks_milestone1_controller import commands_under_faults, late_commands, lost_replies, random_commands
-from checks_milestone2_static import (
+from checks.driver import drive
+from checks.milestone1_controller import commands_under_faults, late_commands, lost_replies, random_commands
+from checks.milestone2_static import (
     all_shards,
     dead_groups,
     late_configuration,

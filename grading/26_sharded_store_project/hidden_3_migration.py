@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from functools import partial
 
-from checks_driver import drive
-from checks_milestone3_handover import CLIENTS, NEW, OLD
-from checks_milestone3_membership import bare_majorities, burst_of_changes, join_and_leave, missed_changes
-from checks_milestone3_sessions import merging_sessions, retry_at_later_owner
-from checks_milestone3_sweep_messages import late, lost, message_sweep, overtaken
-from checks_milestone3_sweep_steps import (
+from checks.driver import drive
+from checks.milestone3_handover import CLIENTS, NEW, OLD
+from checks.milestone3_membership import bare_majorities, burst_of_changes, join_and_leave, missed_changes
+from checks.milestone3_sessions import merging_sessions, retry_at_later_owner
+from checks.milestone3_sweep_messages import late, lost, message_sweep, overtaken
+from checks.milestone3_sweep_steps import (
     commit_slowly,
     crash_leader,
     depose_leader,
@@ -18,9 +18,9 @@ from checks_milestone3_sweep_steps import (
     restore_and_lead,
     step_sweep,
 )
-from checks_milestone3_under_faults import changes_under_faults, unreliable_network
-from checks_milestone4_availability import busy_during_changes, partial_migration, stuck_migration
-from checks_milestone4_cleanup import deletion_after_messages, deletion_after_outage, deletion_after_steps
+from checks.milestone3_under_faults import changes_under_faults, unreliable_network
+from checks.milestone4_availability import busy_during_changes, partial_migration, stuck_migration
+from checks.milestone4_cleanup import deletion_after_messages, deletion_after_outage, deletion_after_steps
 from given import CONTROLLER
 
 from labkit import checks, seeded_random

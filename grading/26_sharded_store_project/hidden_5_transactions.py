@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from functools import partial
 
-from checks_driver import drive
-from checks_milestone5_basics import (
+from checks.driver import drive
+from checks.milestone5_basics import (
     FIVE_CLIENTS,
     FOUR_CLIENTS,
     blocked_neighbor,
@@ -14,10 +14,10 @@ from checks_milestone5_basics import (
     lock_cycles,
     one_at_a_time,
 )
-from checks_milestone5_conflicts import conflict
-from checks_milestone5_messages import long_outage, old_messages, one_late_message, stale_messages
-from checks_milestone5_recovery import lagging_successor, new_leader_at_each_entry, restart_at_each_entry
-from checks_milestone5_with_migration import everything_at_once, move_at_each_message, retry_after_moves
+from checks.milestone5_conflicts import conflict
+from checks.milestone5_messages import long_outage, old_messages, one_late_message, stale_messages
+from checks.milestone5_recovery import lagging_successor, new_leader_at_each_entry, restart_at_each_entry
+from checks.milestone5_with_migration import everything_at_once, move_at_each_message, retry_after_moves
 
 from labkit import checks
 from labkit.nodes.program import Program

@@ -22,8 +22,8 @@ from given import *
 # Groups g1 and g2 start with five shards each. Then g3 joins, and we kill the leader of g2 while shards are moving. To be sure of that timing, we drop g2's messages to g3 until the kill.
 
 # %% run
-from run_charts import timeline
-from under_load import describe, join_and_kill_leader, recorded_run, verdict
+from support.run_charts import timeline
+from support.under_load import describe, join_and_kill_leader, recorded_run, verdict
 
 recording = recorded_run()
 print("A recorded run of the reference solution.")
@@ -32,8 +32,8 @@ print(verdict(recording))
 timeline(recording)
 
 # %% claim
-from traces import configurations, handoffs, in_transit, is_report, time_ms, view_starts
-from under_load import RECORDING
+from support.traces import configurations, handoffs, in_transit, is_report, time_ms, view_starts
+from support.under_load import RECORDING
 (crash,) = recording.trace.of_kind("crash")
 killed_ms = time_ms(crash)
 assert len(recording.system.node_ids) == 12
@@ -70,7 +70,7 @@ assert {type(send.data).__name__ for send in recording.trace.of_kind("send")} <=
 # In a **shard migration**, the controller has assigned shard 3 to g2. Its old owner, g1, stops serving it and hands it over. A client with the old configuration is refused, asks the controller, and retries at g2.
 
 # %% run
-from normal_case import migration, transfer
+from support.normal_case import migration, transfer
 
 spacetime(migration(), title="Shard 3 moves from g1 to g2")
 
@@ -122,7 +122,7 @@ spacetime(transfer(), title="A transaction across two groups")
 # %% [markdown]
 # ## The given code
 #
-# Import everything from `given`. The files `given_clients.py`, `given_log.py` and `given_store.py` are part of that module.
+# Import everything from `given`. The files `given_api.py`, `given_clients.py`, `given_log.py` and `given_store.py` are part of that module.
 # Do not reuse the name of a given class for one of your own: `Config`, `Join`, `Leave`, `Move`, `Query`, `Command`, `Step`, `Transfer`, `Transaction`, `ClientRequest`,
 # `ClientReply`, `NotLeader`, `WrongGroup`, `Aborted`, `StoreClient`, `StateMachine`, `ReplicatedLog`, `LogSnapshot`, `ApplyReport`, `ShardStore`, `ShardData`, `StoreChange`,
 # `FrozenCollection`, and names that begin with `VR`.
@@ -211,7 +211,7 @@ spacetime(transfer(), title="A transaction across two groups")
 
 # %% [markdown]
 # ### The given messages
-# They are defined in [`given.py`](given.py). Read it before you start, and do not edit the given files. Fields in brackets have default values.
+# They are defined in [`given_api.py`](given_api.py). Read it before you start, and do not edit the given files. Fields in brackets have default values.
 #
 # | class | fields |
 # |---|---|
@@ -517,12 +517,12 @@ assert "Violation at step" in output
 # | `replay("26.3")` | repeats that run on your current code, with the output of any `print` calls that you have added |
 #
 # ### Your own tests
-# A **directed schedule** drives a run to a rare state, and then injects the next fault. The checks write theirs with the `Driver` in [`checks_driver.py`](checks_driver.py), and so can you.
+# A **directed schedule** drives a run to a rare state, and then injects the next fault. The checks write theirs with the `Driver` in [`checks/driver.py`](checks/driver.py), and so can you.
 # `drive` also checks every run's history, and that replicas agree and shards have one owner at a time.
 # In this test, g1 executes an append, but the client never hears the reply. Then the shard moves, and the client retries at g2.
 
 # %% run
-from checks_driver import drive
+from checks.driver import drive
 from labkit.notebook.demonstrations import your_code
 
 def retry_after_move(driver):
@@ -602,7 +602,7 @@ assert "The get returned 'a' after g1 was restarted" in output
 # Under contention, four clients append to the same three keys, one in each group. A row that your program cannot run yet shows a dash.
 
 # %% run
-from scorecard import latency_chart, scorecard, transaction_latency
+from support.scorecard import latency_chart, scorecard, transaction_latency
 
 card = scorecard(load_project())
 card
@@ -656,7 +656,7 @@ timeline(cluster)
 print(verdict(cluster))
 
 # %% claim solved
-from traces import handoffs, in_transit, time_ms
+from support.traces import handoffs, in_transit, time_ms
 (crash,) = cluster.trace.of_kind("crash")
 assert "g2" in [move.source for move in in_transit(cluster, time_ms(crash))]
 assert [move.destination for move in handoffs(cluster) if move.end_ms] == ["g3"] * 3
@@ -670,7 +670,7 @@ assert verdict(cluster)
 # Did c1 notice the migration? The clients' pauses limit the throughput, so the chart does not show your store's capacity.
 #
 # ### Extra: use your own Raft
-# This is not graded. If you have done project 25, your Raft can replace the given log. [`raft_adapter.py`](raft_adapter.py) wraps it in a class with the same interface, and its docstring lists the steps.
+# This is not graded. If you have done project 25, your Raft can replace the given log. [`support/raft_adapter.py`](support/raft_adapter.py) wraps it in a class with the same interface, and its docstring lists the steps.
 # Work on a copy of your program, and hand in the version with `ReplicatedLog`: the checks and the experiment above rely on its reports and messages.
 #
 # Test the result with `drive(..., given_log=False)` and `verify`, as under *Your own tests*. They still check the history, but `driver.leader` and `driver.depose` recognize only the given log, so crash servers by name.

@@ -47,10 +47,13 @@ def open_project(id: str, root: Path = ROOT) -> CourseLab:
     except ModuleNotFoundError as error:
         raise CourseError(
             f"the code of lab {lab.id} cannot import {error.name}. A file of checks can import only "
-            "installed packages, the given*.py files, and the checks*.py files whose names sort before it."
+            "installed packages, the given*.py files, and other files of checks."
         ) from error
     if not has_checks:
-        raise CourseError(f"lab {lab.id} has no checks; write them in {lab.lab.folder / 'checks.py'}")
+        raise CourseError(
+            f"lab {lab.id} has no checks; write them in {lab.lab.folder / 'checks.py'}, "
+            "or in a folder checks/ that has an __init__.py"
+        )
     return lab
 
 

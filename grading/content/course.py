@@ -26,9 +26,19 @@ from labkit.judging.verdict import Check
 from labkit.loading.bundle import REFERENCE, Bundle, Section
 from labkit.notebook.course.cells import Cell, kind_of, program_cells
 from labkit.notebook.course.folder import is_course
-from labkit.notebook.course.lab import PACKED, CourseError, Lab, checks_in, files_of, load_lab, load_modules
+from labkit.notebook.course.lab import (
+    PACKED,
+    CourseError,
+    Lab,
+    checks_in,
+    files_of,
+    ignored_checks,
+    load_lab,
+    load_modules,
+)
 from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.project import Project
+from labkit.released_paths import moved_modules
 
 GRADING = Path(__file__).resolve().parents[1]
 ROOT = GRADING.parent if is_course(GRADING.parent) else PACKED
@@ -90,10 +100,16 @@ class CourseLab:
     def checks_over(self, given: types.ModuleType | None) -> list[Check]:
         """Load the public and hidden checks, bound to the classes in the module `given`.
 
-        Only checks that run in the simulator are returned.
+        Only checks that run in the simulator are returned. Raises CourseError if the lab has checks in both
+        layouts, because grading would leave some of them out.
         """
+        if ignored := ignored_checks(self.lab.folder):
+            raise CourseError(
+                f"lab {self.id} has its checks in {self.lab.folder / 'checks'}, so {ignored[0].name} would "
+                "not be used. Move each checks*.py that you still need into that folder, and delete the rest."
+            )
         public = self.lab.load_checks_modules(given)
-        hidden = load_modules(self.files("hidden"), given, public)
+        hidden = load_modules(self.files("hidden"), given, public, moved_modules(self.lab.folder))
         return [c for c in checks_in([*public.values(), *hidden.values()]) if c.runtime == "simulation"]
 
     @cached_property

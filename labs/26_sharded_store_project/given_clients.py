@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-from given import (
+from given_api import (
     CONTROLLER,
     Aborted,
     ClientReply,

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from typing import Any, Protocol
 
-from given import group_of, replicas_of
+from given_api import group_of, replicas_of
 
 from labkit import Node, NodeId, message
 from labkit.nodes.instrumentation import effect_count, trace_report

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from given import SHARDS, Command, ReplicatedLog, Transaction, evaluate, shard_of
+from given_api import SHARDS, Command, Transaction, evaluate, shard_of
+from given_log import ReplicatedLog
 
 from labkit import message
 

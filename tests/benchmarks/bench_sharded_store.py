@@ -27,7 +27,7 @@ from IPython import InteractiveShell
 InteractiveShell.instance()  # load_project works only in a notebook
 from labkit import load_project
 from tests.benchmarks.bench_start import measured
-from under_load import describe, join_and_kill_leader, verdict
+from support.under_load import describe, join_and_kill_leader, verdict
 
 async def main():
     experiment = asyncio.create_task(join_and_kill_leader(load_project()))

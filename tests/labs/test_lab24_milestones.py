@@ -37,7 +37,7 @@ def edited(edits):
 
 def scorecard(edits):
     loaded = bundle_of(LAB, edited(edits).program(LAB)).load()
-    limits = LAB.lab.load_checks_modules(loaded.given)["checks_0_limits"]
+    limits = LAB.lab.load_checks_modules(loaded.given)["checks.limits"]
     return {row["figure"]: row for row in limits.scorecard(LocalProgram(loaded.namespace))}
 
 
@@ -85,12 +85,12 @@ def test_the_scorecard_measures_a_program_within_its_limits():
 def test_costs_are_measured_over_the_whole_workload_when_all_clients_finish_together():
     loaded = bundle_of(LAB, read_program(designs(LAB)["batched"])).load()
     modules = LAB.lab.load_checks_modules(loaded.given)
-    driving = modules["checks_0_driver"]
+    driving = modules["checks.driver"]
     for seed in range(5):
         run = Simulation(LocalProgram(loaded.namespace), driving.system_of(2), seed=seed)
         driver = driving.Driver(run, 2)
         driver.recover()
-        modules["checks_0_limits"].busy_figures(driver)
+        modules["checks.limits"].busy_figures(driver)
         assert [operation.outcome for operation in run.history] == ["ok"] * 190
 
 

@@ -67,7 +67,7 @@ def with_own_raft(design):
         "from typing import Any\nfrom given import *\nfrom labkit import NodeId, message\nResult = Any",
         *(ast.unparse(one) for one in messages if getattr(one, "name", "").startswith(wanted)),
         *(ast.unparse(one) for one in raft if getattr(one, "module", "") not in ("given", "__future__")),
-        (LAB.folder / "raft_adapter.py").read_text(),
+        (LAB.folder / "support/raft_adapter.py").read_text(),
         store.replace("ReplicatedLog(self)", "RaftLog(self, Raft)"),
     ]
     loaded = Bundle(LAB.given_source, (Section("program", "\n".join(parts)),)).load()

@@ -15,10 +15,10 @@ LAB = "26_sharded_store_project"
 PROGRAMS = ROOT / "grading" / LAB / "programs"
 SCRIPT = """
 import json, sys, types
-from run_charts import timeline
-from scorecard import latency_chart, scorecard, transaction_latency
-from traces import in_transit, time_ms
-from under_load import is_relayed, rehearse, verdict
+from support.run_charts import timeline
+from support.scorecard import latency_chart, scorecard, transaction_latency
+from support.traces import in_transit, time_ms
+from support.under_load import is_relayed, rehearse, verdict
 
 project = sys.modules["project"] = types.ModuleType("project")
 exec(sys.stdin.read(), vars(project))

@@ -309,7 +309,7 @@ def test_importing_labkit_is_light() -> None:
 def test_no_loop_follows_the_order_of_a_set() -> None:
     """A set's order differs between processes, and so would a check's counterexample."""
     files = [*KIT.rglob("*.py"), *GRADER.values()]
-    files += [*(ROOT / "labs").glob("*/*.py"), *(ROOT / "grading").rglob("hidden.py")]
+    files += [*(ROOT / "labs").glob("*/**/*.py"), *(ROOT / "grading").rglob("hidden.py")]
     loops = [
         f"{path.relative_to(ROOT)}, line {loop.iter.lineno}: for ... in {ast.unparse(loop.iter)}"
         for path in files

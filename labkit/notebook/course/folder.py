@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from contextlib import suppress
+from itertools import chain
 from pathlib import Path
 
 RECORD = Path(".labkit", "course.json")
@@ -38,10 +39,10 @@ def lab_folders(folder: Path) -> list[Path]:
 
 
 def uses_labkit(lab: Path) -> bool:
-    """Whether the lab's ``given.py`` or ``checks.py`` imports labkit."""
-    for name in ("checks.py", "given.py"):
+    """Whether the lab's ``given*.py`` or ``checks.py`` imports labkit."""
+    for path in chain([lab / "checks.py"], lab.glob("given*.py")):
         with suppress(OSError):
-            if IMPORTS_LABKIT.search((lab / name).read_bytes()):
+            if IMPORTS_LABKIT.search(path.read_bytes()):
                 return True
     return False
 

@@ -2,7 +2,8 @@
 
 The code that a lab provides to learners is called *given* code, after its file ``given.py``. Files are loaded
 by path under unique module names. In a lab's checks, ``from given import ...`` resolves to the same module
-object that the program under test uses.
+object that the program under test uses. The checks are either the package ``checks/`` or, in a *flat* lab,
+the files ``checks*.py``.
 """
 
 from __future__ import annotations
@@ -16,14 +17,15 @@ import types
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
-from itertools import chain
+from itertools import chain, takewhile
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any
 
 from labkit.judging.verdict import Check
-from labkit.loading.bundle import module_from
+from labkit.notebook.course.check_modules import Importer
 from labkit.notebook.course.folder import copies_in, is_course, lab_folders
+from labkit.released_paths import moved_modules
 
 COURSE = "distributed-systems"
 """The default name of the folder that ``labkit lab`` creates."""
@@ -31,6 +33,7 @@ PACKED = Path(__file__).resolve().parents[2] / "course"
 """The labs and data sets bundled with the installed package. A Git checkout has them at its root instead."""
 SOLUTIONS = PACKED.parents[1] / "labkit_solutions"
 """The reference solutions, if a self-study learner has installed them (grading/pyproject.toml)."""
+CHECKS = "checks"
 HINTS_FILE = "hints.json"
 WITHHELD_KEY = "withheld"
 """Under this key, the hints file lists the numbers of the hints that an instructor has withheld."""
@@ -82,15 +85,15 @@ class Lab:
 
     def load_checks_modules(self, given: types.ModuleType | None) -> dict[str, types.ModuleType]:
         """Load the modules that define the public checks, and return them by name."""
-        return load_modules(self.files("checks"), given)
+        return load_modules(self.files(CHECKS), given, moved=moved_modules(self.folder))
 
     def files(self, name: str) -> list[Path]:
-        """Return the lab's files of one kind: for "checks", ``checks.py``, ``checks_b_log.py`` and so on."""
+        """Return the lab's files of one kind: for "given", ``given.py``, ``given_b_log.py`` and so on."""
         return files_of(self.folder, name)
 
     def questions(self) -> list[str]:
         """Return the ids that have public checks, such as "9.1" and "9.E", by parsing the check files."""
-        named = [name for path in self.files("checks") for name in _checked_ids(path.read_bytes())]
+        named = [name for path in self.files(CHECKS) for name in _checked_ids(path.read_bytes())]
         return list(dict.fromkeys(named))
 
     def hints(self) -> Mapping[str, tuple[str, ...]]:
@@ -210,10 +213,32 @@ def files_of(folder: Path, name: str) -> list[Path]:
     """Return the files of one kind in a lab's folder, in the order of its notebooks.
 
     Files for a single notebook have a suffix (``checks_b_log.py``) or a subfolder (``b_log/hidden.py``).
+    If the lab has the package ``checks/``, then its files are the checks, and ``checks*.py`` are ignored.
     Duplicates that a file manager or JupyterLab made are left out, because they would override the original.
     """
-    found = [*folder.glob(f"{name}*.py"), *folder.glob(f"[a-z]_*/{name}.py")]
+    if name == CHECKS and _is_package(folder / name):
+        found = _files_in_package(folder / name)
+    else:
+        found = [*folder.glob(f"{name}*.py"), *folder.glob(f"[a-z]_*/{name}.py")]
     return sorted(path for path in found if not _is_duplicate(path))
+
+
+def ignored_checks(folder: Path) -> list[Path]:
+    """Return the files ``checks*.py`` of a lab that are not loaded, because it has ``checks/`` too."""
+    return sorted(folder.glob(f"{CHECKS}*.py")) if _is_package(folder / CHECKS) else []
+
+
+def _is_package(folder: Path) -> bool:
+    return (folder / "__init__.py").is_file()
+
+
+def _files_in_package(package: Path) -> list[Path]:
+    """Return the Python files of a package and its subpackages, except hidden files such as ``._a.py``."""
+    found = list(package.glob("[!.]*.py"))
+    for folder in package.iterdir():
+        if folder.name.isidentifier() and _is_package(folder):
+            found += _files_in_package(folder)
+    return found
 
 
 def _is_duplicate(path: Path) -> bool:
@@ -223,7 +248,14 @@ def _is_duplicate(path: Path) -> bool:
 
 
 def _module_name(path: Path) -> str:
-    """Return the name under which other checks import a file: ``hidden_b_log`` for ``b_log/hidden.py``."""
+    """Return the name under which other checks import a file.
+
+    This is ``checks.driver`` for ``checks/driver.py``, and ``hidden_b_log`` for ``b_log/hidden.py``.
+    """
+    packages = [folder.name for folder in takewhile(_is_package, path.parents)]
+    if CHECKS in packages:
+        outermost_first = reversed(packages[: packages.index(CHECKS) + 1])
+        return ".".join([*outermost_first, path.stem]).removesuffix(".__init__")
     part = path.parent.name
     return f"{path.stem}_{part}" if re.match("[b-z]_", part) else path.stem
 
@@ -240,16 +272,15 @@ def load_modules(
     paths: Iterable[Path],
     given: types.ModuleType | None,
     known: Mapping[str, types.ModuleType] | None = None,
+    moved: Mapping[str, str] | None = None,
 ) -> dict[str, types.ModuleType]:
     """Load these files as modules, and return them by name.
 
-    Each file can import `given`, the `known` modules and earlier files, as in ``from checks import ...``.
+    Each file can import `given`, the `known` modules and the other files. `moved` maps the former names of
+    these modules to their current ones.
     """
     before = dict(known or {}) | ({"given": given} if given is not None else {})
-    loaded: dict[str, types.ModuleType] = {}
-    for path in paths:
-        loaded[_module_name(path)] = module_from(path, before | loaded)
-    return loaded
+    return Importer({_module_name(path): path for path in paths}, before, moved or {}).load()
 
 
 def checks_in(modules: Iterable[types.ModuleType]) -> list[Check]:

@@ -23,6 +23,7 @@ class Listing:
     group: str = "elective"
     requires: list[str] = field(default_factory=list)
     notebooks: list[str] = field(default_factory=list)
+    moved: dict[str, str] = field(default_factory=dict)
 
     @property
     def choices(self) -> list[list[str]]:
@@ -68,6 +69,8 @@ def _validate(listing: Listing) -> None:
     for values in (listing.requires, listing.notebooks):
         if not (isinstance(values, list) and all(isinstance(value, str) for value in values)):
             raise ValueError('requires and notebooks must be lists of strings, such as ["04"]')
+    if not (isinstance(listing.moved, dict) and all(isinstance(new, str) for new in listing.moved.values())):
+        raise ValueError('moved must be a table of strings, such as checks_driver = "checks.driver"')
 
 
 def ancestors(listings: Mapping[str, Listing], labs: Iterable[str]) -> set[str]:

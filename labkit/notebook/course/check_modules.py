@@ -1,0 +1,92 @@
+"""Import a lab's files of checks, in isolation from other labs and from other loads of the same lab.
+
+Python's own import system cannot be used for this. Every lab calls its package ``checks``, and each load must
+be bound to the ``given`` module of one program. So the files get unique names in ``sys.modules``, and their
+``import`` statements are resolved here.
+"""
+
+from __future__ import annotations
+
+import builtins
+from collections.abc import Mapping, Sequence
+from functools import partial
+from importlib.util import resolve_name
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+from labkit.loading.bundle import run_text
+from labkit.loading.modules import fresh_module, program_builtins
+
+
+class Modules(dict[str, ModuleType]):
+    """Modules by name. A name in `moved` can be looked up too, but is not a key."""
+
+    def __init__(self, moved: Mapping[str, str]) -> None:
+        super().__init__()
+        self.moved = moved
+
+    def __missing__(self, name: str) -> ModuleType:
+        if self.moved.get(name) not in self:
+            raise KeyError(name)
+        return self[self.moved[name]]
+
+
+class Importer:
+    """Loads `files`, which are keyed by module name. They can import each other and the `known` modules.
+
+    `moved` maps former module names to current ones. All other imports are left to Python.
+    """
+
+    def __init__(
+        self, files: Mapping[str, Path], known: Mapping[str, ModuleType], moved: Mapping[str, str]
+    ) -> None:
+        self._files, self._moved = files, moved
+        self._modules = {name: module for name, module in known.items() if name not in files}
+        self._names = {*files, *known}
+        self._import_other = program_builtins(known)["__import__"]
+
+    def load(self) -> Modules:
+        """Return a module for each file, in the order of `files`, whichever is imported first."""
+        modules = Modules(self._moved)
+        modules.update({name: self._module(name) for name in self._files})
+        return modules
+
+    def _module(self, name: str) -> ModuleType:
+        parent, _, attribute = name.rpartition(".")
+        package = self._module(parent) if parent else None  # this may import `name`
+        if name in self._modules:
+            return self._modules[name]
+        if name not in self._files:
+            raise ModuleNotFoundError(f"No module named {name!r}", name=name)
+        path = self._files[name]
+        # Register the module before running it, so that circular imports behave as they do in Python.
+        module = self._modules[name] = fresh_module(name.replace(".", "_"))
+        if package is not None:
+            setattr(package, attribute, module)
+        import_ = partial(self._import, name if path.stem == "__init__" else parent)
+        vars(module).update(__file__=str(path), __builtins__=vars(builtins) | {"__import__": import_})
+        run_text(path.read_text(encoding="utf-8"), str(path), vars(module))
+        return module
+
+    def _import(
+        self,
+        package: str,
+        name: str,
+        globals: Any = None,
+        locals: Any = None,
+        fromlist: Sequence[str] | None = (),
+        level: int = 0,
+    ) -> Any:
+        """Implement ``__import__`` for a file in `package`."""
+        name = resolve_name("." * level + name, package)
+        if name not in self._names and self._moved.get(name) in self._names:
+            return self._module(self._moved[name])
+        top = name.partition(".")[0]
+        if top not in self._names:
+            return self._import_other(name, globals, locals, fromlist)
+        module = self._module(name)
+        for child in fromlist or ():
+            if f"{name}.{child}" in self._files:
+                self._module(f"{name}.{child}")
+        return module if fromlist else self._module(top)

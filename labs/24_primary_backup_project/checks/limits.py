@@ -1,0 +1,182 @@
+"""Lab 24, shared by all checks: measurements of a program's costs, their limits, and the scorecard."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from contextlib import closing, suppress
+from statistics import mean
+from typing import NamedTuple
+
+from given import VIEW_SERVICE, Ping
+
+from checks.driver import RECOVERY_MS, WRITERS, Driver, system_of
+from checks.monitor import size_of
+from labkit import Operation, Simulation, expect
+from labkit.judging.verdict import CheckViolation
+from labkit.nodes.program import Program
+
+BUSY_CLIENTS = WRITERS[:3]
+Figures = dict[str, float]
+
+
+class Limit(NamedTuple):
+    """The upper bound that a property sets on one figure."""
+
+    property: str
+    most: int
+    look_at: str
+
+
+LATENCY, FAILOVER = "mean latency of an operation (ms)", "time to fail over (ms)"
+MESSAGES, BYTES = "replica messages per operation", "replica bytes per operation"
+IDLE_MESSAGES, IDLE_BYTES = "replica messages per idle second", "replica bytes per idle second"
+PING_GAP, PING_RATE = "longest time without a ping (ms)", "messages per second to the view service"
+MEMORY = "size of a server's attributes (bytes)"
+LIMITS = {
+    PING_GAP: Limit(
+        "1.3 (pings)", 150, "the ping timer: is it set again in every role, and never postponed?"
+    ),
+    PING_RATE: Limit("1.3 (pings)", 25, "which handlers send to the view service"),
+    MEMORY: Limit(
+        "1.4 (bounded memory)", 5_000, "what grows with every operation, and when it can be deleted"
+    ),
+    LATENCY: Limit("2.3 (cost of an operation)", 75, "which timer an operation waits for"),
+    MESSAGES: Limit("2.3 (cost of an operation)", 6, "what is sent again although it was not lost"),
+    BYTES: Limit("2.3 (cost of an operation)", 2_000, "what a message carries that its receiver already has"),
+    IDLE_MESSAGES: Limit("2.4 (cost of being idle)", 50, "when retransmission stops"),
+    IDLE_BYTES: Limit("2.4 (cost of being idle)", 5_000, "when retransmission stops"),
+    FAILOVER: Limit("1.2 (progress)", RECOVERY_MS, "what a new primary waits for"),
+}
+
+
+def expect_within_limits(figures: Figures) -> None:
+    """Fail the check if a figure exceeds its limit."""
+    for name, value in figures.items():
+        limit = LIMITS[name]
+        what = f"property {limit.property}: {name}: {round(value, 2):,}; the limit is {limit.most:,}"
+        expect(value <= limit.most, what, limit.look_at)
+
+
+def ping_figures(driver: Driver, since_ms: float = 0) -> Figures:
+    """The worst gap between pings in the run so far, and the highest rate of any server after `since_ms`."""
+    latest: dict[str, int] = {}
+    sent: Counter[str] = Counter()
+    gaps = [0]
+    for time_us, kind, node, peer, data, _ in driver.run.trace.rows:
+        if node not in driver.servers:
+            continue
+        if kind == "start":
+            latest[node] = time_us
+        elif kind == "crash":
+            gaps.append(time_us - latest.pop(node))
+        elif kind == "send" and peer == VIEW_SERVICE:
+            sent[node] += time_us >= since_ms * 1000
+            if isinstance(data, Ping):
+                gaps.append(time_us - latest[node])
+                latest[node] = time_us
+    gaps += [driver.run.now_us - time_us for time_us in latest.values()]
+    seconds = max(1, (driver.run.now_ms - since_ms) / 1000)
+    return {PING_GAP: max(gaps) / 1000, PING_RATE: max(sent.values(), default=0) / seconds}
+
+
+def _replica_traffic(driver: Driver, first_row: int) -> list[int]:
+    """The size of each message between replicas from this row of the trace on."""
+    rows, servers = driver.run.trace.rows[first_row:], driver.servers
+    return [size_of(row[4]) for row in rows if row[1] == "send" and row[2] in servers and row[3] in servers]
+
+
+def _latencies_ms(operations: Iterable[Operation]) -> list[float]:
+    return [(op.returned_us - (op.invoked_us or 0)) / 1000 for op in operations if op.returned_us]
+
+
+def busy_figures(driver: Driver) -> Figures:
+    """Fill the store with 10 kB, and measure 180 operations of three clients."""
+    for number in range(10):
+        driver.invoke(BUSY_CLIENTS[number % 3], "put", f"large{number}", str(number) * 1_000)
+    driver.expect_progress()
+    first_row, first_operation, start_ms = len(driver.run.trace), driver.state.invoked, driver.run.now_ms
+    for number in range(180):
+        f, key = driver.random.choice(("put", "put", "get")), driver.random.choice("abcd")
+        driver.invoke(BUSY_CLIENTS[number % 3], f, key, f"{number:0100}" if f == "put" else None)
+    driver.expect_progress()
+    sizes, operations = _replica_traffic(driver, first_row), list(driver.run.history)[first_operation:]
+    latencies = _latencies_ms(operations)
+    figures = {LATENCY: mean(latencies or [0]), MESSAGES: len(sizes) / 180, BYTES: sum(sizes) / 180}
+    return ping_figures(driver, start_ms) | figures
+
+
+def idle_figures(driver: Driver) -> Figures:
+    """Wait for a second, and measure the next two."""
+    driver.wait(1_000)
+    first_row, start_ms = len(driver.run.trace), driver.run.now_ms
+    driver.wait(2_000)
+    sizes = _replica_traffic(driver, first_row)
+    return ping_figures(driver, start_ms) | {IDLE_MESSAGES: len(sizes) / 2, IDLE_BYTES: sum(sizes) / 2}
+
+
+def memory_figures(driver: Driver) -> Figures:
+    """Run 1,200 operations on four small keys. Measure the largest server before and after duplicates."""
+    copies = driver.hold(
+        lambda a, b, _: a != VIEW_SERVICE and b in driver.servers and driver.random.chance(0.2),
+        "some messages to servers",
+        copy=True,
+    )
+    for number in range(1_200):
+        turn, client = divmod(number, 3)
+        f = ("put", "get", "append", "get")[
+            turn % 4
+        ]  # a client appends only after it has overwritten the key
+        driver.invoke(BUSY_CLIENTS[client], f, "abcd"[turn // 4 % 4], None if f == "get" else f"{number:010}")
+    driver.expect_progress()
+    copies.lift()
+    driver.wait(1_000)
+    after_workload = _largest_server(driver)
+    driver.replay(copies)
+    return {MEMORY: max(after_workload, _size_after_backlog(driver))}
+
+
+def _largest_server(driver: Driver) -> int:
+    states = [driver.run.handle(id).attributes() for id in driver.servers if driver.run.is_up(id)]
+    return max(size_of(tuple(state.items())) for state in states)
+
+
+def _size_after_backlog(driver: Driver) -> int:
+    """Measure after a second, or later if the size is too high but falling as a queue drains."""
+    driver.wait(0)
+    size = _largest_server(driver)
+    while True:
+        driver.wait(1_000)
+        before, size = size, _largest_server(driver)
+        if size <= LIMITS[MEMORY].most or size >= before:
+            return size
+
+
+def failover_figures(driver: Driver) -> Figures:
+    """Crash the primary, and measure how long the next operation takes."""
+    driver.load(2)
+    driver.recover()
+    driver.fail_over()
+    driver.calm()
+    driver.invoke(WRITERS[0], "append", "x")
+    driver.expect_progress()
+    return {FAILOVER: max(_latencies_ms(driver.run.history), default=0)}
+
+
+def scorecard(program: Program, seed: int = 0) -> list[dict[str, str | float | None]]:
+    """Measure `program` on two servers. Each row has a "figure", its "value" and its "limit".
+
+    A value is None if the program raised an exception or made no progress in that measurement.
+    """
+    figures: Figures = {}
+    for measure in busy_figures, idle_figures, memory_figures, failover_figures:
+        with closing(Simulation(program, system_of(2), seed=seed)) as run, suppress(CheckViolation):
+            driver = Driver(run, milestone=4)
+            driver.recover()
+            measured = measure(driver)
+            if run.violation is None:
+                figures |= {name: max(value, figures.get(name, 0)) for name, value in measured.items()}
+    return [
+        {"figure": name, "value": round(figures[name], 1) if name in figures else None, "limit": limit.most}
+        for name, limit in LIMITS.items()
+    ]

@@ -1,0 +1,8 @@
+"""The public checks of lab 26.
+
+The `milestone*` files hold the checks. `driver` and `faults` control a simulated system. `monitor`, `configs`
+and `histories` hold the invariants, and `limits` has the limits of the specification.
+"""
+
+# Saved notebooks import these names from `checks`.
+from checks.limits import *  # noqa: F403

@@ -1,0 +1,148 @@
+"""Milestone 5: a transaction meets a lock, so it aborts or waits."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from given import shard_of
+
+from checks.driver import Driver, drive
+from checks.milestone5_steps import (
+    HOP_MS,
+    QUIET_MS,
+    STEPS_MAX,
+    audit,
+    between_groups,
+    complete,
+    each,
+    move_and_audit,
+    owner_of,
+    restart_from_snapshots,
+    rotated,
+    start,
+    stopped,
+    sweep_messages,
+    transact,
+)
+from labkit import checks
+from labkit.nodes.program import Program
+from labkit.runs.interception import Rule
+
+WHEN = "after a transaction met a lock, and its client stopped"
+
+
+def try_to_lock(driver: Driver, key: str, partner: str, f: str = "append") -> Rule:
+    """Stop a transaction of c2 at a step where it blocks c3's `f` of `key`. Return the rule that does."""
+    groups = owner_of(driver, key), owner_of(driver, partner)
+    hold = partial(
+        driver.run.hold, between_groups(driver, groups), f"messages between {' and '.join(groups)}"
+    )
+    held = hold()
+    transact(driver, "c2", each("append", sorted((key, partner))))
+    for _ in range(STEPS_MAX):
+        if not driver.until(lambda: held.messages, QUIET_MS):  # noqa: B023
+            break
+        driver.invoke("c3", f, key)
+        if not driver.until(lambda: not driver.pending("c3"), 3 * HOP_MS):
+            break
+        held.release()
+        driver.wait(0)
+        held = hold()
+    return held
+
+
+def lock(driver: Driver, key: str, partner: str) -> Rule:
+    held = try_to_lock(driver, key, partner)
+    if not driver.pending("c3"):  # the appends make an optimistic transaction fail its validation
+        held.release()
+        complete(driver, "c2")
+        driver.wait(QUIET_MS)
+        held = try_to_lock(driver, key, partner, "get")
+    driver.reach("a transaction holds a lock", lambda: driver.pending("c3"), 0)
+    return held
+
+
+def lockable_first(driver: Driver, one: str, other: str) -> tuple[str, str]:
+    """Order two keys so that the first can be kept locked. A coordinator may lock its own key last."""
+    held, is_locked = try_to_lock(driver, one, other), driver.pending("c3")
+    held.release()
+    complete(driver)
+    driver.wait(QUIET_MS)
+    return (one, other) if is_locked else (other, one)
+
+
+def conflict(driver: Driver, *, first: int = 0, then: str = "", most: int = 10) -> None:
+    """A transaction over three groups meets a lock in one of them. Each of its messages in turn is late.
+
+    Its client stops, and misses the answer. `then` says what happens to the lock:
+
+    - "release": it is released at once, so a repeated prepare may get another vote than the first.
+    - "restart": all groups restart from snapshots.
+    - "move": its shard is reassigned.
+    """
+    x, y, *rest = start(driver)
+    z, partner = lockable_first(driver, *rest)
+    home, keys = owner_of(driver, z), rotated((x, y, f"w{shard_of(z)}", z), first)
+    blockers: list[Rule] = []
+
+    def begin() -> None:
+        blockers.append(lock(driver, z, partner))
+        transact(driver, "c1", each("append", keys))
+        driver.run.pause("c1")
+
+    for late in sweep_messages(driver, begin, stops="message", groups=("g1", "g2", home), most=most):
+        with stopped(driver):
+            if then == "restart":
+                restart_from_snapshots(driver)
+            elif then == "move":
+                driver.wait(4 * HOP_MS)
+                driver.move(shard_of(z), "g2")
+            driver.wait(0 if then == "release" else QUIET_MS)
+            blockers.pop().release()
+            complete(driver, "c2", "c3", when=WHEN)
+            driver.wait(QUIET_MS)
+            late.release()
+            driver.wait(2 * HOP_MS)
+            audit(driver, keys, WHEN)
+        complete(driver, when="when its client retried it")
+        if then == "move":
+            move_and_audit(driver, z, home, keys)
+    driver.read_back()
+
+
+def lost_abort(driver: Driver, *, then: str) -> None:
+    """A client misses the answer to a transaction that met a lock. It retries when the lock is gone.
+
+    Before that, all groups "restart" from snapshots, or the shard of the first key has to "move".
+    """
+    y, *rest = start(driver)
+    x, partner = lockable_first(driver, *rest)
+    for keys in (x, y), (y, x), (x,):
+        home, blocker = owner_of(driver, keys[0]), lock(driver, x, partner)
+        transact(driver, "c1", each("append", keys))
+        with stopped(driver):
+            driver.wait(QUIET_MS)
+            blocker.release()
+            complete(driver, "c2", "c3", when=WHEN)
+            if then == "restart":
+                restart_from_snapshots(driver)
+            elif then == "move":
+                driver.move(shard_of(keys[0]), owner_of(driver, partner))
+            driver.wait(2 * QUIET_MS)
+        complete(driver, when="when its client retried it")
+        move_and_audit(driver, keys[0], home, keys)
+        driver.wait(QUIET_MS)
+
+
+@checks(
+    "26.5",
+    "a transaction that meets a lock aborts for good, or waits and commits",
+    points=2,
+    source="26.5.2 and 26.5.4",
+    look_at="who learns of an abort, what records it, and what happens to a request that waits for a lock",
+)
+def conflicts(program: Program) -> None:
+    for then in "", "restart", "move":
+        drive(program, partial(lost_abort, then=then), groups=(1, 1, 1), clients="c1 c2 c3")
+    for then, most in ("", 10), ("release", 6), ("restart", 6), ("move", 4):
+        drive(program, partial(conflict, then=then, most=most), groups=(1,) * 4, clients="c1 c2 c3")

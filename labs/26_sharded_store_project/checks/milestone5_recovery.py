@@ -1,0 +1,241 @@
+"""Milestone 5: two-phase commit across restarts, snapshots and leader changes."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from given import GroupId
+
+from checks.driver import Driver, drive
+from checks.limits import PROGRESS_MS
+from checks.milestone5_steps import (
+    HOP_MS,
+    QUIET_MS,
+    RIVALS,
+    SNAPSHOT_TAKEN_MS,
+    append_to_each,
+    audit,
+    complete,
+    each,
+    keys_of,
+    record,
+    replay_and_audit,
+    restart_from_snapshots,
+    run_entries,
+    separate,
+    start,
+    stopped,
+    sweep_entries,
+    sweep_messages,
+    transact,
+)
+from labkit import NodeId, checks
+from labkit.nodes.program import Program
+
+
+def await_successor(driver: Driver, group: GroupId, leader: NodeId) -> None:
+    driver.reach("a group changes its leader", lambda: driver.leader(group) != leader)
+
+
+def restart_at_each_entry(
+    driver: Driver, *, from_snapshot: bool, only: GroupId | None = None, rivals_transact: bool = False
+) -> None:
+    """All groups, or `only` one, restart after each log entry of a transaction whose client has stopped."""
+    keys = start(driver, settle=True)
+    groups, steps = [only] if only else driver.groups, each("append", keys)
+    when = "after a restart during a transaction whose client has stopped"
+    for _ in sweep_entries(driver, partial(transact, driver, "c1", steps)):
+        with stopped(driver):
+            separate(driver)
+            driver.wait(SNAPSHOT_TAKEN_MS if from_snapshot else 0)
+            driver.reboot(*groups)
+            if rivals_transact:
+                for client in driver.clients[1:]:
+                    transact(driver, client, each("append", keys_of(driver, f"{client}-", 1)))
+                driver.wait(2 * HOP_MS)
+            else:
+                append_to_each(driver, keys)
+            driver.repair()
+            complete(driver, *driver.clients[1:], when=when)
+            audit(driver, keys, when)
+        complete(driver, when="when its client retried it after a restart")
+    copies = record(driver, "c1", steps)
+    audit(driver, keys)
+    restart_from_snapshots(driver, *groups)
+    driver.wait(2 * HOP_MS)
+    replay_and_audit(
+        driver, copies, keys, "after a restart, when a finished transaction's message arrived again"
+    )
+    driver.read_back()
+
+
+def lagging_successor(driver: Driver, *, group: GroupId) -> None:
+    """A backup misses the end of one transaction and the start of the next, gets a snapshot, and leads."""
+    keys, later = start(driver), keys_of(driver, "y", 1)
+    replicas = driver.members(group)
+    when = "after a replica that had restored a snapshot became the leader"
+    for k in sweep_entries(driver, partial(transact, driver, "c1", each("append", keys))):
+        leader = driver.leader(group)
+        successor = replicas[(replicas.index(leader) + 1) % len(replicas)]
+        driver.disconnect(successor)
+        complete(driver)
+        driver.wait(2 * HOP_MS)
+        transact(driver, "c1", each("append", later))
+        run_entries(driver, k)
+        with stopped(driver):
+            cut = separate(driver)
+            driver.wait(SNAPSHOT_TAKEN_MS)
+            driver.run.heal()
+            driver.wait(QUIET_MS)
+            driver.crash(leader)
+            await_successor(driver, group, leader)
+            append_to_each(driver, later)
+            driver.wait(QUIET_MS)
+            cut.lift()
+            complete(driver, *RIVALS[: len(keys)], when=when)
+            audit(driver, keys + later, when)
+        driver.repair()
+        complete(driver, when=when)
+
+
+@checks(
+    "26.5",
+    "locks, votes and decisions survive restarts and snapshots",
+    points=2,
+    source="26.5.2 and 26.5.4",
+    look_at="whether snapshot() and restore() cover all state of two-phase commit, and what resumes it",
+)
+def commit_recovery(program: Program) -> None:
+    drive(
+        program, partial(restart_at_each_entry, from_snapshot=True), groups=(1, 1, 1), clients="c1 c2 c3 c4"
+    )
+    for only in "g1", "g2":
+        drive(program, partial(restart_at_each_entry, from_snapshot=False, only=only), clients="c1 c2 c3")
+    scenario = partial(restart_at_each_entry, from_snapshot=True, rivals_transact=True)
+    drive(program, scenario, clients="c1 c2 c3 c4")
+    for group, sizes in ("g1", (3, 1)), ("g2", (1, 3)):
+        drive(program, partial(lagging_successor, group=group), groups=sizes, clients="c1 c2 c3")
+
+
+def new_leader_at_each_entry(driver: Driver, *, groups: tuple[GroupId, ...], fault: str) -> None:
+    """After each log entry of a transaction whose client has stopped, these groups lose their leaders.
+
+    - "crash": the leaders crash before their backups know that the entry is committed.
+    - "late crash": the transaction is stuck until the backups have applied the entry. Then they crash.
+    - "depose": they still hear from the other groups, but cannot commit what they tell them.
+    - "deafen": they can send to the other groups, but hear nothing, so any timeout of theirs expires.
+    """
+    keys = start(driver, settle=True)
+    when = f"after {' and '.join(groups)} changed leaders during a transaction"
+
+    def begin() -> None:
+        driver.invoke("c1", f"txn@{driver.leader('g1')}", None, each("append", keys))
+        driver.wait(0.5)
+
+    for _ in sweep_entries(driver, begin, first=0 if fault == "depose" else 1):
+        old = {driver.leader(group): group for group in groups}
+        with stopped(driver):
+            if fault == "late crash":
+                cut = separate(driver)
+                driver.wait(QUIET_MS)
+                cut.lift()
+            for leader, group in old.items():
+                if fault.endswith("crash"):
+                    driver.crash(leader)
+                else:
+                    driver.disconnect(leader, group)
+                if fault == "deafen":
+                    driver.drop(to=leader)
+            for leader, group in old.items():
+                await_successor(driver, group, leader)
+            audit(driver, keys, f"{when} whose client has stopped")
+            driver.wait(PROGRESS_MS if fault == "deafen" else 0)
+        complete(driver, when=when)
+        driver.repair()
+    driver.read_back()
+
+
+def read_at_deposed_leader(driver: Driver) -> None:
+    """A deposed leader gets transactions that only read, after its successor has committed a write."""
+    x, y = start(driver)[:2]
+    for keys in (x,), (x, y), (y, x):
+        audit(driver, (x, y))
+        driver.wait(QUIET_MS)
+        old = driver.depose("g1")
+        driver.wait(HOP_MS)
+        driver.call(f"append@{driver.leader('g1')}", x, client="c2")
+        driver.invoke("c1", f"txn@{old}" if keys[0] == x else "txn", None, each("get", keys))
+        complete(driver, when="while a deposed leader was reachable")
+        driver.repair()
+
+
+def messages_await_successor(driver: Driver, *, group: GroupId) -> None:
+    """After each log entry of a transaction, a leader crashes and its uncommitted entries are lost.
+
+    The messages for its group are delayed, and are the first thing that its successor gets.
+    """
+    keys = start(driver)
+    when = f"after {group} changed leaders during a transaction, and its successor got delayed messages"
+
+    def begin() -> None:
+        driver.invoke("c1", f"txn@{driver.leader('g1')}", None, each("append", keys))
+        driver.wait(0.5)
+
+    for _ in sweep_entries(driver, begin):
+        leader = driver.leader(group)
+        with stopped(driver):
+            delayed = driver.hold([other for other in driver.groups if other != group], group)
+            driver.disconnect(leader, group)
+            driver.crash(leader)
+            await_successor(driver, group, leader)
+            driver.wait(HOP_MS)
+            delayed.release()
+            audit(driver, keys, when)
+        complete(driver, when=when)
+        driver.repair()
+    driver.read_back()
+
+
+def former_leader_resumes(driver: Driver, *, group: GroupId) -> None:
+    """A leader is paused and replaced. It resumes at each step of a transaction that it knows nothing of.
+
+    It still believes that it leads, and gets the messages that the other groups have sent to it.
+    """
+    keys = start(driver)
+    paused: list[NodeId] = []
+
+    def begin() -> None:
+        paused.append(driver.leader(group))
+        driver.run.pause(paused[-1])
+        driver.disconnect(paused[-1], group)
+        await_successor(driver, group, paused[-1])
+        driver.wait(HOP_MS)
+        driver.invoke("c1", f"txn@{driver.leader('g1')}", None, each("append", keys))
+
+    for _ in sweep_messages(driver, begin, stops="repeats"):
+        driver.wait(QUIET_MS)
+        driver.run.resume(paused.pop())
+        driver.wait(QUIET_MS)
+        driver.repair()
+        when = f"after a former leader of {group} resumed during a transaction"
+        complete(driver, when=when)
+        audit(driver, keys, when)
+
+
+@checks(
+    "26.5",
+    "a new leader finishes the transactions of the old one",
+    points=2,
+    source="26.5.1, 26.5.2 and 26.5.4",
+    look_at="whether each vote and decision is committed before it is sent, and who sends it again, to whom",
+)
+def commit_failover(program: Program) -> None:
+    for fault in "crash", "late crash":
+        drive(program, partial(new_leader_at_each_entry, groups=("g1", "g2"), fault=fault), groups=(3, 3))
+    for fault in "depose", "deafen":
+        for group, sizes in ("g1", (3, 1)), ("g2", (1, 3)):
+            drive(program, partial(new_leader_at_each_entry, groups=(group,), fault=fault), groups=sizes)
+    drive(program, read_at_deposed_leader, groups=(3, 1), clients="c1 c2")
+    for scenario in messages_await_successor, former_leader_resumes:
+        for group, sizes in ("g1", (3, 1)), ("g2", (1, 3)):
+            drive(program, partial(scenario, group=group), groups=sizes)

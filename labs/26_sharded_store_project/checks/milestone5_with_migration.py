@@ -1,0 +1,294 @@
+"""Milestone 5: transactions while shards move, and under random faults."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from given import CONTROLLER, SHARDS, ClientReply, GroupId, shard_of
+
+from checks.driver import ADMIN, Driver, drive
+from checks.faults import random_faults
+from checks.milestone5_basics import FIVE_CLIENTS, FOUR_CLIENTS, LOCKSTEP, queue_banking
+from checks.milestone5_stale_routes import (
+    half_finished_move,
+    missed_move,
+    move_during_first_steps,
+    rejoin_with_old_configuration,
+)
+from checks.milestone5_steps import (
+    HOP_MS,
+    QUIET_MS,
+    Stops,
+    audit,
+    complete,
+    each,
+    expect_total,
+    keys_of,
+    move_and_audit,
+    open_accounts,
+    owner_of,
+    record,
+    replay_and_audit,
+    restart_from_snapshots,
+    rotated,
+    start,
+    stopped,
+    sweep_messages,
+    transact,
+)
+from labkit import checks, expect
+from labkit.nodes.program import Program
+from labkit.runs.interception import Rule
+
+
+def move_at_each_message(
+    driver: Driver, *, moved: int, to: GroupId, then: str = "", f: str = "append", stops: Stops = "link"
+) -> None:
+    """A transaction in g1 and g2 is stuck at each of its steps. One of its shards is reassigned meanwhile.
+
+    Then the shard may have to "return", the other one may "swap" places with it, or all groups "restart".
+    """
+    keys = start(driver)[:2]
+    key, other, owner = keys[moved], keys[1 - moved], driver.groups[moved]
+    when = "after one of its shards was reassigned during a transaction"
+    for _ in sweep_messages(driver, partial(transact, driver, "c1", each(f, keys)), stops=stops):
+        with stopped(driver):
+            driver.move(shard_of(key), to)
+            driver.wait(QUIET_MS)
+            if then == "restart":
+                restart_from_snapshots(driver)
+                driver.wait(QUIET_MS)
+            driver.invoke("c2", f"append@{to}a", key)
+            driver.wait(4 * HOP_MS)
+            if then in ("return", "swap"):
+                driver.move(shard_of(key if then == "return" else other), owner)
+                driver.wait(QUIET_MS)
+        driver.wait(QUIET_MS)
+        driver.repair()
+        complete(driver, when=when)
+        if then == "swap":
+            driver.move(shard_of(other), driver.groups[1 - moved])
+        move_and_audit(driver, key, owner, keys)
+
+
+def simultaneous_configuration(driver: Driver, *, moved: int) -> None:
+    """The groups hear of a move just before each message of a transaction, and have not applied it yet."""
+    keys = start(driver)[:2]
+    news: list[Rule] = []
+
+    def begin() -> None:
+        news.append(driver.hold(CONTROLLER, driver.groups))
+        driver.move(shard_of(keys[moved]), "g3")
+        driver.wait(QUIET_MS)
+        transact(driver, "c1", each("append", keys))
+
+    def finish(held: Rule) -> None:
+        news.pop().release()
+        driver.wait(0.3)
+        held.release()
+        driver.wait(QUIET_MS)
+        driver.repair()
+        complete(driver, when="after a configuration arrived during it")
+        move_and_audit(driver, keys[moved], driver.groups[moved], keys)
+
+    request = driver.hold("c1", driver.groups)
+    begin()
+    driver.wait(6)
+    finish(request)
+    for held in sweep_messages(driver, begin, stops="message"):
+        finish(held)
+
+
+def transact_during_a_move(driver: Driver, *, stale: GroupId) -> None:
+    """A shard is stuck at each step of its move from g2 to g3, of which the `stale` group has not heard."""
+    x, y, z = start(driver)[:3]
+    neighbor = keys_of(driver, "y", 1)[1]
+
+    def begin() -> None:
+        driver.disconnect(stale, CONTROLLER)
+        driver.move(shard_of(y), "g3")
+
+    def finish() -> None:
+        driver.wait(QUIET_MS)
+        for client, keys in zip(driver.clients, ((x, y), (neighbor, y), (z, y), (y, x)), strict=False):
+            transact(driver, client, each("append", keys))
+            driver.wait(3 * HOP_MS)
+        driver.repair()
+        complete(driver, when="after the groups were in different configurations")
+        move_and_audit(driver, y, "g2", (x, y, z, neighbor))
+
+    if stale in ("g2", "g3"):  # the move may not even begin
+        begin()
+        finish()
+    else:
+        for _ in sweep_messages(driver, begin, stops="link", groups=("g2", "g3")):
+            finish()
+
+
+def retry_after_moves(driver: Driver, *, first: int, to: GroupId = "g3") -> None:
+    """A reply is lost, and the shards move before the retry. Later, old messages meet returned shards."""
+    x, y = rotated(start(driver)[:2], first)
+    homes = {key: owner_of(driver, key) for key in (x, y)}
+    for keys, moved in ((x, y), (x,)), ((x, y), (x, y)), ((x, y), (y,)), ((x,), (x,)):
+        copies = record(driver, "c2", each("append", keys))
+        replies = driver.drop(driver.groups, "c1", kinds=ClientReply)
+        transact(driver, "c1", each("append", keys))
+        driver.reach("a transaction's reply is lost", lambda: replies.messages)  # noqa: B023
+        with stopped(driver):
+            replies.lift()
+            for key in moved:
+                driver.move(shard_of(key), to)
+            driver.wait(QUIET_MS)
+            audit(driver, (x, y), "after a move")
+        complete(driver, when="when it was retried after a move")
+        for key in moved:
+            move_and_audit(driver, key, homes[key], (x, y))
+        replay_and_audit(
+            driver, copies, (x, y), "after an old message arrived at a shard that had left and returned"
+        )
+
+
+@checks(
+    "26.5",
+    "a transaction commits atomically and once, however its shards move",
+    points=2,
+    source="26.5.2 and 26.5.5",
+    look_at="what happens to locks, decisions and results when a shard moves, and which shards may be locked",
+)
+def transactions_across_moves(program: Program) -> None:
+    groups = (1, 1, 1)
+    for first, to in (1, "g3"), (0, "g2"):
+        drive(program, partial(retry_after_moves, first=first, to=to), groups=groups, clients="c1 c2")
+    for moved, to, then in (
+        (0, "g3", ""),
+        (1, "g3", ""),
+        (1, "g3", "return"),
+        (0, "g2", "swap"),
+        (1, "g3", "restart"),
+    ):
+        scenario = partial(move_at_each_message, moved=moved, to=to, then=then)
+        drive(program, scenario, groups=groups, clients="c1 c2")
+    for moved, to in (0, "g2"), (1, "g1"):
+        scenario = partial(move_at_each_message, moved=moved, to=to, then="return", stops="repeats")
+        drive(program, scenario, clients="c1 c2")
+    for moved in 0, 1:
+        drive(program, partial(simultaneous_configuration, moved=moved), groups=groups)
+    for stale in "g1", "g2", "g3":
+        drive(program, partial(transact_during_a_move, stale=stale), groups=groups, clients=FOUR_CLIENTS)
+    for moved in 0, 1:
+        drive(program, partial(half_finished_move, moved=moved), groups=groups)
+    for bystander, to in ("g1", "g3"), ("g3", "g1"):
+        drive(program, partial(missed_move, bystander=bystander, to=to), groups=groups)
+    drive(program, move_during_first_steps, groups=groups)
+
+
+def leave_at_each_message(driver: Driver, *, group: GroupId) -> None:
+    """A group leaves at each step of a transaction whose client has stopped. Later it is shut down."""
+    keys = start(driver)[:2]
+    for _ in sweep_messages(driver, partial(transact, driver, "c1", each("append", keys)), stops="repeats"):
+        with stopped(driver):
+            driver.leave(group)
+            driver.wait(2 * QUIET_MS)
+            driver.repair()
+            driver.settle()
+            driver.crash(group)
+            audit(driver, keys, f"after {group} had left during a transaction, and was shut down")
+        complete(driver, when=f"when it was retried after {group} had left")
+        driver.repair()
+        driver.join(group)
+        driver.move(shard_of(keys[0]), "g1")
+        move_and_audit(driver, keys[1], "g2", keys)
+        driver.wait(2 * QUIET_MS)
+
+
+def leave_under_load(driver: Driver, *, first: int) -> None:
+    """A group leaves while overlapping transactions keep some key of one shard locked. Then it shuts down."""
+    keys = rotated(start(driver, settle=True), first)
+
+    def has_moved() -> bool:
+        for client in driver.clients:
+            if driver.pending(client) < 2:
+                driver.invoke(client, "txn", None, each("put", [f"{client}-{key}" for key in keys]))
+        return all(shard in driver.monitor.holdings[group or ""] for shard, group in enumerate(goal))
+
+    for client in driver.clients:
+        for _ in range(3):
+            driver.invoke(client, "txn", None, each("put", [f"{client}-{key}" for key in keys]))
+        driver.wait(5)
+    goal = driver.leave("g1").shards
+    end_ms = driver.run.now_ms + driver.settling_ms
+    while not has_moved() and driver.run.now_ms < end_ms:
+        driver.wait(min(10, end_ms - driver.run.now_ms + 0.001))
+    expect(
+        has_moved(),
+        f"migration continues: {driver.settling_ms:,} ms after g1 left, under a load of transactions, shards "
+        f"{[s for s, group in enumerate(goal) if s not in driver.monitor.holdings[group]]} have not arrived",
+        "whether a shard that has to move still grants new locks",
+    )
+    complete(driver, when="after a group left")
+    driver.settle()
+    driver.crash("g1")
+    for client in driver.clients:
+        transact(driver, client, each("get", [f"{client}-{key}" for key in keys]))
+        complete(driver, when="after a group that had left was shut down")
+
+
+@checks("26.5", "a group can leave while transactions use its shards", points=1, source="26.5.5 and 26.3.4")
+def migration_under_transactions(program: Program) -> None:
+    for first in 0, 1:
+        drive(program, partial(leave_under_load, first=first), clients=FIVE_CLIENTS, link=LOCKSTEP)
+    for group in "g1", "g2":
+        drive(program, partial(leave_at_each_message, group=group))
+    for descending in False, True:
+        scenario = partial(rejoin_with_old_configuration, descending=descending)
+        drive(program, scenario, groups=(1, 1, 1), clients="c1 c2 c3")
+
+
+def everything_at_once(driver: Driver, *, rounds: int, moves: bool = True) -> None:
+    """Transfers, list transactions and single-key commands, with random faults and configuration changes."""
+    lists, random = start(driver), driver.random
+    accounts = [*keys_of(driver, "a"), keys_of(driver, "b", 1)[0]]
+    open_accounts(driver, accounts)
+
+    def queue_one(client: str) -> None:
+        steps = [
+            (random.choice(("get", "append")), random.choice(lists)) for _ in range(random.between(2, 4))
+        ]
+        if random.chance(0.4):
+            queue_banking(driver, client, accounts)
+        elif random.chance(0.7):
+            driver.invoke(client, "txn", None, steps)
+        else:
+            driver.invoke(client, *steps[0])
+
+    def each_round() -> None:
+        for client in driver.clients:
+            for _ in range(3 - driver.pending(client)):
+                queue_one(client)
+        if moves and not driver.pending(ADMIN):
+            group = random.choice(driver.groups)
+            if group not in driver.config.groups:
+                driver.invoke(ADMIN, "join", None, (group,))
+            elif random.chance(0.4):
+                driver.invoke(ADMIN, "leave", None, (group,))
+            else:
+                shard = shard_of(random.choice(lists)) if random.chance(0.8) else random.below(SHARDS)
+                driver.invoke(ADMIN, "move", shard, group)
+
+    random_faults(driver, each_round, rounds)
+    driver.finish(ADMIN)
+    complete(driver, when="after all faults were repaired")
+    expect_total(driver, accounts)
+    driver.read_back()
+
+
+@checks(
+    "26.5",
+    "histories are strictly serializable under random faults and moves",
+    points=1,
+    source="26.5.1 to 26.5.4",
+)
+def transactions_under_faults(program: Program) -> None:
+    scenario = partial(everything_at_once, rounds=8)
+    drive(program, scenario, groups=(1, 1, 1), clients=FOUR_CLIENTS, runs=3)
+    drive(program, scenario, groups=(3, 3, 1), controller=3, clients=FOUR_CLIENTS)
