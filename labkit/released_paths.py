@@ -6,6 +6,7 @@ table ``[moved]`` in its ``lab.toml`` lists their old names, which saved noteboo
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Callable
 from importlib import import_module
@@ -71,27 +72,18 @@ def current_path(path: str) -> str:
     return path if moved_package == package else current_path(f"{moved_package}.{module}")
 
 
-def moved_modules(lab_folder: Path) -> dict[str, str]:
-    """Map the old names of a lab's modules to their current import paths.
-
-    The result is empty if ``lab.toml`` is missing or damaged. ``read_listing`` reports a damaged file.
-    """
-    try:
-        text = (lab_folder / "lab.toml").read_text(encoding="utf-8-sig")
-        moved = import_module("tomllib").loads(text)["moved"]  # imported late, to keep `import labkit` fast
-        return {old: current for old, current in moved.items() if isinstance(current, str)}
-    except (OSError, ValueError, KeyError, AttributeError):
-        return {}
-
-
 def _moved_in_kit(name: str) -> str | None:
     return current_path(name) if name.startswith("labkit.") else None
 
 
 def _moved_in_lab(name: str) -> str | None:
-    """Look up `name` in the labs on ``sys.path``, which has the notebook's folder in a kernel."""
-    folders = (Path(entry) for entry in sys.path if isinstance(entry, str) and "." not in name)
-    return next(filter(None, (moved_modules(folder).get(name) for folder in folders)), None)
+    """Look up `name` in the first lab on ``sys.path``, which has the notebook's folder in a kernel."""
+    for entry in sys.path if "." not in name else ():
+        if isinstance(entry, str) and os.path.isfile(os.path.join(entry, "lab.toml")):
+            from labkit.loading.moved import moved_modules  # imported late, to keep `import labkit` fast
+
+            return moved_modules(Path(entry)).get(name)
+    return None
 
 
 class _Aliases:

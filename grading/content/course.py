@@ -24,6 +24,7 @@ from grading.content.titles import first_titles
 from labkit.command.update.history import CellHistory
 from labkit.judging.verdict import Check
 from labkit.loading.bundle import REFERENCE, Bundle, Section
+from labkit.loading.moved import moved_modules
 from labkit.notebook.course.cells import Cell, kind_of, program_cells
 from labkit.notebook.course.folder import is_course
 from labkit.notebook.course.lab import (
@@ -38,7 +39,6 @@ from labkit.notebook.course.lab import (
 )
 from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.project import Project
-from labkit.released_paths import moved_modules
 
 GRADING = Path(__file__).resolve().parents[1]
 ROOT = GRADING.parent if is_course(GRADING.parent) else PACKED

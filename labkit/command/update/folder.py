@@ -16,6 +16,7 @@ from pathlib import Path
 
 from labkit.command.update import files
 from labkit.command.update.cells import cells_of, mark
+from labkit.command.update.moves import hidden_files, is_loaded_as_checks, moved_files
 from labkit.command.update.notebooks import ReleasedNotebook, update_notebook, write_changes
 from labkit.command.update.notices import Notice
 from labkit.command.update.record import TREES, WHOLE_FILE, Record, early_digests, is_newer, read_record
@@ -156,6 +157,7 @@ class _Update:
         }
         self.record: Record = read_record(folder)
         self.early = early_digests()
+        self.moves = moved_files(sources)
 
     def run(self) -> Iterator[Notice]:
         record = self.record
@@ -168,13 +170,15 @@ class _Update:
             return
         # Save the new digests first, so that after a crash, updated files are not mistaken for edited ones.
         record.version = self.version
+        self._adopt_unrecorded()
         for name, source in self.sources.items():
             release = self.notebooks.get(name)
             record.add_known(name, release.digests if release else {WHOLE_FILE: mark(source.read_bytes())})
         files.remove_leftovers(self.folder / RECORD)
         record.save(self.folder)
         failed: dict[str, list[str]] = {}
-        for name in [*self.sources, *self._obsolete()]:
+        obsolete = self._obsolete()
+        for name in [*self.sources, *obsolete]:
             try:
                 yield from self._deliver(name) if name in self.sources else self._retire(name)
             except OSError as error:
@@ -187,7 +191,18 @@ class _Update:
                 f"Could not update {', '.join(names[:NAMES_MAX])}{more}: {cause}. Make sure that you can "
                 f"write to these files, their folders and {BACKUPS.parent}, then run labkit lab again."
             )
+        if not failed:
+            yield from hidden_files(self.folder, self.moves.keys() & obsolete)
         record.save(self.folder)
+
+    def _adopt_unrecorded(self) -> None:
+        """Add moved files to the record of a folder that has lost it, so that they are retired too.
+
+        A lab without ``checks.py`` has been converted already, so a file with an old name is the learner's.
+        """
+        for old, new in self.moves.items():
+            if new not in self.record.known and (self.folder / old).with_name("checks.py").is_file():
+                self.record.add_known(old, {})
 
     def _obsolete(self) -> list[str]:
         """Return the files that an earlier update copied, but that the course no longer contains."""
@@ -233,9 +248,21 @@ class _Update:
         self.record.delivered[name] = mark(content)
 
     def _retire(self, name: str) -> Iterator[Notice]:
-        """Delete a file that is no longer part of the course, unless it is a notebook or was edited."""
-        target = self.folder / name
-        if target.is_file() and (name.endswith(".ipynb") or self._is_edited(name)):
+        """Delete a file that is no longer part of the course, unless it is a notebook or was edited.
+
+        An edited file is renamed if it would otherwise shadow or duplicate the code that replaces it.
+        """
+        target, new = self.folder / name, self.moves.get(name)
+        if new and not (self.folder / new).is_file():
+            return  # the new file could not be written, so the next update tries again
+        if target.is_file() and (new or is_loaded_as_checks(name)) and self._is_edited(name):
+            copy = files.copy_aside(target)
+            yield Notice(
+                f"{name} {f'has moved to {new}' if new else 'is no longer part of the course'}. "
+                f"Yours is saved as {copy.name}; copy over any changes that you still need."
+            )
+            target.unlink()
+        elif target.is_file() and (name.endswith(".ipynb") or self._is_edited(name)):
             yield Notice(f"{name} is no longer part of the course. It was kept; delete it when you like.")
         elif target.is_file():
             target.unlink()

@@ -21,7 +21,10 @@ TREES = ("labs", "datasets")
 WHOLE_FILE = ""
 """The key of a whole file's digest. Notebooks have one key per cell instead."""
 EARLY_RELEASES = Path(__file__).with_name("early_releases.json")
-"""File digests of the first two releases (commits 8140140 and 622ba01), for folders without a record."""
+"""File digests for folders without a record.
+
+They cover the first two releases (commits 8140140 and 622ba01), and the files of 3aba0b96 that have moved.
+"""
 
 
 @dataclass
@@ -64,7 +67,7 @@ def read_record(folder: Path) -> Record:
 
 
 def early_digests() -> dict[str, list[str]]:
-    """For each file other than a notebook, its digests in the first two releases."""
+    """The digests in ``EARLY_RELEASES``, by file name."""
     return {name: digests.split() for name, digests in _read(EARLY_RELEASES).items()}
 
 

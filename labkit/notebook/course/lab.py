@@ -23,9 +23,9 @@ from tempfile import TemporaryFile
 from typing import Any
 
 from labkit.judging.verdict import Check
+from labkit.loading.moved import moved_modules
 from labkit.notebook.course.check_modules import Importer
 from labkit.notebook.course.folder import copies_in, is_course, lab_folders
-from labkit.released_paths import moved_modules
 
 COURSE = "distributed-systems"
 """The default name of the folder that ``labkit lab`` creates."""
