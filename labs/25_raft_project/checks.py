@@ -12,6 +12,7 @@ from labkit import Model, Operation
 from labkit.nodes.message import canonical, encode
 
 PROGRESS_MS = 5_000
+HEALTHY_DELAY_MS = 10
 FAILOVER_MEDIAN_MS = 1_000
 TIMEOUT_MS = (150, 500)
 TIMEOUT_SLACK_MS = 50

@@ -115,7 +115,7 @@ class ElectionMonitor:
             self._told[node] = term, f"{kind.__name__} from {source}", None
         if kind is RequestVoteReply and message.vote_granted:
             self.ballots[node, term].add(source)
-            if len(self.ballots[node, term]) + 1 == self.majority and (node, term) in self.candidates:
+            if len(self.ballots[node, term] | {node}) == self.majority and (node, term) in self.candidates:
                 self.on_majority(node, term)
         elif kind in FROM_LEADER and term >= self.term[node] and term >= self.heard[node][0]:
             self.heard[node] = term, self.row

@@ -43,6 +43,8 @@ class LogMonitor(ElectionMonitor):
         self.committed, self._committed_in = EMPTY, 0
         """The last entry that any server has treated as committed."""
         self._winners: dict[int, NodeId] = {}
+        self._eligible: set[tuple[NodeId, NodeId, int]] = set()
+        """Each (voter, candidate, term) whose RequestVote arrived while the voter's log allowed a vote."""
         self._received: dict[NodeId, set[tuple[int, int]]] = defaultdict(set)
         self._received_snapshot: dict[NodeId, int] = defaultdict(int)
         self._verified: dict[tuple[NodeId, int], int] = defaultdict(int)
@@ -80,13 +82,18 @@ class LogMonitor(ElectionMonitor):
     def on_grant(self, node: NodeId, candidate: NodeId, term: int) -> None:
         super().on_grant(node, candidate, term)
         theirs, own = self.candidates[candidate, term], self.holds[node]
-        if theirs < own and own.term < term:
+        # The reply may be late or repeated, and the voter's log may have grown since the request arrived.
+        if (node, candidate, term) not in self._eligible and not self._may_vote(node, candidate, term):
             what = (
                 f"{node} voted for {candidate}, whose log ends at {theirs}, although it had acknowledged the "
                 f"entries up to {own}. It compared the logs wrongly, "
                 f"or lost entries{self.after_restart(node)}"
             )
             self.fail("votes go only to candidates whose logs are up-to-date", what, node, candidate)
+
+    def _may_vote(self, node: NodeId, candidate: NodeId, term: int) -> bool:
+        own = self.holds[node]
+        return self.candidates[candidate, term] >= own or own.term >= term
 
     def on_leader(self, node: NodeId, term: int) -> None:
         super().on_leader(node, term)
@@ -124,7 +131,10 @@ class LogMonitor(ElectionMonitor):
         kind, term = type(message), message.term
         if term < self.term[node]:
             return
-        if kind in FROM_LEADER:
+        if kind is RequestVote:
+            if self._may_vote(node, source, term):
+                self._eligible.add((node, source, term))
+        elif kind in FROM_LEADER:
             self._allow_truncation(node, term)
             if kind is InstallSnapshot:
                 self._received_snapshot[node] = max(

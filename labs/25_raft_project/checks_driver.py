@@ -13,7 +13,8 @@ from weakref import WeakKeyDictionary
 from checks import PROGRESS_MS, KeyValueModel
 from checks_common_election import ElectionMonitor
 from checks_common_service import MachineMonitor, SessionMonitor
-from given import ClientReply, RequestVote
+from checks_common_uptime import Uptime
+from given import ClientReply, RequestVote, RequestVoteReply
 
 from labkit import (
     Link,
@@ -27,6 +28,7 @@ from labkit import (
     reach,
     scenarios,
 )
+from labkit.judging.verdict import NotExercised
 from labkit.nodes.program import Program
 from labkit.runs.network import Stream
 
@@ -43,10 +45,13 @@ Selector = Callable[[NodeId, NodeId, Any], bool]
 
 
 class Driver:
-    """One run of a scenario. Time advances only through this class, so the monitor sees every event."""
+    """One run of a scenario. Time advances only through this class, so the monitor sees every event.
 
-    def __init__(self, run: Simulation, monitor: Any) -> None:
-        self.run, self.monitor = run, monitor
+    `restarts` says whether the milestone's fault model allows a crashed server to restart.
+    """
+
+    def __init__(self, run: Simulation, monitor: Any, *, restarts: bool = False) -> None:
+        self.run, self.monitor, self._restarts = run, monitor, restarts
         self.servers = list(run.system.node_ids)
         self.random = Stream(run.seed, "scenario")
         self._invoked = dict.fromkeys(run.system.client_ids, 0)
@@ -70,6 +75,59 @@ class Driver:
         """Run until `condition()` is true, or else end this run without a failure."""
         self.until(condition, within_ms)
         reach(self.run, goal, condition, within_ms=0)
+
+    def within_limit(
+        self,
+        condition: Condition,
+        group: Sequence[NodeId] = (),
+        *,
+        clients: Sequence[NodeId] = (),
+        despite: Sequence[NodeId] = (),
+    ) -> bool:
+        """Run until `condition()` is true. Return False only if a healthy majority missed the time limit.
+
+        That majority is `group`, or any majority by default; see `Uptime.is_healthy` for the arguments.
+        If the trace shows none, repair the cluster and wait again. The rest of the scenario depends on the
+        faults that were repaired, so a success then ends the run with a missed goal.
+        """
+
+        def limit_applied(row: int) -> bool:
+            uptime = Uptime(self.run, row)
+            if group:
+                return uptime.is_healthy(group, clients, despite)
+            return uptime.has_healthy_majority(clients)
+
+        row = len(self.run.trace)
+        if self.until(condition, PROGRESS_MS):
+            return True
+        if limit_applied(row):
+            return False
+        self._repair(group)
+        row = len(self.run.trace)
+        if self.until(condition, PROGRESS_MS):
+            reach(self.run, "progress before the faults are repaired", bool, within_ms=0)
+        if not limit_applied(row):
+            raise NotExercised(
+                f"the scenario could not keep a majority up and connected for {PROGRESS_MS:,} ms, so it "
+                "cannot judge progress. This is a fault in the check; please tell your instructor"
+            )
+        return False
+
+    def _repair(self, group: Sequence[NodeId]) -> None:
+        """End all faults within `group`, by default the running servers, and cut off the other servers."""
+        run = self.run
+        for rule in list(run._rules):
+            rule.release()
+        run.set_link(loss=0, duplication=0, tail=0)
+        running = [id for id in self.servers if run.is_up(id)]
+        group = group or (running if len(running) >= self.monitor.majority else self.servers)
+        self.connect(group)
+        for id in group:
+            run.crash_within(id, None)
+            run.resume(id)
+            self.set_clock_rate(id, 1)
+            if self._restarts:
+                run.restart(id)
 
     def _is_violated(self) -> bool:
         if self.run.violation is None:
@@ -131,10 +189,15 @@ class Driver:
         is_heard = all(monitor.heard[id] >= (term, since_row) for id in group if id != leader)
         return leader if is_heard else None
 
-    def require_leader(self, group: Sequence[NodeId] = (), after: str = "the start") -> NodeId:
-        """Require that a connected majority, by default all servers, agrees on a leader. Return it."""
+    def require_leader(
+        self, group: Sequence[NodeId] = (), after: str = "the start", despite: Sequence[NodeId] = ()
+    ) -> NodeId:
+        """Require that a connected majority, by default all servers, agrees on a leader. Return it.
+
+        The messages of the servers in `despite` may still arrive, and must not prevent this.
+        """
         group, row = sorted(group or self.servers), len(self.run.trace)
-        self.until(lambda: self.leader_of(group, row), PROGRESS_MS)
+        self.within_limit(lambda: self.leader_of(group, row), group, despite=despite)
         leader = self.leader_of(group, row)
         terms = ", ".join(f"{id} in term {self.monitor.term[id]}" for id in group)
         expect(
@@ -150,10 +213,15 @@ class Driver:
     def elect(self, id: NodeId) -> None:
         """Help a server that hears no leader to win a new term, up to its first AppendEntries."""
         monitor, last = self.monitor, max(self.monitor.leaders, default=0)
-        rivals = self.run.drop(
-            lambda source, _, message: source != id and isinstance(message, RequestVote),
-            f"RequestVote from all but {id}",
-        )
+
+        def helps_a_rival(source: NodeId, to: NodeId, message: Any) -> bool:
+            if isinstance(message, RequestVoteReply):
+                return source == id and message.vote_granted
+            # If outdated requests get no reply, a deposed leader learns the term only from a RequestVote.
+            deposes = to == id and monitor.leaders.get(monitor.term[id]) == id
+            return isinstance(message, RequestVote) and source != id and not deposes
+
+        rivals = self.run.drop(helps_a_rival, f"RequestVotes and votes that help a rival of {id}")
         self.set_clock_rate(id, 3)
         self.reach(
             "a chosen server wins an election",
@@ -198,7 +266,7 @@ class Driver:
         """Require that each queued operation of these clients completes in time."""
         for client in clients:
             while left := self.pending(client):
-                if not self.until(lambda: self.pending(client) < left, PROGRESS_MS):  # noqa: B023
+                if not self.within_limit(lambda: self.pending(client) < left, clients=[client]):  # noqa: B023
                     stuck = [self.run.history.operations[id] for id in self.operations(client)[-1:]]
                     expect(
                         False,
@@ -244,9 +312,11 @@ class Driver:
             def is_applied(index: int = index) -> bool:
                 return all(applied[id] >= index for id in group)
 
-            self.until(lambda: is_applied() or max(monitor.leaders, default=0) > term, PROGRESS_MS)  # noqa: B023
+            self.within_limit(lambda: is_applied() or max(monitor.leaders, default=0) > term, group)  # noqa: B023
             if is_applied() or max(monitor.leaders, default=0) <= term:
                 break
+        else:
+            self.within_limit(is_applied, group)
         for id in group:
             expect(
                 applied[id] >= index,
@@ -294,7 +364,7 @@ def drive(
         scenarios(
             program,
             system_of(count, clients.split() if milestone > 1 else []),
-            lambda run: scenario(Driver(run, monitor_of(run))),
+            lambda run: scenario(Driver(run, monitor_of(run), restarts=milestone >= 3)),
             runs=runs,
             link=link,
             judge=judge,

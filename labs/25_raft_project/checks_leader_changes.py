@@ -19,7 +19,9 @@ def deaf_pre_candidate(driver: Driver) -> None:
         lambda source, to, message: to == deaf or (source == deaf and type(message) in RAFT_MESSAGES),
         f"messages to {deaf}, and all but pre-votes from it",
     )
-    driver.require_leader(others, after=f"the start, while {deaf} could send pre-votes but hear nothing")
+    driver.require_leader(
+        others, after=f"the start, while {deaf} could send pre-votes but hear nothing", despite=[deaf]
+    )
 
 
 def late_pre_votes(driver: Driver) -> None:

@@ -145,7 +145,7 @@ def deaf_old_leader(driver: Driver) -> None:
     driver.run.crash(new)
     driver.run.heal()
     driver.require_leader(
-        driver.others(old, new), after=f"{new} failed, while the deposed {old} kept sending"
+        driver.others(old, new), after=f"{new} failed, while the deposed {old} kept sending", despite=[old]
     )
 
 

@@ -103,7 +103,9 @@ def stale_candidate(driver: Driver, rate: float) -> None:
     if rate > 1:
         before = campaigns(driver, survivor)
         expect(
-            driver.until(lambda: campaigns(driver, survivor) > before, PROGRESS_MS),
+            driver.within_limit(
+                lambda: campaigns(driver, survivor) > before, [survivor, stale], despite=[stale]
+            ),
             f"{survivor} had no leader for {PROGRESS_MS:,} ms but started no election, "
             f"while {stale} kept asking for "
             "votes with an outdated log",

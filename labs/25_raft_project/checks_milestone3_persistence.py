@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from checks import TIMEOUT_MS
-from checks_common_election import FROM_LEADER, TO_LEADER
+from checks_common_election import FROM_LEADER, RAFT_MESSAGES, TO_LEADER
 from checks_driver import Driver, drive
 from checks_faults import random_faults
 from checks_leader_changes import bare_majority_after_faults
@@ -63,22 +63,38 @@ class DelayedRequest:
         is_on_link = (source, to) == (self.candidate, self.voter)
         return is_on_link and isinstance(message, RequestVote) and message.term == self.term
 
-    def deliver(self) -> None:
+    def deliver(self, after: DelayedRequest | None = None) -> None:
         """Deliver duplicates until the voter answers or campaigns. Its clock may be five times too slow.
 
-        A server may ignore candidates for one election timeout after it starts.
+        A server may ignore candidates for one election timeout after it starts. A refusal may look the same,
+        so the request `after` precedes every duplicate, whether or not it gets a reply.
         """
         rows, step_ms = self.driver.run.trace.rows, 25
         for _ in range(5 * TIMEOUT_MS[1] // step_ms):
-            held, self.rule, start = self.rule, self._hold(copy=True), len(rows)
-            held.release()
-            self.driver.wait(step_ms)
-            self.rule.lift()
-            if not self.rule.messages or any(
-                (kind, node) == ("send", self.voter) and isinstance(data, RequestVote | RequestVoteReply)
-                for _, kind, node, _, data, _ in rows[start:]
-            ):
+            start = len(rows)
+            if after:
+                after._deliver_once(1)
+            self._deliver_once(step_ms)
+            sent = [
+                (to, data)
+                for _, kind, node, to, data, _ in rows[start:]
+                if (kind, node) == ("send", self.voter)
+            ]
+            if not self.rule.messages or any(self._settles(to, message) for to, message in sent):
                 return
+
+    def _deliver_once(self, wait_ms: float) -> None:
+        held, self.rule = self.rule, self._hold(copy=True)
+        held.release()
+        self.driver.wait(wait_ms)
+        self.rule.lift()
+
+    def _settles(self, to: NodeId, message: Any) -> bool:
+        """Whether this message from the voter answers the request, or shows that the voter campaigns."""
+        is_answer = (
+            isinstance(message, RequestVoteReply) and to == self.candidate and message.term >= self.term
+        )
+        return is_answer or isinstance(message, RequestVote)
 
     def _hold(self, *, copy: bool) -> Any:
         what = f"RequestVote from {self.candidate} to {self.voter}"
@@ -118,7 +134,6 @@ def vote_then_crash(driver: Driver, *, knows_term: bool = False, torn: bool = Fa
     )
     if knows_term:
         driver.until(lambda: requests[stale].rule.messages, 200)
-        requests[stale].deliver()
     if torn:
         requests[first].deliver()
         crash = driver.run.crash_between_saves(voter)
@@ -128,7 +143,7 @@ def vote_then_crash(driver: Driver, *, knows_term: bool = False, torn: bool = Fa
         crash.lift()
     else:
         crash = driver.run.crash_after_sending(voter, is_vote)
-        requests[first].deliver()
+        requests[first].deliver(after=requests[stale] if knows_term else None)
         driver.reach("a voter crashes right after its vote", lambda: crash.node, 300)
     driver.run.restart(voter)
     requests[second].deliver()
@@ -190,7 +205,7 @@ def new_term_then_crash(driver: Driver) -> None:
     driver.run.heal()
     driver.run.partition([old], [follower, *rest])
     crash = driver.run.crash_after_sending(
-        follower, lambda _s, _d, message: getattr(message, "term", 0) > term
+        follower, lambda _s, _d, message: type(message) in RAFT_MESSAGES and message.term > term
     )
     driver.reach("a follower crashes right after it sends a new term", lambda: crash.node)
     driver.connect([old, follower], rest)
