@@ -89,6 +89,7 @@ HELPERS = {
         "scripted": "Build a `Trace` for a diagram from (time in ms, sender, receiver, message) tuples. Each "
         "message takes 5 ms.",
     },
+    "notebook.study.scorecard": {"Scorecard": "A project's costs beside the reference's; see `measure`."},
     "notebook.datasets": {
         "dataset_path": "Verify a data set's checksum, and return the path of its CSV file.",
         "one_way_ms": "Return link delays, given each node's region: half of the measured round-trip time. "

@@ -50,12 +50,22 @@ def reference_figures(path: Path, measured: Mapping[str, float]) -> dict[str, fl
 
 
 def scorecard_table(
-    yours: Mapping[str, float], reference: Mapping[str, float], problems: Iterable[str]
+    yours: Mapping[str, float],
+    reference: Mapping[str, float],
+    problems: Iterable[str],
+    limits: Mapping[str, float] | None = None,
 ) -> str:
-    """Format a student's measurements beside the reference solution's, then list each distinct problem."""
-    rows = [("Lower is better", "yours", "reference")]
+    """Format a student's measurements beside the reference solution's, then list each distinct problem.
+
+    With `limits`, a further column shows each figure's limit, and marks the figures that exceed it.
+    """
+    limits = limits or {}
+    rows = [("Lower is better", "yours", "reference", "limit" if limits else "", "")]
     for name, figure in reference.items():
-        rows.append((name, f"{yours[name]:,.1f}" if name in yours else "-", f"{figure:,.1f}"))
+        measured = f"{yours[name]:,.1f}" if name in yours else "-"
+        limit = f"{limits[name]:,}" if name in limits else ""
+        note = "too high" if name in limits and yours.get(name, 0) > limits[name] else ""
+        rows.append((name, measured, f"{figure:,.1f}", limit, note))
     width = max(len(row[0]) for row in rows)
-    lines = [f"{name:{width}}{left:>11}{right:>11}" for name, left, right in rows]
+    lines = ["{:{width}}{:>11}{:>11}{:>8}  {}".format(*row, width=width).rstrip() for row in rows]
     return "\n".join([*lines, *(f"- {problem}" for problem in dict.fromkeys(problems))])
