@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from checks_a_counter import random_increments
-from checks_a_fencing import RandomFiles
-from checks_a_lock import random_locking
+from checks.a_locks.counter import random_increments
+from checks.a_locks.fencing import RandomFiles
+from checks.a_locks.lock import random_locking
 
 from labkit import checks, model_based_test
 from labkit.nodes.program import Program

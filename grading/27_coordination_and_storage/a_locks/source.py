@@ -39,8 +39,8 @@ predict("27.1", "Which lines does the file contain in the end?",
         options={"AB": "both A and B", "A": "only A", "B": "only B"})
 
 # %% run
-import demos_a_locks as demos
-import plots_a_locks as plots
+from support import lock_demos as demos
+from support import lock_plots as plots
 
 run = demos.paused_holder(SimpleLock, UnfencedStore)
 display(plots.timeline(run, "A lock holder pauses", tokens=False))

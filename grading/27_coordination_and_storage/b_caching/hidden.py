@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from checks_b_lease_driver import READERS, ROLES, run_case
-from checks_b_lease_model import random_operations
-from checks_b_look_aside import RandomCacheRequests
-from checks_b_read_leases import late_acknowledgement, unreachable_holder, write_near_expiry
-from checks_b_system import try_look_aside, try_read_leases
+from checks.b_caching.lease_driver import READERS, ROLES, run_case
+from checks.b_caching.lease_model import random_operations
+from checks.b_caching.look_aside import RandomCacheRequests
+from checks.b_caching.read_leases import late_acknowledgement, unreachable_holder, write_near_expiry
+from checks.b_caching.system import try_look_aside, try_read_leases
 from given_b_database import DATABASE
 
 from labkit import checks, model_based_test, seeded_random

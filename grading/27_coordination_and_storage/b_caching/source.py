@@ -32,8 +32,8 @@ from given_b_read_leases import *
 # Each response repeats the id of its request. The field that is `None` in this diagram is unused until section 2.
 
 # %% run
-import demos_b_caching as demos
-import plots_b_caching as plots
+from support import caching_demos as demos
+from support import caching_plots as plots
 
 spacetime(demos.miss_then_hit(), title="A miss, a fill and a hit")
 

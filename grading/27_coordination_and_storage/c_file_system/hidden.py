@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from checks_c_clones import try_random_plans
-from checks_c_primary import try_random_appends
-from checks_c_reader import try_random_files
-from checks_c_system import try_outages
-from checks_c_versions import try_random_versions
+from checks.c_file_system.clones import try_random_plans
+from checks.c_file_system.primary import try_random_appends
+from checks.c_file_system.reader import try_random_files
+from checks.c_file_system.system import try_outages
+from checks.c_file_system.versions import try_random_versions
 
 from labkit import checks
 from labkit.nodes.program import Program

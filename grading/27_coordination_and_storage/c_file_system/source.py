@@ -44,8 +44,8 @@ from given_c_master import *
 # In the diagram, cs1 already holds the lease.
 
 # %% run
-import demos_c_file_system as demos
-from plots_c_replicas import replica_figure
+from support import file_system_demos as demos
+from support.file_system_plots import replica_figure
 
 spacetime(demos.normal_append(), title="Client c1 appends a record")
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from checks_b_histories import latency_ms, stale_reads
 from given_b_database import DATABASE
 from given_b_read_leases import MAX_CLOCK_RATIO, WRITE_POLL_MS
 
+from checks.b_caching.histories import latency_ms, stale_reads
 from labkit import KeyValue, Link, Simulation, System, expect, linearizable, scenarios
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule

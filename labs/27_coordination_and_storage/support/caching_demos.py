@@ -7,8 +7,8 @@ from random import Random
 from statistics import fmean
 from typing import Any
 
-from checks_b_histories import latency_ms as latency_ms
-from checks_b_histories import stale_reads as stale_reads
+from checks.b_caching.histories import latency_ms as latency_ms
+from checks.b_caching.histories import stale_reads as stale_reads
 from given_b_database import DATABASE, Database, DatabaseClient, DbRead, DbWrite, DbWritten
 from given_b_look_aside import CACHE_SERVER, LookAsideClient, Memcache, NaiveCache
 from given_b_read_leases import (

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from demos_c_file_system import letters
 from given_c_api import CHUNK_SIZE, RECORD_HEADER_SIZE, ChunkReplica
 
 from labkit.figures.charts import instead
 from labkit.figures.theme import BAND, INK, NODE_COLOURS
 from labkit.figures.vega import WIDTH, enable, finished
+from support.file_system_demos import letters
 
 
 def replica_figure(replicas: Mapping[str, ChunkReplica], title: str) -> Any:

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from random import Random
 
-from checks_b_lease_driver import MANY_KEYS, MANY_READERS, READERS, LeaseTest
 from given_b_database import DATABASE
+
+from checks.b_caching.lease_driver import MANY_KEYS, MANY_READERS, READERS, LeaseTest
 
 
 class LeaseModel:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from itertools import product
 
-from checks_b_lease_driver import MANY_KEYS, MANY_READERS, READERS, ROLES, LeaseTest, run_case
-from checks_b_lease_model import expired_holder, many_leases, random_operations
 from given_b_database import DATABASE, DbRead
 from given_b_read_leases import Invalidate, InvalidateAck, LeasedValue
 
+from checks.b_caching.lease_driver import MANY_KEYS, MANY_READERS, READERS, ROLES, LeaseTest, run_case
+from checks.b_caching.lease_model import expired_holder, many_leases, random_operations
 from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 

@@ -7,9 +7,18 @@ from collections import Counter
 from itertools import product
 from typing import Any
 
-from checks import DELIVERED, LOSSES, POSITIONS_MAX, RANDOM_FATES, RECIPES, REPLY_LOST, REQUEST_LOST, Schedule
 from given_a_api import COUNTER_PATHS, ZOOKEEPER, GetData, SetData
 
+from checks.a_locks.harness import (
+    DELIVERED,
+    LOSSES,
+    POSITIONS_MAX,
+    RANDOM_FATES,
+    RECIPES,
+    REPLY_LOST,
+    REQUEST_LOST,
+    Schedule,
+)
 from labkit import Operation, checks, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from checks_a_fencing import SEQUENCERS, WORKERS
 from given_a_api import SESSION_TIMEOUT_MS, ZOOKEEPER
 from given_a_files import FILE_STORE, edit_under_lock
 
+from checks.a_locks.fencing import SEQUENCERS, WORKERS
 from labkit import Link, Simulation, System, checks, expect, scenarios
 from labkit.nodes.program import Program
 

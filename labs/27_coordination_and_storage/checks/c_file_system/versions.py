@@ -6,10 +6,10 @@ from dataclasses import dataclass, field
 from itertools import product
 from typing import Any
 
-from checks_c_crashes import deliver
 from given_c_api import GFS_MASTER, SetVersion, VersionRecorded
 from given_c_probes import CalledGrantLease, CallIsCurrent, CallPrepareLease
 
+from checks.c_file_system.crashes import deliver
 from labkit import checks, expect, node_harness, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program

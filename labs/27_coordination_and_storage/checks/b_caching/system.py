@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from checks_b_histories import stale_reads
-from checks_b_lease_driver import LINEARIZABLE, MAX_DRIFT_PPM, READERS
 from given_b_database import DATABASE
 from given_b_look_aside import CACHE_SERVER
 
+from checks.b_caching.histories import stale_reads
+from checks.b_caching.lease_driver import LINEARIZABLE, MAX_DRIFT_PPM, READERS
 from labkit import Link, Simulation, System, Violation, checks, expect, scenarios, seeded_random
 from labkit.nodes.program import Program
 from labkit.runs.network import Stream

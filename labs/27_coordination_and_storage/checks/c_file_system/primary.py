@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from itertools import product
 
-from checks_c_driver import CHUNK, EVENTS, OTHER, OTHERS, PRIMARY, AppendTest
 from given_c_api import (
     CHUNK_LEASE_MS,
     CHUNK_SIZE,
@@ -15,6 +14,7 @@ from given_c_api import (
     WriteChunk,
 )
 
+from checks.c_file_system.driver import CHUNK, EVENTS, OTHER, OTHERS, PRIMARY, AppendTest
 from labkit import checks, expect, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program

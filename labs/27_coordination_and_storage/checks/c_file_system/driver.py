@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
-from checks_c_crashes import deliver
 from given_c_api import (
     CHUNK_LEASE_MS,
     CHUNK_SIZE,
@@ -21,6 +20,7 @@ from given_c_api import (
     write_at,
 )
 
+from checks.c_file_system.crashes import deliver
 from labkit import expect, node_harness
 from labkit.nodes.program import Program
 
