@@ -33,7 +33,7 @@ from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.course.cells import answered_in, exercise_of, kind_of
-from labkit.notebook.program.project_file import embedded_in
+from labkit.notebook.program.project_file import embedded_in, embedded_modules
 
 __all__ = ["REVIEW", "Grading", "Record", "answers_digest", "save_counterexamples"]
 
@@ -124,7 +124,7 @@ class Grading:
 
     def _verdicts(self, lab: CourseLab, work: Work) -> dict[str, list[Verdict]]:
         found: dict[str, list[Verdict]] = {}
-        leaks = LeakFilter(lab, work.sections)
+        leaks = LeakFilter(lab, [*work.sections, *work.modules])
         with judging(lab, self.host, self.settings.limits) as judge:
             for question in lab.points:
                 checks = [check for check in lab.checks if check.exercise == question]
@@ -203,9 +203,11 @@ def answers_digest(submission: Submission) -> str:
 
 
 def _own_code(submission: Submission, lab: CourseLab) -> Iterator[CodeCell]:
-    """Yield a project's program file, if any, then the code cells that the student added or changed."""
+    """Yield a project's files, if any, then the code cells that the student added or changed."""
     if lab.project and (text := embedded_in(submission.cells)):
         yield {"exercises": [], "source": text, "title": lab.project.file}
+    for name, text in embedded_modules(submission.cells if lab.project else ()).items():
+        yield {"exercises": [], "source": text, "title": name}
     released = {source.strip() for source in lab.released.values()}
     for cell in submission.cells:
         # Skip unedited cells, including those from earlier releases of the notebook.
@@ -222,7 +224,8 @@ def _work(submission: Submission, lab: CourseLab) -> Work:
 
 
 def _digest(work: Work) -> str:
-    return hashlib.sha256(canonical([[s.name, s.source] for s in work.sections]).encode()).hexdigest()
+    sources = [[one.name, one.source] for one in (*work.sections, *work.modules)]
+    return hashlib.sha256(canonical(sources).encode()).hexdigest()
 
 
 def _version() -> str:

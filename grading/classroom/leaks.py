@@ -50,7 +50,7 @@ class LeakFilter:
 
     def _reason(self, verdict: Verdict, program: Bundle) -> str:
         own = [one for one in pruned(program).sections if not one.name.startswith(REFERENCE)]
-        if used := sorted(set(_introspection(own))):
+        if used := sorted(set(_introspection([*own, *program.modules]))):
             return f"the submission inspects the running program ({', '.join(used)})"
         example = canonical(verdict.counterexample.encoded()) if verdict.counterexample else ""
         text = _squeezed(verdict.what + example)

@@ -64,7 +64,7 @@ def read(lab: CourseLab, path: Path) -> Notebook:
     flags = [f"check cells were edited or deleted ({', '.join(changed)}); the originals were used"]
     content = Repaired(content.cells, (*content.flags, *flags[: bool(changed)]))
     if lab.project:
-        content = with_project_file(lab.project, content, path.parent)
+        content = with_project_file(lab.project, content, path.parent, lab.lab.folder)
     return Notebook(path, number, content)
 
 

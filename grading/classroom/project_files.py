@@ -2,24 +2,28 @@
 
 The program may be in the notebook's cells, in a file that ``hand_in()`` embedded in the notebook, or in a
 file next to the notebook. The first two take precedence, because ``hand_in()`` checked them. If the
-candidates differ, the grade is flagged for the instructor to review.
+candidates differ, the grade is flagged for the instructor to review. Likewise, an embedded module takes
+precedence over a file of the same name.
 """
 
 from __future__ import annotations
 
 import os
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
 from grading.classroom.answer_cells import Repaired
 from labkit.notebook.course.cells import is_in_program
-from labkit.notebook.program.project import Project
+from labkit.notebook.program.project import Code, Project
 from labkit.notebook.program.project_file import (
     CANDIDATES_MAX,
     FILE_BYTES_MAX,
-    embedded_cell,
+    ModuleFiles,
+    embedded_cells,
     embedded_in,
+    embedded_modules,
     is_embedded,
     may_be_program,
     programs_in,
@@ -27,17 +31,25 @@ from labkit.notebook.program.project_file import (
 )
 
 
-def with_project_file(project: Project, content: Repaired, folder: Path) -> Repaired:
+def with_project_file(
+    project: Project, content: Repaired, folder: Path, lab_folder: Path | None = None
+) -> Repaired:
     """Select the program to grade, and return `content` updated with that program and any new flags.
 
     The order of precedence is: the notebook's cells, the copy that ``hand_in()`` embedded, a file in
-    `folder`. A selected file replaces any embedded copies.
+    `folder`. The selected files replace any embedded copies. `lab_folder` holds the lab's own files.
     """
     flags, text = list(content.flags), embedded_in(content.cells)
     if len(text) > FILE_BYTES_MAX:
         flags.append(f"the embedded {project.file} was not read: it has over {FILE_BYTES_MAX:,} characters")
     text, name = text if len(text) <= FILE_BYTES_MAX and project.is_started(text) else "", "the embedded copy"
+    files = ModuleFiles(folder, lab_folder or folder, embedded_modules(content.cells), prefers_embedded=True)
+    # A module may define a required class. It must not be taken for a competing program.
+    main = text or next((source for _, source in _files(project, folder, [], named_only=True)), "")
+    modules = {one.name for one in project.code(content.cells, main, files.read).modules}
     for path, other in _files(project, folder, flags):
+        if path.name in modules:
+            continue
         if not text:
             text, name = other, path.name
             flags += [f"{name} was read as {project.file}"] * (name != project.file)
@@ -49,7 +61,7 @@ def with_project_file(project: Project, content: Repaired, folder: Path) -> Repa
         )
         text = ""
     cells = [replace(cell, source="") if is_embedded(cell) else cell for cell in content.cells]
-    code = project.code(cells, text)
+    code = project.code(cells, text, files.read)
     if code.unwritten:
         flags.append(
             f"there is no program: the notebook has only the starter code. If the student worked in "
@@ -59,10 +71,25 @@ def with_project_file(project: Project, content: Repaired, folder: Path) -> Repa
         f"class {name} has different definitions in the notebook; check that the intended one was graded"
         for name in project.redefined(code.cells)
     ]
-    flags += [code.problem.rstrip(".")] * bool(code.problem)
-    source = "\n".join(cell.source for cell in code.cells if is_in_program(cell))
+    flags += [problem.rstrip(".") for problem in (*code.import_errors, code.problem) if problem]
+    flags += _ungraded_modules(code, files)
+    sources = [cell.source for cell in code.cells if is_in_program(cell)]
+    source = "\n".join([*sources, *(module.source for module in code.modules)])
     program = () if code.unwritten else tuple((milestone, source) for milestone in project.milestones)
-    return Repaired((*cells, *[embedded_cell(project, text)] * bool(text)), tuple(flags), program)
+    return Repaired((*cells, *embedded_cells(project, text, code.modules)), tuple(flags), program)
+
+
+def _ungraded_modules(code: Code, files: ModuleFiles) -> Iterator[str]:
+    """Yield a flag for each embedded module that is unused, or that differs from a file of the same name."""
+    graded = {one.name: one.source for one in code.modules}
+    for name in files.embedded:
+        if name not in graded:
+            yield f"the embedded {name[:80]} was not graded: it is not a module of the program"
+            continue
+        with suppress(ValueError):
+            path = files.folder / name
+            if not path.is_symlink() and read_file(path).strip() != graded[name].strip():
+                yield f"{name} was not graded: it differs from the embedded copy, which takes precedence"
 
 
 def python_files(folder: Path) -> list[Path]:
@@ -81,10 +108,13 @@ def copy_python_files(folder: Path, target: Path) -> None:
                 (target / path.name).write_bytes(file.read(FILE_BYTES_MAX + 1))
 
 
-def _files(project: Project, folder: Path, flags: list[str]) -> Iterator[tuple[Path, str]]:
+def _files(
+    project: Project, folder: Path, flags: list[str], *, named_only: bool = False
+) -> Iterator[tuple[Path, str]]:
     """Yield (path, source) for each program in a folder, starting with the file named ``project.file``."""
     named = folder / project.file
-    for path in dict.fromkeys([*[named] * os.path.lexists(named), *programs_in(project, folder)]):
+    others = () if named_only else programs_in(project, folder)
+    for path in dict.fromkeys([*[named] * os.path.lexists(named), *others]):
         try:
             if path.is_symlink():
                 raise ValueError(f"{path.name} is not a regular file")

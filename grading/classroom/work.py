@@ -32,7 +32,7 @@ from labkit.loading.bundle import Bundle, Section
 from labkit.loading.selection import closure
 from labkit.loading.statements import IMPORTS, parsed, rewritten, uses
 from labkit.notebook.course.cells import Cell, answered_in, program_cells
-from labkit.notebook.program.project_file import embedded_in
+from labkit.notebook.program.project_file import embedded_code
 from labkit.notebook.program.run_order import RunOrder
 
 IDLE_NODE = "def on_message(self, *_): pass\ndef on_invoke(self, *_): pass"
@@ -43,8 +43,9 @@ class Work:
 
     def __init__(self, lab: CourseLab, notebooks: Mapping[int, Sequence[Cell]]) -> None:
         self.lab, first = lab, notebooks.get(0, ())
-        self.code = lab.project.code(first, embedded_in(first)) if lab.project else None
+        self.code = embedded_code(lab.project, first) if lab.project else None
         """The student's program if the lab is a project, or else None."""
+        self.modules = self.code.modules if self.code else ()
         notebooks = {0: self.code.ordered(vars(lab.given))} if self.code else notebooks
         self._own = {number: self._sections(number, cells) for number, cells in notebooks.items()}
         milestones = lab.project.milestones if lab.project else ()
@@ -90,7 +91,9 @@ class Work:
         solutions, early = list(map(lab.solution, solved)), _used_while_loading(own)
         is_needed_early = any(a.function.name in early for one in solutions for a in answers_in(one.source))
         sections = (*setup, *(solutions if is_needed_early else ()), *own, *solutions)
-        return Bundle(lab.lab.given_source, tuple(one for one in sections if one.source), lab.bases)
+        return Bundle(
+            lab.lab.given_source, tuple(one for one in sections if one.source), lab.bases, self.modules
+        )
 
     def relies_on_later_change(self, question: str) -> str:
         """Return a warning if a later cell changes a definition that the check uses. Otherwise, return "".

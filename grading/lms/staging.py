@@ -23,9 +23,11 @@ from grading.lms.ledger import Fate, Ledger
 from grading.lms.student_folders import safe_name
 from grading.lms.times import moment
 from grading.lms.uploads import Upload, has_copies, listed
+from labkit.notebook.course.cells import is_in_program, read_notebook
 from labkit.notebook.program.hand_in_file import MANIFEST
+from labkit.notebook.program.imports import imports_in
 from labkit.notebook.program.project import Project
-from labkit.notebook.program.project_file import read_file
+from labkit.notebook.program.project_file import embedded_modules, is_embedded, read_file
 
 
 @dataclass
@@ -133,6 +135,7 @@ class Chooser:
             choice.notes.append(f"{paths} were taken to be one student's, but may be from different people")
         if lab.project:
             self._add_programs(choice, [one for one in own if _is_program(one, lab.name, lab.project)])
+            self._add_modules(choice, [one for one in own if _is_python_file(one, lab.name)])
             own = [one for one in own if one not in choice.programs]
         unused = [one for one in own if not one.file.is_notebook and not _is_accessory(one)]
         if later := [one for one in unused if self._order(one) > self._order(latest)]:
@@ -173,6 +176,30 @@ class Chooser:
                 f"a later attempt has no notebook ({_names([last])}), so an earlier one counts"
             )
 
+    def _add_modules(self, choice: Choice, files: Sequence[Upload]) -> None:
+        """Add the latest version of each Python file that the chosen notebooks and programs import.
+
+        Files from an attempt after the chosen one are left out, so late work never counts as on time.
+        """
+        cells = [cell for one in choice.used for cell in read_notebook(Path(str(content(one).notebook)))]
+        sources = [cell.source for cell in cells if is_in_program(cell) or is_embedded(cell)]
+        sources += map(_source, choice.programs)
+        chosen = self._order(choice.latest)
+        in_time = [one for one in files if one.file.changed or self._order(one) <= chosen]
+        by_name = {_name(one): one for one in sorted(in_time, key=self._order)}
+        for upload in choice.programs:
+            by_name.pop(_name(upload), None)
+        while sources:
+            for name in (f"{one.name}.py" for one in imports_in("", sources.pop())):
+                if (module := by_name.pop(name, None)) is None:
+                    continue
+                if self._order(module) < chosen and not module.file.changed:
+                    if name in embedded_modules(cells):
+                        continue
+                    choice.notes.append(f"{name} was taken from an earlier attempt, as the latest lacks it")
+                choice.programs.append(module)
+                sources.append(_source(module))
+
     def _order(self, upload: Upload) -> tuple[datetime, bool]:
         return moment(upload.time, self.zone), upload.origin.marked_late
 
@@ -200,9 +227,22 @@ def is_in_course_copy(upload: Upload) -> bool:
     return any(a == "labs" and re.match(r"\d\d_", b) for a, b in pairwise(parts[:-1]))
 
 
+def _is_python_file(upload: Upload, lab: str) -> bool:
+    """Return True for a Python file, unless it belongs to another lab, which may use the same names."""
+    return bool(content(upload).program) and not (is_in_course_copy(upload) and upload.file.parts[-2] != lab)
+
+
+def _source(upload: Upload) -> str:
+    """Return the text of a Python file, or "" if it is unusable. Grading reports such a file."""
+    try:
+        return read_file(Path(str(content(upload).program)))
+    except ValueError:
+        return ""
+
+
 def _is_program(upload: Upload, lab: str, project: Project) -> bool:
     """Return True if the file has the project's expected name, or defines one of the project's classes."""
-    if is_in_course_copy(upload) and upload.file.parts[-2] != lab:  # other labs may use the same class names
+    if not _is_python_file(upload, lab):
         return False
     if copy := content(upload).program:
         with suppress(ValueError):

@@ -16,7 +16,7 @@ from grading.content.course import CourseLab, open_lab
 from labkit.command.nbval_notebook import CourseCell, CourseCheck, CourseNotebook, UnreadableNotebook
 from labkit.notebook.course.cells import PROGRAM_KINDS, Cell, is_in_program, kind_of, lab_in, read_notebook
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.program.project_file import embedded_in
+from labkit.notebook.program.project_file import embedded_in, embedded_modules
 
 
 class LabCell(CourseCell):
@@ -49,10 +49,13 @@ class LabNotebook(CourseNotebook):
         self.addfinalizer(self._open.close)
         self._folder = self._open.enter_context(course_copy(self.lab, name))
         hide_installed_solutions(self._folder)
-        # Extract the project's program from the notebook. The byte order mark (BOM) makes labkit read the
+        # Extract the project's program from the notebook. The byte order mark (BOM) makes labkit read each
         # file as UTF-8 even if the program declares another encoding.
-        if self.lab.project and (text := embedded_in(self.cells)):
-            (self._folder / self.lab.project.file).write_text(text, encoding="utf-8-sig", errors="replace")
+        if self.lab.project:
+            files = embedded_modules(self.cells)  # ``read`` has removed any that the program may not import
+            files |= {self.lab.project.file: text} if (text := embedded_in(self.cells)) else {}
+            for file, text in files.items():
+                (self._folder / file).write_text(text, encoding="utf-8-sig", errors="replace")
         # nbval sends no cell ids to the kernel. Save the demonstration cells in a notebook, so that labkit
         # can recognise them by their source and keep them out of the student's program.
         demonstrations = [cell for cell in self.cells if kind_of(cell.id) not in PROGRAM_KINDS]

@@ -267,7 +267,7 @@ class Zygote:
     def __init__(self, host: Template, bundle: Bundle) -> None:
         self._channel = host.fork(Bundle(bundle.given, (), bundle.bases))
         try:
-            self._channel.send({"sections": [[one.name, one.source] for one in bundle.sections]})
+            self._channel.send(Bundle(sections=bundle.sections, modules=bundle.modules).encoded())
             self._channel.receive()
         except (ProcessGone, TimeoutError, ValueError) as error:
             self.kill()

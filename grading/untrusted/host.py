@@ -8,14 +8,13 @@ file, pipe or memory that the learner's code creates is ever shared between node
 
 from __future__ import annotations
 
-import ast
 import gc
 import os
 import resource
 import signal
 import socket
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -27,9 +26,8 @@ sys.path[:0] = [str(ROOT)]  # make `grading` importable: Python runs with -s -P,
 
 from grading.untrusted import seccomp, wire  # noqa: E402
 from grading.untrusted.request_loop import CPU_S, PROCESS_CPU_S, ServedNode, TooLong, run, serve  # noqa: E402
-from labkit.loading.bundle import Bundle, Loaded, Section, precompiled  # noqa: E402
-from labkit.loading.statements import uses  # noqa: E402
-from labkit.nodes.handle import is_given  # noqa: E402
+from labkit.loading.bundle import Bundle, Loaded, Section, main_file, precompile_files, precompiled  # noqa: E402
+from labkit.loading.own_modules import import_libraries  # noqa: E402
 from labkit.nodes.message import classes_of  # noqa: E402
 
 __all__ = ["CPU_S", "PROCESS_CPU_S", "ServedNode", "TooLong", "serve"]
@@ -68,13 +66,23 @@ def load(channel: socket.socket) -> NoReturn:
     """Run as a zygote: compile the program that the judge sends, then fork nodes on request."""
     os.setsid()
     signal.setitimer(signal.ITIMER_PROF, PREPARE_CPU_S)  # by default, the signal ends the process
-    sections = precompiled([Section(*one) for one in _request(channel)["sections"]])
-    _import_libraries(one for one in sections if isinstance(one, Section))
+    sections, modules = _compiled_program(channel)
+    own = [one for one in (*sections, *modules) if isinstance(one, Section)]
+    import_libraries([one.source for one in own], {one.name for one in own})
     signal.setitimer(signal.ITIMER_PROF, 0)
     gc.collect()
     gc.freeze()
     channel.sendall(wire.to_line({}))
-    fork_on_request(channel, partial(_become_node, _given.loaded, sections))
+    fork_on_request(channel, partial(_become_node, _given.loaded, sections, modules))
+
+
+def _compiled_program(channel: socket.socket) -> tuple[list[Section | CodeType], Sequence[Section]]:
+    """Receive a program's sections and modules. No reference to a reference solution's source is kept."""
+    program = Bundle.from_encoded(_request(channel))
+    sections = precompiled(program.sections)
+    if program.modules:
+        precompile_files(filter(None, [main_file(sections), *program.modules]))
+    return sections, program.modules
 
 
 def _request(channel: socket.socket) -> dict[str, Any]:
@@ -82,16 +90,9 @@ def _request(channel: socket.socket) -> dict[str, Any]:
         return wire.from_line(lines.readline())
 
 
-def _import_libraries(sections: Iterable[Section]) -> None:
-    """Preload the program's libraries for all nodes. Ignore errors: each node reports them later."""
-    for statement in (use.statement for section in sections for use in uses(section.source)):
-        is_from = isinstance(statement, ast.ImportFrom) and not is_given(statement.module or "")
-        if is_from or isinstance(statement, ast.Import):
-            with suppress(Exception, SystemExit):
-                exec(compile(ast.Module([statement], []), "imports", "exec"), {})
-
-
-def _become_node(loaded: Loaded, sections: list[Section | CodeType], channel: socket.socket) -> NoReturn:
+def _become_node(
+    loaded: Loaded, sections: list[Section | CodeType], modules: Sequence[Section], channel: socket.socket
+) -> NoReturn:
     """Close every inherited file except the socket, and only then run the learner's code."""
     own = channel.fileno()
     os.closerange(0, own)
@@ -100,7 +101,7 @@ def _become_node(loaded: Loaded, sections: list[Section | CodeType], channel: so
         os.open(os.devnull, os.O_RDWR)
     _given.seal()
     try:
-        run(channel, loaded, sections)
+        run(channel, loaded, sections, modules)
     finally:
         os._exit(1)  # exit without waiting for threads or running atexit handlers
 

@@ -17,6 +17,7 @@ from enum import Enum
 from typing import Any, NamedTuple
 
 from labkit.nodes.message import canonical, is_message
+from labkit.nodes.namespaces import namespaces_of
 
 
 class _Pair(NamedTuple):
@@ -40,8 +41,9 @@ class LeftoverState:
     """A snapshot of a program's global state, which is everything outside its node instances."""
 
     def __init__(self, names: Mapping[str, Any]) -> None:
-        classes = [value for value in names.values() if isinstance(value, type) and _is_ours(value)]
-        self._names = [(holder, dict(holder)) for holder in (names, *map(vars, classes))]
+        modules = namespaces_of(names)
+        classes = [v for module in modules for v in module.values() if isinstance(v, type) and _is_ours(v)]
+        self._names = [(holder, dict(holder)) for holder in (*modules, *map(vars, classes))]
         values = [v for _, known in self._names for v in _plain_names(known).values() if not _is_the_kits(v)]
         try:
             copied = [(part, _copy(part)) for value in values for part in _parts(value) if part is not None]

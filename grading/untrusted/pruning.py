@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 
-from labkit.loading.bundle import Bundle, Section, own_sources
+from labkit.loading.bundle import Bundle, Section, main_file, own_sources
 from labkit.loading.mutations import ANSWER, Mutations
 from labkit.loading.selection import Choice, closure, defined_answers, select
 from labkit.loading.statements import ASSIGNMENTS, IMPORTS, Uses, parsed, rewritten
@@ -18,8 +19,13 @@ DYNAMIC_LOOKUPS = frozenset({"globals", "eval", "exec"})
 
 
 def pruned(bundle: Bundle) -> Bundle:
-    """Return the bundle without unused imports, variables and helper functions. Line numbers are kept."""
-    bases = tuple((id, pruned(base)) for id, base in bundle.bases)
+    """Return the bundle without unused imports, variables and helper functions. Line numbers are kept.
+
+    The files of a program that has several are not pruned, because each may use any name of another.
+    """
+    bundle = replace(bundle, bases=tuple((id, pruned(base)) for id, base in bundle.bases))
+    if bundle.modules and main_file(bundle.sections):
+        return bundle
     choices = select(own_sources(bundle.sections)).choices
     cells = [_candidates(*pair) for pair in zip(bundle.sections, choices, strict=True)]
     every = [use for cell in cells for use in cell]
@@ -31,10 +37,10 @@ def pruned(bundle: Bundle) -> Bundle:
 
     needed = closure(every, {ANSWER, "*", *defined_answers(every)}, matters)
     if needed & DYNAMIC_LOOKUPS:
-        return Bundle(bundle.given, bundle.sections, bases)
+        return bundle
     kept = [{use.statement for use in cell if matters(use, needed)} for cell in cells]
     sections = (_pruned_section(*pair, needed) for pair in zip(bundle.sections, kept, strict=True))
-    return Bundle(bundle.given, tuple(sections), bases)
+    return replace(bundle, sections=tuple(sections))
 
 
 def _candidates(section: Section, choices: Mapping[int, Choice]) -> list[Uses]:

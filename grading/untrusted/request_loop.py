@@ -137,11 +137,16 @@ def _shown(value: Any) -> Any:
         return repr(value)
 
 
-def run(channel: socket.socket, loaded: Loaded, sections: Sequence[Section | CodeType]) -> NoReturn:
+def run(
+    channel: socket.socket,
+    loaded: Loaded,
+    sections: Sequence[Section | CodeType],
+    modules: Sequence[Section] = (),
+) -> NoReturn:
     """Load the learner's code on top of the code that the lab provides, then serve the judge."""
     with blocking.forbidden():
         stopwatch = Stopwatch()
-        loaded.add(sections)
+        loaded.add(sections, modules=modules)
         if stopwatch.is_over:
             loaded.problems[:] = [text for text in loaded.problems if TooLong.__name__ in text]
         is_late, stopwatch.ticks = stopwatch.is_over, 0

@@ -44,7 +44,7 @@ def hand_in(*what: Argument, to: str | os.PathLike[str] | None = None, budget: s
     """Create a lab's submission ZIP, and show which of its exercises pass the public checks.
 
     The archive contains the last saved versions of the lab's notebooks, so save them first. A project's
-    ``.py`` file is embedded in its notebook.
+    ``.py`` file and the modules that it imports are embedded in its notebook.
 
     By default, the current notebook's lab is used. Pass a lab number to select another lab, or notebook file
     names to choose among several copies. `to` is the destination file or folder, and defaults to the lab's
@@ -78,8 +78,7 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     for copy in copies:
         origin = "" if copy.path.name == copy.name else f", from {copy.path.name}"
         print(f"  {copy.name}{origin}, saved {_age(copy.path)}")
-        if (project := project_of(lab)) and copy.program and copy.program.file_text:
-            file = copy.path.with_name(project.file)
+        for file in map(copy.path.with_name, _embedded_files(lab, copy)):
             print(f"  {file.name}, {f'saved {_age(file)}' if file.exists() else 'as embedded earlier'}")
     _warn(notebooks.warnings)
     print("\nChecking the saved answers. The file is complete, so you can interrupt this.", flush=True)
@@ -91,6 +90,13 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     )
     print(f"Upload {target.name}; nothing has been submitted yet.{see_above}")
     return int(passed < total)
+
+
+def _embedded_files(lab: Lab, copy: Copy) -> list[str]:
+    """Return the names of a project's Python files that are handed in with this notebook."""
+    if not (copy.program and (project := project_of(lab))):
+        return []
+    return [project.file] * bool(copy.program.file_text) + [one.name for one in copy.program.modules]
 
 
 def _lab_and_notebooks(what: Sequence[Argument], current: Path | None) -> tuple[Lab, list[Path]]:
@@ -106,7 +112,7 @@ def _lab_and_notebooks(what: Sequence[Argument], current: Path | None) -> tuple[
         if path.suffix.lower() == ".py":
             raise CourseError(
                 f"{path.name} is not a notebook. Name the lab or its notebook instead; "
-                "a project's Python file is included automatically."
+                "a project's Python file is included automatically, with the modules that it imports."
             )
         if path.is_file():
             named.append(path)

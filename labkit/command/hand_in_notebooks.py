@@ -34,7 +34,7 @@ class Copy:
     data: bytes
     cells: Sequence[Cell]
     program: Code | None = None
-    """The project's code, if the lab is a project. Code from a separate file is embedded in `data`."""
+    """The project's code, if the lab is a project. Code from separate files is embedded in `data`."""
     classes: str = ""
     """The source of the cells that define a project lab's required node classes."""
 
@@ -137,7 +137,8 @@ class LabNotebooks:
         if project := project_of(self.lab):
             code = saved_code(project, cells, path.parent, self.lab.folder)
             classes = "\n".join(cell.source.strip() for cell in project.defining(cells))
-            return Copy(copy.name, path, with_embedded(project, data, code.file_text), cells, code, classes)
+            data = with_embedded(project, data, code.file_text, code.modules)
+            return Copy(copy.name, path, data, cells, code, classes)
         return copy
 
     def _with_released_id(self, cell: Cell) -> Cell:

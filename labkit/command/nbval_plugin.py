@@ -12,7 +12,7 @@ from nbval.plugin import IPyNbFile
 from labkit.command.nbval_notebook import CourseNotebook
 from labkit.notebook.course.cells import Cell, answered_in, kind_of, lab_in, read_notebook
 from labkit.notebook.course.lab import PACKED
-from labkit.notebook.program.project_file import embedded_in
+from labkit.notebook.program.project_file import is_embedded
 
 CELL_TIMEOUT_S = 120
 NBVAL_TIMEOUT_S = 2000
@@ -44,7 +44,7 @@ def _course_collector(path: Path, parent: pytest.Collector) -> CourseNotebook | 
         parent.config.option.nbval_cell_timeout = CELL_TIMEOUT_S
     notebook: CourseNotebook = CourseNotebook.from_parent(parent, path=path)
     notebook.cells, notebook.checks = cells, checks
-    if embedded_in(cells):  # checks need the notebook's path to read the embedded project file
+    if any(map(is_embedded, cells)):  # checks need the notebook's path to read the embedded project files
         notebook.first = [Cell("", f'__import__("os").environ["JPY_SESSION_NAME"] = {str(path)!r}')]
     return notebook
 

@@ -73,7 +73,8 @@ class SavedNotebook:
         return replace(report, warnings=(*report.warnings, *warnings))
 
     def _bundle(self, cells: Sequence[Cell]) -> Bundle:
-        return Bundle(self._lab.given_source, tuple(program_cells(self._complete(cells))), self._bases)
+        sections, modules = program_cells(self._complete(cells)), self._code.modules if self._code else ()
+        return Bundle(self._lab.given_source, tuple(sections), self._bases, modules)
 
 
 def asked_in(cells: Iterable[Cell]) -> dict[str, bool]:

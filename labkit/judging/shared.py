@@ -13,6 +13,7 @@ from types import FunctionType, GeneratorType, ModuleType
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from labkit.nodes.namespaces import file_of, namespaces_of
 from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
 
 _FIXED = frozenset({type(None), bool, int, float, str, bytes, type, property, ModuleType})
@@ -49,15 +50,17 @@ class _Shareable:
     """Tracks a program's shared state: its global, class and function attributes, and their contents."""
 
     def __init__(self, program: LocalProgram) -> None:
-        names, own = program.namespace, program.namespace.get("__name__")
+        main, *others = namespaces_of(program.namespace)
+        modules = [("", main), *((file_of(names).removesuffix("py"), names) for names in others)]
         fixed = {id(value) for value in program.classes.values()}
         holders = [
-            (f"{name}.", vars(value))
+            (f"{module}{name}.", vars(value))
+            for module, names in modules
             for name, value in names.items()
             if (type(value) is type and _is_in_program(value) and id(value) not in fixed)
-            or (isinstance(value, FunctionType) and value.__module__ == own)
+            or (isinstance(value, FunctionType) and value.__module__ == names.get("__name__"))
         ]
-        self._named = [("", names), *holders]
+        self._named = [*modules, *holders]
         self._held = dict(part for prefix, names in self._named for part in _parts(prefix, names))
         self._before = self._state()
 

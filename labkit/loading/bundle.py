@@ -1,7 +1,8 @@
 """Bundles: a learner's program serialized as source code, and the loader that runs it.
 
 A bundle holds the code that the lab provides (*given* code), the learner's cells (*sections*), and the
-bundles of earlier labs that it builds on (*bases*). An *answer* is a definition marked ``@exercise``.
+bundles of earlier labs that it builds on (*bases*). A project's bundle also holds the learner's own *modules*
+that the sections import. An *answer* is a definition marked ``@exercise``.
 
 The notebook, the grader, real clusters and replays all load the same bundle into a fresh module; learner code
 is never pickled. ``selection`` decides which top-level statements run, so that loading does not repeat the
@@ -17,6 +18,7 @@ import re
 import sys
 import types
 from collections.abc import Iterable, Mapping, Sequence, Set
+from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import lru_cache
@@ -25,12 +27,14 @@ from typing import Any
 
 from labkit.loading.cell_loading import run_statements
 from labkit.loading.modules import fresh_module, program_builtins
+from labkit.loading.own_modules import OwnModules, import_libraries
 from labkit.loading.selection import Choice, select
 from labkit.loading.statements import parsed, reachable, statements, uses
 from labkit.loading.undefined_names import undefined_names
 from labkit.nodes.blocking import guarded_input, guarded_time
 from labkit.nodes.handle import GIVEN, explain
 from labkit.nodes.message import canonical, classes_of
+from labkit.nodes.namespaces import file_of, namespaces_of
 from labkit.nodes.node import Node
 
 LATER_FILE = re.compile(r"^\f# (given_\w+\.py)\n", re.MULTILINE)
@@ -45,7 +49,7 @@ _bases: ContextVar[Mapping[str, types.ModuleType] | None] = ContextVar("bases", 
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """One cell of a program. `name` is its file name in tracebacks."""
+    """One cell or file of a program. `name` is its file name in tracebacks."""
 
     name: str
     source: str
@@ -67,13 +71,19 @@ class Loaded:
     omissions: list[str] = field(default_factory=list)
     """One message for each skipped statement that an answer depends on."""
 
-    def add(self, sections: Iterable[Section | types.CodeType], of: str = "") -> None:
-        """Run the sections, then copy in the given code's names. `of` is a suffix for section names."""
-        sections = list(sections)
-        selection, token = select(own_sources(sections)), _loading.set(self)
+    def add(
+        self, sections: Iterable[Section | types.CodeType], of: str = "", modules: Sequence[Section] = ()
+    ) -> None:
+        """Run the sections, then copy in the given code's names.
+
+        `of` is a suffix for section names. The sections can import the learner's `modules`.
+        """
+        sections, token = list(sections), _loading.set(self)
         try:
-            for section, choices in zip(sections, selection.choices, strict=True):
-                _load_section(section, of, self, choices, selection.needed)
+            if modules:
+                self._run_with_modules(sections, of, modules)
+            else:
+                self._run(sections, of)
         finally:
             _loading.reset(token)
         if self.given is not None:
@@ -81,34 +91,60 @@ class Loaded:
                 self.namespace.setdefault(name, value)
             self._refuse_redefinitions(vars(self.given), sections)
 
+    def _run(self, sections: Sequence[Section | types.CodeType], of: str) -> None:
+        selection = select(own_sources(sections))
+        for section, choices in zip(sections, selection.choices, strict=True):
+            _load_section(section, of, self, choices, selection.needed)
+
+    def _run_with_modules(
+        self, sections: Sequence[Section | types.CodeType], of: str, modules: Sequence[Section]
+    ) -> None:
+        main, sources = main_file(sections), {one.name: one.source for one in modules}
+        files = sources | ({main.name: main.source} if main else {})
+        import_libraries(files.values(), files)
+        own = OwnModules(self.namespace, sources, run_text, main.name if main else "the notebook")
+        if main:  # the analysis of cells cannot see what other files need, so run every statement
+            self.problems += own.run_main(main.source)
+        self._run([one for one in sections if one is not main], of)
+        self.problems += own.load_remaining()
+        if clash := own.name_clash(vars(self.given) if self.given else {}):
+            self._fail_at_start(clash)
+
+    def _answer_classes(self) -> list[Any]:
+        answers = [self.namespace.get(name) for name in " ".join(self.exercises.values()).split()]
+        return [answer for answer in answers if isinstance(answer, type)]
+
+    def _fail_at_start(self, message: str) -> None:
+        """Make the answer classes raise TypeError when a node starts."""
+
+        def on_start(_self: Node) -> None:
+            raise TypeError(message)
+
+        for answer in self._answer_classes():
+            answer.on_start = on_start
+
     def _refuse_redefinitions(self, given: Mapping[str, Any], sections: Sequence[Any]) -> None:
         """Make the answer classes raise at boot if the program redefines a given message or node class.
 
         Such classes are looked up by name. After a redefinition, the notebook, the sandbox and a
         cluster would resolve the same name to different classes.
         """
-        answers = [self.namespace.get(name) for name in " ".join(self.exercises.values()).split()]
-        classes: list[Any] = [answer for answer in answers if isinstance(answer, type)]
-        if not classes:
+        if not self._answer_classes():
             return
         nodes = [name for name, value in given.items() if isinstance(value, type) and issubclass(value, Node)]
         names = [*classes_of(given), *nodes]
         reused = next((name for name in names if self.namespace.get(name) is not given.get(name)), None)
-
-        def on_start(_self: Node) -> None:
+        if reused:
             places = [
                 f" ({section.name}, line {use.statement.lineno})"
                 for section, source in zip(sections, own_sources(sections), strict=True)
                 for use in uses(source)
                 if reused in use.made and isinstance(use.statement, ast.ClassDef)
             ]
-            raise TypeError(
+            self._fail_at_start(
                 f"your code redefines {reused}, which is a given class{''.join(places[:1])}. "
                 "Rename or delete yours. If it is in a cell, restart the kernel and rerun the cells."
             )
-
-        for answer in classes if reused else ():
-            answer.on_start = on_start
 
     def missing_names(self) -> list[str]:
         """List the undefined global names that the answers use, each with the function or class using it.
@@ -117,7 +153,12 @@ class Loaded:
         answers use.
         """
         missing = undefined_names(self.namespace, " ".join(self.exercises.values()).split())
-        return sorted(f"{name} (in {user}{self._origin_of(name)})" for name, user in missing)
+        found = [f"{name} (in {user}{self._origin_of(name)})" for name, user in missing]
+        for module in namespaces_of(self.namespace)[1:]:
+            found += [
+                f"{name} (in {user}, {file_of(module)})" for name, user in undefined_names(module, module)
+            ]
+        return sorted(found)
 
     def _origin_of(self, name: str) -> str:
         return f", made from {self.left_out[name]}" if name in self.left_out else ""
@@ -127,12 +168,14 @@ class Loaded:
 class Bundle:
     """The source code of a program: the given code, then the learner's cells in order.
 
-    `bases` contains (lab, bundle) pairs for the earlier labs that the given code builds on.
+    `bases` contains (lab, bundle) pairs for the earlier labs that the given code builds on. `modules`
+    contains the learner's files that a project's program imports, each named like ``log.py``.
     """
 
     given: str = ""
     sections: tuple[Section, ...] = ()
     bases: tuple[tuple[str, Bundle], ...] = ()
+    modules: tuple[Section, ...] = ()
 
     def load(self, lab: str = "") -> Loaded:
         """Run the program in a fresh module. Errors in the learner's cells are recorded, not raised.
@@ -142,7 +185,7 @@ class Bundle:
         """
         of = f" of lab {lab}" if lab else ""
         loaded = self.load_given(of)
-        loaded.add(self.sections, of)
+        loaded.add(self.sections, of, self.modules)
         return loaded
 
     def load_given(self, of: str = "", *, given: types.ModuleType | None = None) -> Loaded:
@@ -160,13 +203,17 @@ class Bundle:
     def encoded(self) -> dict[str, Any]:
         """Serialize the bundle to JSON values."""
         raw = {"given": self.given, "sections": [[s.name, s.source] for s in self.sections]}
+        if self.modules:
+            raw["modules"] = [[module.name, module.source] for module in self.modules]
         return raw | ({"bases": [[id, base.encoded()] for id, base in self.bases]} if self.bases else {})
 
     @classmethod
     def from_encoded(cls, raw: Any) -> Bundle:
         """Rebuild a bundle from the output of ``encoded``."""
         bases = tuple((id, cls.from_encoded(base)) for id, base in raw.get("bases", ()))
-        return cls(raw["given"], tuple(Section(name, source) for name, source in raw["sections"]), bases)
+        sections = tuple(Section(name, source) for name, source in raw["sections"])
+        modules = tuple(Section(name, source) for name, source in raw.get("modules", ()))
+        return cls(raw["given"], sections, bases, modules)
 
     @property
     def digest(self) -> str:
@@ -177,6 +224,12 @@ class Bundle:
 def loading() -> Loaded | None:
     """Return the program being loaded, or None if no load is in progress (as when a notebook cell runs)."""
     return _loading.get()
+
+
+def main_file(sections: Sequence[Section | types.CodeType]) -> Section | None:
+    """Return the section that holds a project's main file, or None if the program is in cells."""
+    first = sections[0] if sections else None
+    return first if isinstance(first, Section) and first.name.endswith(".py") else None
 
 
 def is_in_file(problem: str) -> bool:
@@ -227,6 +280,13 @@ def precompiled(sections: Sequence[Section]) -> list[Section | types.CodeType]:
         if isinstance(one, Section) and uses(one.source):
             _compiled_cell(one.source, one.name)
     return result
+
+
+def precompile_files(files: Iterable[Section]) -> None:
+    """Compile whole files now, so that forked processes inherit the result. Errors are reported on load."""
+    for file in files:
+        with suppress(SyntaxError, ValueError):
+            _compiled(file.source, file.name)
 
 
 def own_sources(sections: Iterable[Section | types.CodeType]) -> tuple[str, ...]:

@@ -33,7 +33,7 @@ CPU_S = 2.0
 """The CPU time limit for one statement, in seconds. The grader applies it to the entire program load."""
 
 
-class _TooLong(BaseException):
+class OutOfTime(BaseException):
     """Raised when a statement exceeds its CPU time limit."""
 
 
@@ -103,9 +103,9 @@ def _attempt(code: types.CodeType, choice: Choice, namespace: dict[str, Any]) ->
     """Run a statement, and return "" if it succeeds. If it fails, undo its changes and return the reason."""
     undo, token = _snapshot(namespace, choice.changed), is_optional.set(True)
     try:
-        with _time_limit():
+        with time_limit():
             exec(code, namespace)
-    except _TooLong:
+    except OutOfTime:
         reason = f"it is still running after {CPU_S:g} s of CPU time. Make it finish sooner, or delete it"
     except StartedExperiment:
         reason = "" if choice.is_sweep else f"it starts a simulation, a cluster or a check. {SPLIT}"
@@ -122,18 +122,18 @@ def _attempt(code: types.CodeType, choice: Choice, namespace: dict[str, Any]) ->
 
 
 @contextmanager
-def _time_limit() -> Iterator[None]:
-    """Raise _TooLong after ``CPU_S``, unless the timer is unavailable or the grader is using it."""
+def time_limit() -> Iterator[None]:
+    """Raise OutOfTime after ``CPU_S``, unless the timer is unavailable or the grader is using it."""
     is_running = True
 
     def interrupt(_signal: int, _frame: object) -> None:
         if is_running:
-            raise _TooLong
+            raise OutOfTime
 
     try:
         if is_free := signal.getsignal(signal.SIGPROF) is signal.SIG_DFL:
             signal.signal(signal.SIGPROF, interrupt)
-            # The timer repeats, because a bare ``except`` in the statement may swallow _TooLong.
+            # The timer repeats, because a bare ``except`` in the statement may swallow OutOfTime.
             signal.setitimer(signal.ITIMER_PROF, CPU_S, 0.01)
     except (AttributeError, ValueError, OSError):  # Windows, a browser, or not the main thread
         is_free = False

@@ -139,6 +139,13 @@ def first_line(statement: ast.stmt | ast.expr) -> int:
     return min(node.lineno for node in (statement, *getattr(statement, "decorator_list", ())))
 
 
+def imported_names(statement: ast.Import | ast.ImportFrom) -> list[str]:
+    """Return the full names of the modules that a statement imports. A relative name starts with a dot."""
+    if isinstance(statement, ast.ImportFrom):
+        return ["." * statement.level + (statement.module or "")]
+    return [alias.name for alias in statement.names]
+
+
 def marked_exercise(definition: ast.AST) -> str:
     """The exercise number in the ``@exercise`` decorator of a function or class; "" if there is none."""
     for mark in getattr(definition, "decorator_list", ()):

@@ -42,6 +42,8 @@ GIVEN = "given.py"
 """The file name that tracebacks show for a lab's provided code. Further files are named ``given_*.py``."""
 LINES_MAX = 3
 _FRAME = "(?m)^" + pattern_of(FRAME, file="(?P<file>.+)", line=r"(?P<line>\d+)", function="[^:]*")
+_OWN_MODULE = re.compile(r"\blabkit_program_(\w+)_\d+")
+"""Matches the unique name under which a learner's module is loaded. Captures its real name."""
 _ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=>)")
 """Matches the memory address in a repr. Removing addresses makes a counterexample's hash reproducible."""
 
@@ -180,7 +182,8 @@ def explain(error: BaseException) -> str:
     frames = [f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(NOT_THEIRS)]
     own = [f for f in frames if not is_given(f.filename.partition(".py")[0])] or frames
     lines = (f"{FRAME.format(file=f.filename, line=f.lineno, function=f.name)}: {f.line}" for f in own)
-    return "\n".join([f"{type(error).__name__}: {error}", *list(dict.fromkeys(lines))[-LINES_MAX:]])
+    what = _OWN_MODULE.sub(r"\1", f"{type(error).__name__}: {error}")
+    return "\n".join([what, *list(dict.fromkeys(lines))[-LINES_MAX:]])
 
 
 def is_given(name: str) -> bool:

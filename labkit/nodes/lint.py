@@ -11,11 +11,14 @@ import ast
 import builtins
 import dis
 import inspect
+import sys
 import textwrap
 import types
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
+
+from labkit.nodes.namespaces import file_of, namespaces_of
 
 DICE = "a timer range, or self.random"
 CLOCK = "timers, or self.now_ms"
@@ -45,9 +48,12 @@ class Finding:
     line: int
     what: str
     instead: str
+    file: str = ""
+    """The file that contains `line`, if the program has several."""
 
     def __str__(self) -> str:
-        return f"{self.where} {self.what} (line {self.line}). Use {self.instead}."
+        place = f"{self.file}, line" if self.file else "line"
+        return f"{self.where} {self.what} ({place} {self.line}). Use {self.instead}."
 
 
 def findings_in(cls: type) -> list[Finding]:
@@ -76,10 +82,11 @@ def _functions(owner: type) -> Iterator[tuple[str, types.FunctionType]]:
 def _shared_attributes(cls: type) -> Iterator[Finding]:
     """Find mutable class attributes that a method modifies. Read-only tables are fine."""
     shared = {name: value for name, value in vars(cls).items() if isinstance(value, MUTABLE)}
+    file = file_of(getattr(sys.modules.get(cls.__module__), "__dict__", {}))
     for name, line in _changes(cls) if shared else ():
         if name in shared:
             what = f"is one {type(shared.pop(name)).__name__} that all nodes would share"
-            yield Finding(f"{cls.__name__}.{name}", line, what, f"self.{name} = ... in on_start")
+            yield Finding(f"{cls.__name__}.{name}", line, what, f"self.{name} = ... in on_start", file)
 
 
 def _changes(cls: type) -> Iterator[tuple[str, int]]:
@@ -109,6 +116,14 @@ def _in_code(
     if code in seen:
         return
     seen.add(code)
+    for finding in _in_instructions(where, code, scope, seen):
+        yield replace(finding, file=finding.file or file_of(scope))
+
+
+def _in_instructions(
+    where: str, code: types.CodeType, scope: dict[str, Any], seen: set[types.CodeType]
+) -> Iterator[Finding]:
+    value = None  # the global that the previous instruction read
     for instruction in dis.get_instructions(code):
         line = instruction.positions.lineno if instruction.positions else None
         name, is_read = instruction.argval, instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME")
@@ -118,6 +133,9 @@ def _in_code(
             yield Finding(where, line or 0, f"imports {name}", MODULES[name.partition(".")[0]])
         elif is_read:
             yield from _in_global(where, name, line or 0, scope, seen)
+        elif isinstance(value, types.ModuleType) and file_of(vars(value)) and name in vars(value):
+            yield from _in_global(where, name, line or 0, vars(value), seen)  # as in ``log.trim()``
+        value = scope.get(name) if is_read else None
     for constant in code.co_consts:
         if isinstance(constant, types.CodeType):
             yield from _in_code(where, constant, scope, seen)
@@ -135,8 +153,8 @@ def _in_global(
     instead = MODULES.get(module.partition(".")[0])
     if instead is not None:
         yield Finding(where, line, f"uses {name}" + ("" if name == module else f" of {module}"), instead)
-    elif isinstance(value, types.FunctionType) and value.__globals__ is scope:
-        yield from _in_code(f"{where}, through {name},", value.__code__, scope, seen)
+    elif isinstance(value, types.FunctionType) and any(value.__globals__ is s for s in namespaces_of(scope)):
+        yield from _in_code(f"{where}, through {name},", value.__code__, value.__globals__, seen)
 
 
 def _origin(value: Any) -> str:

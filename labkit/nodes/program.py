@@ -15,6 +15,7 @@ from typing import Any, Protocol
 from labkit.nodes.handle import Handle, LocalHandle, explain, is_given, view
 from labkit.nodes.lint import Finding, findings_in
 from labkit.nodes.message import NodeId, classes_of
+from labkit.nodes.namespaces import namespaces_of
 from labkit.nodes.node import Node
 from labkit.nodes.phrases import NO_FUNCTION
 
@@ -47,7 +48,11 @@ class LocalProgram:
 
     def __init__(self, namespace: Mapping[str, Any]) -> None:
         self.namespace, self.nodes = namespace, 0
-        self.classes: Mapping[str, type] = classes_of(namespace)
+        self.classes: Mapping[str, type] = {
+            name: cls
+            for names in reversed(namespaces_of(namespace))
+            for name, cls in classes_of(names).items()
+        }
 
     @classmethod
     def of(cls, *roles: type[Node]) -> LocalProgram:

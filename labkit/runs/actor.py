@@ -17,6 +17,7 @@ from labkit.nodes.counterexample import Step
 from labkit.nodes.handle import LocalHandle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
+from labkit.nodes.namespaces import namespaces_of
 from labkit.nodes.node import Effect
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
@@ -157,7 +158,8 @@ def _may_use_random(role: type) -> bool:
         names = list(_names_in(value.__code__))
         if "random" in names:
             return True
-        waiting += [*map(value.__globals__.get, names), getattr(value, "__wrapped__", None)]
+        waiting += [scope.get(name) for scope in namespaces_of(value.__globals__) for name in names]
+        waiting.append(getattr(value, "__wrapped__", None))
         for cell in value.__closure__ or ():  # a decorator keeps the wrapped function in its closure
             with suppress(ValueError):  # the variable is unassigned
                 waiting.append(cell.cell_contents)

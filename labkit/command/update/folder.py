@@ -26,6 +26,7 @@ from labkit.notebook.course.folder import HANDOUT, RECORD, lab_folders
 from labkit.notebook.course.lab import PACKED, CourseError, Lab
 from labkit.notebook.program.answers import locked
 from labkit.notebook.program.project import project_of
+from labkit.notebook.program.project_file import saved_files
 
 UNWANTED = {"__pycache__", ".ipynb_checkpoints", "answers.json"}
 SYSTEM_FILES = re.compile(r"(?i)(^|/)(\._[^/]*|\.DS_Store|__MACOSX|Thumbs\.db|desktop\.ini)(/|$)")
@@ -46,7 +47,7 @@ def learners_files(course: Path) -> dict[str, Path]:
     # Never distribute someone's answers: skip submission archives and solutions to project labs.
     found = [path for path in found if not path.match("lab??-hand-in.zip")]
     labs = (Lab(folder.name[:2], folder) for folder in lab_folders(course))
-    programs = {lab.folder / project.file for lab in labs if (project := project_of(lab))}
+    programs = {path for lab in labs if (one := project_of(lab)) for path in saved_files(one, lab.folder)}
     found = [path for path in found if path not in programs]
     inside = {path.relative_to(course): path for path in found if path.is_file()}
     wanted = {name.as_posix(): path for name, path in inside.items() if not unwanted.intersection(name.parts)}

@@ -10,6 +10,7 @@ from importlib import import_module
 from pathlib import Path
 
 from labkit.loading.bundle import Bundle
+from labkit.nodes.namespaces import namespaces_of
 from labkit.notebook.checking.check import check, show
 from labkit.notebook.course.cells import lab_in
 from labkit.notebook.course.lab import CourseError, Lab, load_lab
@@ -28,12 +29,14 @@ def load_project() -> types.ModuleType:
     for path in lab.files("given"):
         vars(given).update({n: v for n, v in vars(import_module(path.stem)).items() if n[:2] != "__"})
     loaded = Bundle().load_given(given=given)
-    loaded.add(current_bundle(lab).sections)
+    bundle = current_bundle(lab)
+    loaded.add(bundle.sections, modules=bundle.modules)
     if loaded.problems and not loaded.namespace.keys() >= {*project.classes}:
         raise ProjectError("\n".join(loaded.problems))
     for warning in (*loaded.omissions, *loaded.problems):
         print(f"! {warning}")
-    loaded.namespace["__reload__"] = load_project  # the debugger's rerun() calls this to load edited code
+    for names in namespaces_of(loaded.namespace):  # the debugger's rerun() calls this to load edited code
+        vars(import_module(names["__name__"]))["__reload__"] = load_project
     return import_module(loaded.namespace["__name__"])
 
 

@@ -1,8 +1,9 @@
 """Find and prepare a student's program in a project lab.
 
-In a *project*, the student writes one whole program, either in notebook cells or in one Python file. It is
-graded in stages, the *milestones*. The notebook, the command line and the grader all select the program with
-``Project.code``, and then treat the result like the cells of any other lab.
+In a *project*, the student writes one whole program, either in notebook cells or in a Python file. The
+program may import the student's own modules. It is graded in stages, the *milestones*. The notebook, the
+command line and the grader all select the program with ``Project.code``, and then treat the result like the
+cells of any other lab.
 """
 
 from __future__ import annotations
@@ -12,16 +13,28 @@ import builtins
 import json
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import lru_cache
 
 from labkit.judging.verdict import Check, Verdict
-from labkit.loading.bundle import Bundle
+from labkit.loading.bundle import Bundle, Section
 from labkit.loading.mutations import effects_of
-from labkit.loading.statements import IMPORTS, answers_within, parsed, rewritten, statements, uses
+from labkit.loading.selection import select
+from labkit.loading.statements import IMPORTS, Uses, answers_within, parsed, rewritten, statements, uses
+from labkit.nodes.handle import is_given
 from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.course.cells import Cell, is_in_program, is_stub, kind_of, program_cells
 from labkit.notebook.course.lab import CourseError, Lab
 from labkit.notebook.display.report import Report
+from labkit.notebook.program.imports import (
+    MAIN_GUARDS,
+    Import,
+    ReadModule,
+    find_modules,
+    imports_in,
+    is_standard,
+)
 
 PROJECT_FILE = "project.json"
 MARK = '_marked = [exercise("{}")({}) for exercise in [_labkit.exercise]]'
@@ -30,7 +43,6 @@ MARK = '_marked = [exercise("{}")({}) for exercise in [_labkit.exercise]]'
 Static analysis recognizes answers by the name ``exercise``. The comprehension binds that name locally, so the
 template cannot overwrite a student's variable of the same name.
 """
-MAIN_GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
 
 
 class ProjectError(CourseError):
@@ -42,7 +54,7 @@ class ProjectError(CourseError):
 
 @dataclass(frozen=True, slots=True)
 class Code:
-    """A student's project code. `cells` is empty if the file is unreadable or conflicts with a cell."""
+    """A student's project code. `cells` is empty if its files are unusable or conflict with a cell."""
 
     cells: Sequence[Cell] = ()
     file_text: str = ""
@@ -51,12 +63,16 @@ class Code:
     """Why the program cannot be run, and what to do about it."""
     unwritten: str = ""
     """The message to show if the student has not started. In that case, `cells` holds the starter code."""
+    modules: tuple[Section, ...] = ()
+    """The student's other files that the program imports."""
+    import_errors: tuple[str, ...] = ()
+    """A message for each import of a module that cannot be handed in."""
 
     def bundle(self, given: str, bases: tuple[tuple[str, Bundle], ...] = ()) -> Bundle:
         """Bundle the program with the lab's `given` code. Raises ProjectError if the program cannot run."""
         if self.problem:
             raise ProjectError(self.problem)
-        return Bundle(given, tuple(program_cells(self.cells)), bases)
+        return Bundle(given, tuple(program_cells(self.cells)), bases, self.modules)
 
     def ordered(self, given: Collection[str]) -> Sequence[Cell]:
         """Return the cells in dependency order. `given` holds the names that the lab provides.
@@ -82,8 +98,11 @@ class Project:
     milestones: Sequence[str]
     starter: str = ""
 
-    def code(self, cells: Sequence[Cell], file_text: str = "") -> Code:
-        """Select the program from a notebook's cells and the text of the student's file."""
+    def code(self, cells: Sequence[Cell], file_text: str = "", read: ReadModule = lambda _: None) -> Code:
+        """Select the program from a notebook's cells and the text of the student's file.
+
+        `read` provides the student's modules that the program imports.
+        """
         if self.is_in_both(cells, file_text):
             return Code(
                 problem=f"your program is both in {self.file} and in the notebook, and the two differ. "
@@ -91,13 +110,20 @@ class Project:
                 "notebook, save it and restart the kernel."
             )
         if self.is_started(file_text):
-            return replace(self._program([Cell(self.file, _without_main(file_text))]), file_text=file_text)
-        if any(map(self._contributes, filter(is_in_program, cells))):
-            return self._program(self._without_stubs(cells))
+            return self._with_modules([Cell(self.file, _without_main(file_text))], file_text, read)
+        if any(self._contributes(cell, read) for cell in filter(is_in_program, cells)):
+            return self._with_modules(self._without_stubs(cells, read), "", read)
         return replace(self._program([Cell(self.file, self.starter)]), unwritten=NOT_WRITTEN)
 
     def is_started(self, source: str) -> bool:
-        """Whether `source` contains anything other than imports, comments and the starter code."""
+        """Whether `source` contains anything other than imports, comments and the starter code.
+
+        An import that may provide a required class counts as a start.
+        """
+        if any(
+            _own_import(use.statement, self.file) and use.made & {*self.classes, "*"} for use in uses(source)
+        ):
+            return True
         starter = {ast.dump(use.statement) for use in parsed(self.starter).every}
         own = (use.statement for use in parsed(source).every if not isinstance(use.statement, IMPORTS))
         return bool(_syntax_error(source)) or any(
@@ -133,6 +159,15 @@ class Project:
         # A class without methods may inherit a full implementation, so it is not a stub.
         return isinstance(statement.body[-1], ast.FunctionDef) and is_stub(statement)
 
+    def _imported(self, use: Uses, read: ReadModule) -> set[str]:
+        """Return the required classes that a statement imports from one of the student's modules."""
+        module = _own_import(use.statement, self.file)
+        names = set(use.made if module else ())
+        if "*" in names:
+            with suppress(ValueError):  # the error is reported with the program's other imports
+                names.update(*(one.made for one in uses(read(module) or "")))
+        return names.intersection(self.classes)
+
     def _written(self, cell: Cell) -> set[str]:
         classes = (use.statement for use in uses(cell.source) if isinstance(use.statement, ast.ClassDef))
         return {one.name for one in classes if one.name in self.classes and not self._is_stub(one)}
@@ -144,20 +179,23 @@ class Project:
                 if isinstance(one, ast.ClassDef) and one.name in self.classes and not self._is_stub(one):
                     yield from [one] * (one.name not in map(ast.unparse, one.bases))
 
-    def _contributes(self, cell: Cell) -> bool:
+    def _contributes(self, cell: Cell, read: ReadModule) -> bool:
         """Whether a cell contains project work, such as a required class or a method added to one."""
         if self.defining([cell]) or (kind_of(cell.id) == "ex" and self.is_started(cell.source)):
             return True
         return any(
             not all(map(is_stub, answers_within(use)))
+            or self._imported(use, read)
             or effects_of(use.statement).changed.intersection(self.classes)
             or (isinstance(getattr(use.statement, "value", None), ast.Name) and use.made & {*self.classes})
             for use in parsed(cell.source).every
         )
 
-    def _without_stubs(self, cells: Sequence[Cell]) -> list[Cell]:
+    def _without_stubs(self, cells: Sequence[Cell], read: ReadModule) -> list[Cell]:
         """Remove the stubs of implemented classes, so that no stub shadows the student's implementation."""
         written = {one.name for one in self._replacing(cells)}
+        for cell in filter(is_in_program, cells):
+            written.update(*(self._imported(use, read) for use in uses(cell.source)))
         result = []
         for cell in cells:
             every = uses(cell.source) if is_in_program(cell) else ()
@@ -165,10 +203,26 @@ class Project:
             result.append(replace(cell, source=rewritten(cell.source, dict.fromkeys(stubs, "pass"))))
         return result
 
-    def _program(self, cells: Sequence[Cell]) -> Code:
+    def _with_modules(self, cells: Sequence[Cell], file_text: str, read: ReadModule) -> Code:
+        """Return the program that consists of `cells` and the modules that they import."""
+        if file_text:
+            found = find_modules(imports_in(self.file, file_text), read, Section(self.file, file_text))
+        else:
+            found = find_modules(_needed_imports(self._program(cells).cells), read)
+        code = Code(problem=found.over_limit) if found.over_limit else self._program(cells, found.modules)
+        files = [*found.modules, *[Section(self.file, file_text)] * bool(file_text and found.modules)]
+        errors = (f"{one.name}, {error}" for one in files if (error := _file_syntax_error(one.source)))
+        problem = found.over_limit or next(errors, code.problem)
+        return replace(
+            code, file_text=file_text, problem=problem, modules=found.modules, import_errors=found.errors
+        )
+
+    def _program(self, cells: Sequence[Cell], modules: Sequence[Section] = ()) -> Code:
         """Add a cell that marks the required classes as answers, as ``@exercise`` does in other labs."""
         sections = program_cells(cells)
         made = {name for one in sections for use in parsed(one.source).every for name in use.made}
+        if "*" in made:
+            made.update(*(use.made for one in modules for use in parsed(one.source).every))
         marks = [MARK.format(self.milestones[0], name) for name in self.classes if name in made]
         code = Code([*cells, Cell("", "\n".join(["import labkit as _labkit", *marks]))])
         if marks and any(map(self._written, filter(is_in_program, cells))):
@@ -178,7 +232,10 @@ class Project:
             if is_answer and (error := _syntax_error(one.source)):
                 return replace(code, problem=f"{one.name}, {error}")
         place = self.file if cells[0].id == self.file else "the notebook"
-        missing = f"{place} does not define class {self.classes[0]}. Give your node class that name."
+        advice = "Give your node class that name."
+        for module in (one for one in modules if self.is_named_in(one.source)):
+            advice = f"Import it: from {module.name.removesuffix('.py')} import {self.classes[0]}"
+        missing = f"{place} does not define class {self.classes[0]}. {advice}"
         return code if marks else replace(code, problem=missing)
 
 
@@ -220,10 +277,33 @@ def in_dependency_order(cells: Iterable[Cell], known: Iterable[str] = ()) -> lis
     return ordered
 
 
-def _syntax_error(source: str) -> str:
+def _own_import(statement: ast.stmt, main: str) -> str:
+    """Return the module of ``from module import ...`` if it may be a student's, other than `main`, or ""."""
+    module = (statement.module or "") if isinstance(statement, ast.ImportFrom) else ""
+    return "" if is_given(module) or is_standard(module) or f"{module}.py" == main else module
+
+
+def _needed_imports(cells: Sequence[Cell]) -> Iterator[Import]:
+    """Yield the imports that the answers depend on. Cells also import modules for tests and charts."""
+    sections = program_cells(cells)
+    needed = select(tuple(one.source for one in sections)).needed
+    for one in (one for one in sections if not one.name.startswith("setup")):
+        used = (use.statement for use in parsed(one.source).every if use.made & needed or answers_within(use))
+        yield from imports_in(one.name, one.source, used)
+
+
+@lru_cache(maxsize=64)
+def _file_syntax_error(source: str) -> str:
+    """Like ``_syntax_error``, for a file that runs as a whole, and so cannot contain IPython syntax."""
+    return _syntax_error(source, is_whole=True)
+
+
+def _syntax_error(source: str, *, is_whole: bool = False) -> str:
     """Return the line number and description of the first syntax error, or "" if there is none."""
     try:
-        if not parsed(source).every:
+        if is_whole:
+            compile(source, "program", "exec", dont_inherit=True)
+        elif not parsed(source).every:
             compile(statements(source), "program", "exec", dont_inherit=True)
     except SyntaxError as error:
         return f"line {error.lineno or 1}: {type(error).__name__}: {error.msg}"

@@ -1,55 +1,125 @@
-"""Find and read a student's Python file for a project lab, and embed it in the notebook for submission."""
+"""Find and read a student's Python files for a project lab, and embed them in the notebook for submission."""
 
 from __future__ import annotations
 
 import codecs
 import json
-from collections.abc import Iterable, Iterator, Sequence
+import os
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from importlib.util import decode_source
 from itertools import islice
 from pathlib import Path
 
+from labkit.loading.bundle import Section
 from labkit.loading.cell_text import lines_of
-from labkit.nodes.handle import is_given
+from labkit.nodes.handle import GIVEN, is_given
 from labkit.notebook.course.cells import Cell
+from labkit.notebook.course.folder import RECORD
+from labkit.notebook.program.imports import PROGRAM_BYTES_MAX, is_standard
 from labkit.notebook.program.project import Code, Project
-from labkit.notebook.program.warnings import local_imports
 
-FILE_BYTES_MAX = 200_000
+FILE_BYTES_MAX = PROGRAM_BYTES_MAX
 CANDIDATES_MAX = 100
 """The maximum number of files per folder to examine when searching for a misnamed program."""
 EMBEDDED = "# Embedded by hand_in(): "
 """The prefix of the raw cell that embeds the file. A raw cell never runs or overrides newer code."""
+EMBEDDED_MODULE = "# Module embedded by hand_in(): "
+"""The prefix of a raw cell that embeds one of the modules that the program imports."""
+
+
+@dataclass(frozen=True)
+class ModuleFiles:
+    """The places where a student's modules may be: the notebook's `folder`, and copies that it embeds.
+
+    `lab_folder` holds the files that the lab provides. `embedded` maps file names to source text.
+    """
+
+    folder: Path
+    lab_folder: Path
+    embedded: Mapping[str, str]
+    prefers_embedded: bool
+
+    def read(self, name: str) -> str | None:
+        """Return the source of the student's module `name`, or None. See ``imports.ReadModule``."""
+        file, path = f"{name}.py", self.folder / f"{name}.py"
+        if is_given(name) and self._is_provided(file):
+            return None
+        if (
+            name.startswith(("given", "checks"))
+            or name == "support"
+            or (self.lab_folder / "support" / file).exists()
+        ):
+            raise ValueError(
+                "but that name is reserved for the lab's own files. A program can import the given code, but "
+                "not the checks or support code. If the module is yours, rename it"
+            )
+        is_in_folder = file in os.listdir(self.folder)  # names are case-sensitive on every file system
+        if not is_in_folder and file not in self.embedded:
+            if not is_standard(name) and any((self.folder / name).glob("*.py")):
+                raise ValueError(
+                    "which is a folder. Packages are not supported: move its files next to the notebook"
+                )
+            return None
+        if is_standard(name):
+            raise ValueError(f"but your {file} has the name of a standard module. Rename your file")
+        if file in self.embedded and (self.prefers_embedded or not is_in_folder):
+            return self.embedded[file]
+        if path.is_symlink():
+            raise ValueError(f"but {file} is a symbolic link. Put the file itself next to the notebook")
+        try:
+            return read_file(path)
+        except ValueError as error:
+            raise ValueError(f"but {error}") from None
+
+    def _is_provided(self, file: str) -> bool:
+        """Whether `file` came with the lab. A student's course folder has a record of the released files."""
+        with suppress(OSError, ValueError, LookupError, TypeError):
+            released = json.loads((self.lab_folder.parent.parent / RECORD).read_bytes())["known"]
+            lab = f"labs/{self.lab_folder.name}"
+            if f"{lab}/{GIVEN}" in released:
+                return f"{lab}/{file}" in released
+        return (self.lab_folder / file).exists()
 
 
 def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere: Path) -> Code:
     """Return the project code from the student's file in `folder`, the `cells`, or an embedded file.
 
     If no code is found, search `folder` and the folders in `elsewhere` for a misnamed or misplaced file, and
-    mention that file in the result's message.
+    mention that file in the result's message. The first folder in `elsewhere` is the lab's.
     """
     path = folder / project.file
     try:
         text = read_file(path) if path.exists() or path.is_symlink() else ""
     except ValueError as error:
         return Code(problem=f"{error}.")
+    uses_embedded = False
     if not (project.is_started(text) or project.defining(cells)):
         text = embedded_in(cells)
-    code = project.code(cells, text)
+        uses_embedded = bool(text)
+    files = ModuleFiles(folder, next(iter(elsewhere), folder), embedded_modules(cells), uses_embedded)
+    code = project.code(cells, text, files.read)
     if code.unwritten:
         others = (one for place in (folder, *elsewhere) for one in programs_in(project, place))
         if other := next(others, None):
             return replace(
                 code, unwritten=f"{code.unwritten}. If {other} is your program, save it as {path}."
             )
-    elif not code.problem:
-        for module, found in local_imports(code.cells, folder, also_unused=bool(code.file_text)).items():
-            place = f"{project.file}, line {found[0].lineno}," if code.file_text else "a cell"
-            problem = f"{place} imports {module}, which is not handed in. Move that code into your program."
-            return replace(code, problem=problem)
-    return code
+    return replace(code, problem=code.import_errors[0]) if code.import_errors else code
+
+
+def saved_files(project: Project, folder: Path) -> list[Path]:
+    """Return the paths of the program's main file in a lab's `folder`, and of the modules that it imports."""
+    main = folder / project.file
+    modules = saved_code(project, [], folder).modules if main.exists() else ()
+    return [main, *(folder / module.name for module in modules)]
+
+
+def embedded_code(project: Project, cells: Sequence[Cell]) -> Code:
+    """Return the project code from a notebook's cells and embedded files, without reading any folder."""
+    modules = embedded_modules(cells)
+    return project.code(cells, embedded_in(cells), lambda name: modules.get(f"{name}.py"))
 
 
 def programs_in(project: Project, folder: Path) -> Iterator[Path]:
@@ -98,13 +168,25 @@ def _decoded(data: bytes) -> str:
 
 def is_embedded(cell: Cell) -> bool:
     """Whether a cell holds an embedded file."""
-    return cell.cell_type == "raw" and cell.source.startswith(EMBEDDED)
+    return cell.cell_type == "raw" and cell.source.startswith((EMBEDDED, EMBEDDED_MODULE))
 
 
 def embedded_in(cells: Iterable[Cell]) -> str:
-    """The text of the file that is embedded in a notebook, or ""."""
-    texts = ["", *(cell.source.partition("\n")[2] for cell in cells if is_embedded(cell))]
+    """The text of the main file that is embedded in a notebook, or ""."""
+    texts = ["", *(text for _, text in _embedded(cells, EMBEDDED))]
     return texts[-1]
+
+
+def embedded_modules(cells: Iterable[Cell]) -> dict[str, str]:
+    """Map the file name of each module that is embedded in a notebook to its text."""
+    return dict(_embedded(cells, EMBEDDED_MODULE))
+
+
+def _embedded(cells: Iterable[Cell], prefix: str) -> Iterator[tuple[str, str]]:
+    for cell in cells:
+        if is_embedded(cell) and cell.source.startswith(prefix):
+            name, _, text = cell.source.removeprefix(prefix).partition("\n")
+            yield name.strip(), text
 
 
 def embedded_cell(project: Project, text: str) -> Cell:
@@ -112,17 +194,26 @@ def embedded_cell(project: Project, text: str) -> Cell:
     return Cell("embedded-file", f"{EMBEDDED}{project.file}\n{text}", "raw")
 
 
-def with_embedded(project: Project, notebook: bytes, text: str) -> bytes:
-    """Return the notebook with `text` as its embedded file. An empty `text` removes the embedded file."""
-    content, new = json.loads(notebook), embedded_cell(project, text)
+def embedded_cells(project: Project, text: str, modules: Iterable[Section]) -> list[Cell]:
+    """Create a raw cell for each module, followed by one for the main file's `text` unless it is empty."""
+    cells = [
+        Cell(f"embedded-module-{number}", f"{EMBEDDED_MODULE}{one.name}\n{one.source}", "raw")
+        for number, one in enumerate(modules, 1)
+    ]
+    return [*cells, embedded_cell(project, text)] if text else cells
+
+
+def with_embedded(project: Project, notebook: bytes, text: str, modules: Iterable[Section] = ()) -> bytes:
+    """Return the notebook with the main file's `text` and `modules` in place of any embedded files."""
+    content, added = json.loads(notebook), embedded_cells(project, text, modules)
     cells = [
         cell
         for cell in content["cells"]
         if not is_embedded(Cell("", "".join(cell["source"]), cell.get("cell_type")))
     ]
-    if not text and cells == content["cells"]:
+    if not added and cells == content["cells"]:
         return notebook
-    if text:
+    for new in added:
         id = {"id": new.id} if any("id" in cell for cell in cells) else {}  # format 4.4 has no cell ids
         cells.append(
             id | {"cell_type": "raw", "metadata": {}, "source": new.source.splitlines(keepends=True)}

@@ -47,7 +47,7 @@ def doubts(executed: Iterable[Ran], file: Path | None, classes: Iterable[str] = 
     `file` is the saved notebook. `classes` names a project's required classes, which count as answers
     although they have no ``@exercise`` decorator.
     """
-    executed = list(executed)
+    executed, classes = list(executed), list(classes)
     program = [ran for ran in executed if program_cells([ran.cell])]
     parts = [part for ran in program for part in uses(ran.cell.source)]
     used = {name for part in parts if not isinstance(part.statement, ASSIGNMENTS) for name in part.read}
@@ -59,7 +59,8 @@ def doubts(executed: Iterable[Ran], file: Path | None, classes: Iterable[str] = 
     known = [ran for ran in program if ran.when is not None]
     for name in sorted(_defined_twice(known) & used):
         yield f"{name} is defined in two cells, and only the last one counts. Remove or rename one."
-    for name in local_imports([ran.cell for ran in program], Path()):
+    # Only a project's modules are handed in.
+    for name in () if classes else local_imports([ran.cell for ran in program], Path()):
         yield LOCAL_MODULE.format(name)
     for cell in _changed_since_run(known, file):
         made = {name for part in parsed(cell.source).every for name in part.made}
@@ -105,15 +106,13 @@ def _text(cell: Cell) -> list[str]:
     return lines_of(cell.source.strip())
 
 
-def local_imports(
-    cells: Sequence[Cell], folder: Path, *, also_unused: bool = False
-) -> dict[str, list[ast.stmt]]:
+def local_imports(cells: Sequence[Cell], folder: Path) -> dict[str, list[ast.stmt]]:
     """Find the answers' dependencies in `folder`. Return the import statements, grouped by module name."""
     program = list(filter(is_in_program, cells))
     needed = select(tuple(cell.source for cell in program)).needed
     own = (use for cell in program if kind_of(cell.id) != "setup" for use in parsed(cell.source).every)
     found: dict[str, list[ast.stmt]] = {}
-    for use in (use for use in own if also_unused or use.made & needed or answers_within(use)):
+    for use in (use for use in own if use.made & needed or answers_within(use)):
         for node in (node for node in ast.walk(use.statement) if isinstance(node, IMPORTS)):
             modules = (
                 [one.name for one in node.names] if isinstance(node, ast.Import) else [node.module or ""]

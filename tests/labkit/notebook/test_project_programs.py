@@ -116,15 +116,18 @@ def test_a_failure_names_the_file_and_line(file):
         (BROKEN, f"{FILE}, line {line_of(BROKEN, 'def added')}: SyntaxError: expected ':'"),
         ("class Serve(Node):\n    x = 1", f"{FILE} does not define class Server"),
         (REFERENCE + "#" * FILE_BYTES_MAX, "the limit is 200,000 bytes"),
-        (REFERENCE + "import helpers", f"line {REFERENCE.count(chr(10)) + 1}, imports helpers, which is not"),
-        ("import nowhere\n" + REFERENCE[REFERENCE.index("from data") :], f"file failed to load: {FILE}: Mod"),
+        (
+            REFERENCE + "import helpers.more",
+            f"line {REFERENCE.count(chr(10)) + 1}, imports helpers.more, but",
+        ),
+        ("import nowhere\n" + REFERENCE[REFERENCE.index("from data") :], "imports nowhere, which is not"),
         (
             REFERENCE + "@message\nclass Add: amount: int",
             f"redefines Add, which is a given class ({FILE}, line",
         ),
         (REFERENCE + "\0", f"{FILE}, line 1"),
     ],
-    ids=["syntax", "class name", "size", "own module", "missing module", "given class", "null byte"],
+    ids=["syntax", "class name", "size", "own package", "missing module", "given class", "null byte"],
 )
 def test_an_unusable_file_fails_with_the_cause(file, text, message):
     file.write_text(text)

@@ -1,0 +1,132 @@
+"""Load the modules that a learner wrote for a project, such as ``log.py``, from their source text.
+
+Each module has its own namespace and runs on first import, as in Python. Unlike a notebook cell, a module
+runs from top to bottom, with no statement left out. Each load creates new modules, so nothing is cached
+between checks, and no name is added to ``sys.modules`` that other code could import by accident.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from labkit.loading.cell_loading import CPU_S, OutOfTime, time_limit
+from labkit.loading.modules import fresh_module
+from labkit.loading.statements import IMPORTS, imported_names, uses
+from labkit.nodes.handle import explain, is_given
+from labkit.nodes.loading_guard import StartedExperiment, is_optional
+from labkit.nodes.message import classes_of
+from labkit.nodes.namespaces import FILES
+
+ADVICE = 'Move that code into a function, or under if __name__ == "__main__":'
+
+RunText = Callable[[str, str, dict[str, Any]], None]
+"""A function that executes (source, file name, namespace)."""
+
+
+class OwnModules:
+    """Makes `sources`, a mapping from file name to text, importable from the program's `namespace`.
+
+    `main` names the file or notebook that `namespace` belongs to. The modules can import that file too.
+    """
+
+    def __init__(
+        self, namespace: dict[str, Any], sources: Mapping[str, str], run: RunText, main: str
+    ) -> None:
+        self._sources, self._run_text, self._main = sources, run, main
+        self._imported = {main: sys.modules[namespace["__name__"]]}
+        self._attempted: set[str] = set()
+        self._other_import = namespace["__builtins__"]["__import__"]
+        self._files = {main: namespace}
+        self._globals = {FILES: self._files, "__builtins__": namespace["__builtins__"] | {"__import__": self}}
+        namespace |= self._globals
+
+    def __call__(self, name: str, *rest: Any, **more: Any) -> Any:
+        """Replace ``__import__``. A learner's file never takes the place of the given code."""
+        file = f"{name}.py"
+        if is_given(name) or not (file in self._sources or file in self._imported):
+            return self._other_import(name, *rest, **more)
+        if file not in self._imported:
+            self._load(file)
+        return self._imported[file]
+
+    def run_main(self, source: str) -> Iterator[str]:
+        """Run the main file, and yield its error, if any."""
+        return _error_of(self._main, lambda: self._run(self._main, source, self._files[self._main]))
+
+    def load_remaining(self) -> Iterator[str]:
+        """Load the modules that have not been imported yet, and yield their errors.
+
+        A handler may import such a module later, but its message classes must be known before a node starts.
+        """
+        for file in self._sources:
+            if file not in self._attempted:
+                yield from _error_of(file, partial(self._load, file))
+
+    def name_clash(self, given: Mapping[str, Any]) -> str:
+        """Return an error message if two different message or Enum classes have the same name, or else ""."""
+        places = {names["__name__"]: file for file, names in self._files.items()}
+        first = classes_of(given)
+        for names in self._files.values():
+            for name, cls in classes_of(names).items():
+                other = first.setdefault(name, cls)
+                if other is not cls and cls.__module__ in places:
+                    return (
+                        f"{places.get(other.__module__, 'the given code')} and {places[cls.__module__]} each "
+                        f"define a class {name}. Message and Enum classes are identified by name when they "
+                        "are sent or saved, so rename one of them."
+                    )
+        return ""
+
+    def _load(self, file: str) -> None:
+        module = fresh_module(f"program_{file.removesuffix('.py')}")
+        vars(module).update(self._globals)
+        self._attempted.add(file)
+        # Register the module before it runs, so that modules can import each other.
+        self._imported[file], self._files[file] = module, vars(module)
+        try:
+            self._run(file, self._sources[file], vars(module))
+        except BaseException:
+            del self._imported[file], self._files[file]
+            raise
+
+    def _run(self, file: str, source: str, namespace: dict[str, Any]) -> None:
+        """Run a whole file. Raise RuntimeError if it starts an experiment or exceeds the time limit."""
+        token = is_optional.set(True)
+        try:
+            with time_limit():
+                self._run_text(source, file, namespace)
+        except (OutOfTime, StartedExperiment) as error:
+            is_slow = isinstance(error, OutOfTime)
+            what = f"takes over {CPU_S:g} s of CPU time" if is_slow else "starts a simulation or a check"
+            raise RuntimeError(f"importing {file} {what}. {ADVICE}").with_traceback(
+                error.__traceback__
+            ) from None
+        finally:
+            is_optional.reset(token)
+
+
+def _error_of(file: str, load: Callable[[], None]) -> Iterator[str]:
+    try:
+        load()
+    except KeyboardInterrupt:
+        raise
+    except BaseException as error:  # report anything that a learner's file raises, even SystemExit
+        yield f"{file}: {explain(error)}"
+
+
+def import_libraries(sources: Iterable[str], own_files: Collection[str]) -> None:
+    """Import the libraries that `sources` use, so that this does not count towards a load's time limit.
+
+    Errors are ignored here, because loading the program reports them.
+    """
+    for statement in (use.statement for source in sources for use in uses(source)):
+        if isinstance(statement, IMPORTS):
+            names = [name.partition(".")[0] for name in imported_names(statement)]
+            if not any(is_given(name) or f"{name}.py" in own_files for name in names):
+                with suppress(Exception, SystemExit):
+                    exec(compile(ast.Module([statement], []), "imports", "exec"), {})

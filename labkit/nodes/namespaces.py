@@ -1,0 +1,20 @@
+"""The global namespaces of a program. A project's program has one for each of its files."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+FILES = "__program_files__"
+"""In a program of several files, this global of every file maps each file's name to its namespace."""
+
+
+def namespaces_of(namespace: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    """Return `namespace`, followed by the namespaces of the other files of the same program."""
+    return [namespace, *(other for other in namespace.get(FILES, {}).values() if other is not namespace)]
+
+
+def file_of(namespace: Mapping[str, Any]) -> str:
+    """Return the name of the file that has this namespace, or "" unless the program has several files."""
+    files = namespace.get(FILES, {}).items()
+    return next((file for file, names in files if names is namespace and file.endswith(".py")), "")
