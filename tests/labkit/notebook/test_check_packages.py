@@ -1,0 +1,121 @@
+"""A lab's checks may be the package ``checks/``, with ordinary imports and no shared state between loads."""
+
+from __future__ import annotations
+
+import sys
+from types import ModuleType
+
+import pytest
+
+from labkit.loading.bundle import Bundle
+from labkit.notebook.course.lab import CourseError, Lab, load_modules
+from labkit.notebook.course.prerequisites import read_listing
+
+MOVED = '[moved]\nchecks_driver = "checks.driver"\n'
+
+
+def check_named(name, exercise="90.1"):
+    return f"from labkit import checks\n@checks({exercise!r}, {name!r})\ndef {name}(program): ...\n"
+
+
+def write_lab(folder, files):
+    for name, text in ({"checks/__init__.py": "", "given.py": "class Ping: ..."} | files).items():
+        if text is not None:
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_text(text)
+    return Lab("90", folder)
+
+
+def names(lab):
+    return [check.name for check in lab.load_checks(None)]
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "from checks.driver import STEPS",
+        "from checks.driver import *",
+        "from checks import driver; STEPS = driver.STEPS",
+        "import checks.driver; STEPS = checks.driver.STEPS",
+        "import checks.driver as driver; STEPS = driver.STEPS",
+        "from .driver import STEPS",
+        "from . import driver; STEPS = driver.STEPS",
+        "from checks.later.more import STEPS",
+        "from checks_driver import STEPS",
+        "import checks_driver; STEPS = checks_driver.STEPS",
+        "def steps():\n    from checks.driver import STEPS\n    return STEPS\nSTEPS = steps()",
+    ],
+)
+def test_every_form_of_import_finds_the_same_module(source, tmp_path):
+    files = {"checks/basics.py": source, "checks/driver.py": "STEPS = []", "lab.toml": MOVED}
+    files |= {"checks/later/__init__.py": "", "checks/later/more.py": "from ..driver import STEPS"}
+    modules = write_lab(tmp_path, files).load_checks_modules(None)
+    assert modules["checks.basics"].STEPS is modules["checks.driver"].STEPS is modules["checks_driver"].STEPS
+
+
+def test_two_files_may_import_each_other(tmp_path):
+    files = {"checks/a.py": "from checks import b", "checks/b.py": "from checks import a"}
+    modules = write_lab(tmp_path, files).load_checks_modules(None)
+    assert modules["checks.a"].b.a is modules["checks.a"]
+
+
+def test_checks_are_listed_once_in_the_order_of_file_names(tmp_path):
+    first = "from checks.c import third\n" + check_named("first")
+    files = {"checks/a.py": first, "checks/c.py": check_named("third", "90.3")}
+    files |= {"checks/b/__init__.py": "", "checks/b/z.py": check_named("second", "90.2")}
+    lab = write_lab(tmp_path, files)
+    assert (names(lab), lab.questions()) == (["first", "second", "third"], ["90.1", "90.2", "90.3"])
+
+
+@pytest.mark.parametrize("copy", ["a-Copy1.py", "a (1).py", "._a.py", ".ipynb_checkpoints/a-checkpoint.py"])
+def test_copies_of_a_file_are_not_loaded(copy, tmp_path):
+    lab = write_lab(tmp_path, dict.fromkeys(["checks/a.py", f"checks/{copy}"], check_named("first")))
+    assert names(lab) == ["first"]
+
+
+def test_each_load_is_bound_to_its_own_lab_and_given_module(tmp_path):
+    files = {"checks/a.py": "from checks.driver import *"}
+    labs = [
+        write_lab(tmp_path / name, files | {"checks/driver.py": f"from given import Ping\nLAB = {name!r}"})
+        for name in ("one", "two")
+    ]
+    for lab in labs * 2:
+        given = Bundle(lab.given_source).load().given
+        module = lab.load_checks_modules(given)["checks.a"]
+        assert (module.LAB, module.Ping) == (lab.folder.name, given.Ping)
+    assert [name for name in sys.modules if name.partition(".")[0] == "checks"] == []
+
+
+def test_a_missing_file_is_not_taken_from_the_kernels_modules(tmp_path, monkeypatch):
+    for name in ("checks", "checks.driver"):
+        monkeypatch.setitem(sys.modules, name, ModuleType(name))
+    with pytest.raises(ModuleNotFoundError, match="checks.driver"):
+        names(write_lab(tmp_path, {"checks/a.py": "import checks.driver"}))
+
+
+def test_hidden_checks_share_the_public_modules_under_both_names(tmp_path):
+    hidden = "import checks.driver\nimport checks_driver"
+    lab = write_lab(tmp_path, {"checks/driver.py": "", "hidden.py": hidden})
+    public = lab.load_checks_modules(None)
+    modules = load_modules([tmp_path / "hidden.py"], None, public, {"checks_driver": "checks.driver"})
+    assert modules["hidden"].checks.driver is modules["hidden"].checks_driver is public["checks.driver"]
+
+
+def test_flat_files_are_ignored_next_to_the_package(tmp_path):
+    files = {"checks/a.py": check_named("new"), "checks_a.py": check_named("old", "90.2"), "checks.py": "1/0"}
+    lab = write_lab(tmp_path, files)
+    assert (names(lab), lab.questions()) == (["new"], ["90.1"])
+
+
+def test_flat_files_load_in_any_order_if_there_is_no_package(tmp_path):
+    files = {"checks.py": "import checks_z\n" + check_named("first"), "checks_z.py": check_named("last")}
+    lab = write_lab(tmp_path, files | {"checks/__init__.py": None, "checks/__pycache__/a.pyc": ""})
+    assert names(lab) == ["first", "last"]
+
+
+@pytest.mark.parametrize("text", ["moved = 3", "[moved]\nold = 3"])
+def test_an_invalid_table_of_old_names_is_reported_and_does_not_stop_the_checks(text, tmp_path):
+    lab = write_lab(tmp_path, {"checks/a.py": check_named("first"), "lab.toml": text})
+    assert names(lab) == ["first"]
+    with pytest.raises(CourseError, match="moved must be a table of strings"):
+        read_listing(tmp_path)
