@@ -128,8 +128,9 @@ def test_an_update_sets_edited_files_aside_and_keeps_the_students_own(has_record
         (student / RECORD).unlink()
     notices = "\n".join(run_update(handout, student, NEWER))
 
-    # Without a record, an updated given file counts as edited.
-    assert {n: data for n, data in code_in(student).items() if not re.match(r"given.*old", n)} == expected
+    # Without a record, a file that is replaced in place counts as edited, and is backed up too.
+    backups = set() if has_record else {f"{name}.old" for name in snapshot(handout / STORE)}
+    assert {name: data for name, data in code_in(student).items() if name not in backups} == expected
     assert f"has moved to {STORE}/checks/driver.py. Yours is saved as checks_driver.py.old" in notices
     assert all(f"{STORE}/{name} has moved" in notices for name in edited)
     assert [name for name in own if f"{STORE}/{name} was kept" in notices] == ["checks_mine.py", "support.py"]

@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from labkit.loading.bundle import Section
 from labkit.loading.cell_text import lines_of
+from labkit.loading.moved import moved_modules
 from labkit.loading.mutations import Mutations
 from labkit.loading.selection import is_method, select
 from labkit.loading.statements import ASSIGNMENTS, IMPORTS, answers_within, parsed, uses
@@ -110,6 +111,7 @@ def local_imports(cells: Sequence[Cell], folder: Path) -> dict[str, list[ast.stm
     """Find the answers' dependencies in `folder`. Return the import statements, grouped by module name."""
     program = list(filter(is_in_program, cells))
     needed = select(tuple(cell.source for cell in program)).needed
+    moved = moved_modules(folder)
     own = (use for cell in program if kind_of(cell.id) != "setup" for use in parsed(cell.source).every)
     found: dict[str, list[ast.stmt]] = {}
     for use in (use for use in own if use.made & needed or answers_within(use)):
@@ -119,7 +121,7 @@ def local_imports(cells: Sequence[Cell], folder: Path) -> dict[str, list[ast.stm
             )
             for name in (module.partition(".")[0] for module in modules):
                 is_local = (folder / f"{name}.py").is_file() or (folder / name / "__init__.py").is_file()
-                if name not in ("", "labkit") and is_local and not is_given(name):
+                if name not in ("", "labkit") and (is_local or name in moved) and not is_given(name):
                     found.setdefault(name, []).append(node)
     return found
 

@@ -8,8 +8,10 @@ from types import ModuleType
 import pytest
 
 from labkit.loading.bundle import Bundle
+from labkit.notebook.course.cells import Cell
 from labkit.notebook.course.lab import CourseError, Lab, load_modules
 from labkit.notebook.course.prerequisites import read_listing
+from labkit.notebook.program.warnings import local_imports
 
 MOVED = '[moved]\nchecks_driver = "checks.driver"\n'
 
@@ -119,3 +121,11 @@ def test_an_invalid_table_of_old_names_is_reported_and_does_not_stop_the_checks(
     assert names(lab) == ["first"]
     with pytest.raises(CourseError, match="moved must be a table of strings"):
         read_listing(tmp_path)
+
+
+@pytest.mark.parametrize("module", ["checks.driver", "checks_driver"])
+def test_an_answer_that_imports_the_checks_is_noticed_under_either_name(module, tmp_path):
+    """Such an answer works in a kernel, but not in the grader's sandbox."""
+    write_lab(tmp_path, {"checks/driver.py": "", "lab.toml": MOVED})
+    answer = f'from {module} import STEPS\n@exercise("90.1")\ndef steps():\n    return STEPS'
+    assert list(local_imports([Cell("ex-90-1", answer)], tmp_path)) == [module.partition(".")[0]]
