@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from functools import partial
 
-from checks_driver import drive
-from checks_faults import random_faults
-from checks_milestone1_election import changing_majorities, deaf_old_leader
-from checks_milestone1_votes import late_votes
-from checks_milestone2_replication import FAST, WRITES, failing_leaders, log_repair, shrinking_majority
-from checks_milestone2_safety import figure_8, longer_but_older
-from checks_milestone3_persistence import crash_each_leader, restart_everything
-from checks_milestone4_service import OPERATIONS, duplicate_in_the_log, lost_reply, read_at_deposed_leader
-from checks_milestone5_snapshots import lagging_follower
-from checks_milestone5_survival import faults_with_snapshots, retry_after_snapshot
+from checks.driver import drive
+from checks.faults import random_faults
+from checks.milestone1_election import changing_majorities, deaf_old_leader
+from checks.milestone1_votes import late_votes
+from checks.milestone2_replication import FAST, WRITES, failing_leaders, log_repair, shrinking_majority
+from checks.milestone2_safety import figure_8, longer_but_older
+from checks.milestone3_persistence import crash_each_leader, restart_everything
+from checks.milestone4_service import OPERATIONS, duplicate_in_the_log, lost_reply, read_at_deposed_leader
+from checks.milestone5_snapshots import lagging_follower
+from checks.milestone5_survival import faults_with_snapshots, retry_after_snapshot
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 
@@ -29,7 +29,7 @@ def other_elections(program: Program) -> None:
 
 @checks("25.2", "replication in other clusters and with other logs", points=3)
 def other_logs(program: Program) -> None:
-    random = dice()
+    random = seeded_random()
     for scenario in shrinking_majority, failing_leaders, longer_but_older:
         drive(program, 2, scenario, servers=(random.choice((4, 5, 7)),), clients="c1 o1")
     shared, conflicting, missing = (random.randint(1, 60) for _ in range(3))

@@ -23,9 +23,9 @@ from given import *
 # A third of the way through, we killed the leader, the server that orders the commands.
 
 # %% run
-from under_load import kill_leader_under_load, recorded_run
-from run_charts import timeline
-from traces import failover, latest_leader, leaders
+from support.under_load import kill_leader_under_load, recorded_run
+from support.run_charts import timeline
+from support.traces import failover, latest_leader, leaders
 
 recording = recorded_run()
 print("A recorded run of the reference solution.")
@@ -34,9 +34,9 @@ for term, server in leaders(recording).items():
 timeline(recording)
 
 # %% claim
-from checks import KeyValueModel
+from checks.limits import KeyValueModel
 from labkit import check_linearizable
-from under_load import RECORDING
+from support.under_load import RECORDING
 (crash,) = recording.trace.of_kind("crash")
 first, second = leaders(recording).values()
 assert first == crash.node != second
@@ -66,7 +66,7 @@ assert all(set(state) <= {"role"} for state in recording.observations.values())
 # Time runs to the right, and each arrow is a message.
 
 # %% run
-from normal_case import election_and_put
+from support.normal_case import election_and_put
 
 spacetime(election_and_put(), title="An election, then one put")
 
@@ -549,7 +549,7 @@ assert len(leaders(wiped)) >= 2
 # A row that your program cannot run yet shows a dash.
 
 # %% run
-from scorecard import scorecard
+from support.scorecard import scorecard
 
 card = scorecard(load_project().Raft)
 card
@@ -575,7 +575,7 @@ cluster = await kill_leader_under_load(load_project().Raft)
 timeline(cluster)
 
 # %% run
-from checks import KeyValueModel
+from checks.limits import KeyValueModel
 from labkit import check_linearizable
 
 print(check_linearizable(cluster.history, KeyValueModel()))
@@ -601,7 +601,7 @@ assert check_linearizable(cluster.history, KeyValueModel())
 # Round trips between regions can outlast your election timeout, so your servers' clocks run at a third of their normal speed here. Clients give up after 3 s.
 
 # %% run
-from cap import raft_explorer
+from support.cap import raft_explorer
 
 explorer = raft_explorer()
 explorer

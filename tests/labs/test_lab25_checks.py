@@ -97,7 +97,7 @@ def test_state_machine_reports_reach_the_checks_from_other_processes():
 
 def scorecard(edits):
     program = TrustedProgram(bundle_of(LAB, edited(edits)))
-    return LAB.lab.load_checks_modules(program.given)["checks_scorecard"].scorecard(program)
+    return LAB.lab.load_checks_modules(program.given)["checks.scorecard"].scorecard(program)
 
 
 def test_the_scorecard_shows_which_figures_exceed_their_limits():

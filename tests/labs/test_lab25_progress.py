@@ -33,7 +33,7 @@ def cluster(edits=(), *, restarts=True):
     """Return a driver for three servers that have elected a leader."""
     section = Section(REFERENCE.name, apply_edits(REFERENCE.source, edits)) if edits else REFERENCE
     program = TrustedProgram(bundle_of(LAB, section))
-    module = LAB.lab.load_checks_modules(program.given)["checks_driver"]
+    module = LAB.lab.load_checks_modules(program.given)["checks.driver"]
     run = Simulation(program, module.system_of(3, ["c1"]))
     driver = module.Driver(run, module.MONITORS[3](run), restarts=restarts)
     driver.require_leader()

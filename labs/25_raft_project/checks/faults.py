@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from checks_common_election import FROM_LEADER, TO_LEADER
-from checks_driver import Driver
 from given import AppendEntries, ClientReply, ClientRequest, RequestVote, RequestVoteReply
 
+from checks.driver import Driver
+from checks.election_invariants import FROM_LEADER, TO_LEADER
 from labkit import NodeId
 
 SELECTIONS: tuple[Any, ...] = (FROM_LEADER, TO_LEADER, RequestVote, RequestVoteReply, ClientReply, object)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from checks_common_election import FROM_LEADER, TO_LEADER
-from checks_driver import Driver, drive
-from checks_faults import random_faults
 from given import RequestVote, RequestVoteReply
 
+from checks.driver import Driver, drive
+from checks.election_invariants import FROM_LEADER, TO_LEADER
+from checks.faults import random_faults
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 

@@ -6,14 +6,13 @@ from collections.abc import Callable
 from statistics import median
 from typing import NamedTuple
 
-import checks as limits
-from checks_driver import MONITORS, Driver, system_of
-from checks_milestone1_election import failover_times, idle_messages
-from checks_milestone2_replication import FAST, VALUE_LENGTH, cost_of, repair_steps
-from checks_milestone5_snapshots import largest_state, set_threshold
-
+from checks import limits as limits
+from checks.driver import MONITORS, Driver, system_of
+from checks.milestone1_election import failover_times, idle_messages
+from checks.milestone2_replication import FAST, VALUE_LENGTH, cost_of, repair_steps
+from checks.milestone5_snapshots import largest_state, set_threshold
 from labkit import Link, Simulation
-from labkit.judging.verdict import Broken
+from labkit.judging.verdict import CheckViolation
 from labkit.nodes.program import Program
 
 
@@ -64,7 +63,7 @@ def scorecard(program: Program, seed: int = 0) -> list[Figure]:
         run = Simulation(program, system, seed=seed, link=FAST if milestone > 1 else Link())
         try:
             return round(how(Driver(run, MONITORS[milestone](run))), 1)
-        except Broken:
+        except CheckViolation:
             return None
         finally:
             run.close()

@@ -6,7 +6,12 @@ from functools import partial
 from statistics import mean
 from typing import Any, NamedTuple
 
-from checks import (
+from given import AppendEntries, AppendEntriesReply
+
+from checks.driver import Driver, drive
+from checks.election_invariants import TO_LEADER
+from checks.leader_changes import only_the_deposed_can_win
+from checks.limits import (
     BACKTRACKING_STEPS,
     COPIES_PER_FOLLOWER,
     IDLE_MESSAGES_PER_FOLLOWER_S,
@@ -15,13 +20,8 @@ from checks import (
     PROGRESS_MS,
     size_of,
 )
-from checks_common_election import TO_LEADER
-from checks_driver import Driver, drive
-from checks_leader_changes import only_the_deposed_can_win
-from checks_milestone1_election import sent_between_servers
-from checks_milestone1_votes import campaigns
-from given import AppendEntries, AppendEntriesReply
-
+from checks.milestone1_election import sent_between_servers
+from checks.milestone1_votes import campaigns
 from labkit import Link, checks, expect
 from labkit.nodes.instrumentation import elapsed_ms
 from labkit.nodes.program import Program

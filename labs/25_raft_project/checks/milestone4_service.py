@@ -5,13 +5,13 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from checks_common_election import TO_LEADER
-from checks_driver import Driver, drive
-from checks_faults import random_faults
-from checks_leader_changes import overtaken_write, read_in_a_second_term
-from checks_milestone2_replication import FAST, cheap_commands, concurrent_commands
 from given import AppendEntries, ClientRequest
 
+from checks.driver import Driver, drive
+from checks.election_invariants import TO_LEADER
+from checks.faults import random_faults
+from checks.leader_changes import overtaken_write, read_in_a_second_term
+from checks.milestone2_replication import FAST, cheap_commands, concurrent_commands
 from labkit import Link, NodeId, checks
 from labkit.nodes.program import Program
 

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from functools import partial
 
-from checks import TIMEOUT_MS
-from checks_common_election import FROM_LEADER
-from checks_driver import Driver, drive
-from checks_faults import random_faults
-from checks_milestone4_service import OPERATIONS
-from checks_milestone5_snapshots import (
+from given import ClientRequest, InstallSnapshot
+
+from checks.driver import Driver, drive
+from checks.election_invariants import FROM_LEADER
+from checks.faults import random_faults
+from checks.limits import TIMEOUT_MS
+from checks.milestone4_service import OPERATIONS
+from checks.milestone5_snapshots import (
     learn_commit_in_next_term,
     outgrow_log,
     require_restored,
     set_threshold,
 )
-from given import ClientRequest, InstallSnapshot
-
 from labkit import checks
 from labkit.nodes.program import Program
 

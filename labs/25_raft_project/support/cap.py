@@ -8,9 +8,9 @@ from types import SimpleNamespace
 from typing import Any
 
 from labkit import load_lab, simulate
-from labkit.nodes.bundle import Section, loading
+from labkit.loading.bundle import Section, loading
 from labkit.notebook.demonstrations import lab_package
-from labkit.notebook.exercise import current_bundle
+from labkit.notebook.program.exercise import current_bundle
 
 SERVER = "class WideAreaRaft(WideAreaServer, Raft):\n    pass\n"
 

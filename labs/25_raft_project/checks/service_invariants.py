@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Any
 
-from checks_common_log import LogMonitor, describe
 from given import Applied, Command, MachineState, Result, execute
 
+from checks.log_invariants import LogMonitor, describe
 from labkit import NodeId
 from labkit.nodes.trace import HANDLERS
 from labkit.runs.runtime import Runtime

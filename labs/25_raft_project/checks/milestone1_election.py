@@ -5,18 +5,18 @@ from __future__ import annotations
 from itertools import pairwise
 from statistics import median
 
-from checks import (
+from given import AppendEntries, RequestVote
+
+from checks.driver import Driver, drive
+from checks.election_invariants import FROM_LEADER
+from checks.leader_changes import deaf_pre_candidate, late_pre_votes
+from checks.limits import (
     ELECTION_MESSAGES_PER_SERVER,
     FAILOVER_MEDIAN_MS,
     IDLE_MESSAGES_PER_FOLLOWER_S,
     TIMEOUT_MS,
     TIMEOUT_SLACK_MS,
 )
-from checks_common_election import FROM_LEADER
-from checks_driver import Driver, drive
-from checks_leader_changes import deaf_pre_candidate, late_pre_votes
-from given import AppendEntries, RequestVote
-
 from labkit import Link, checks, expect
 from labkit.nodes.instrumentation import time_ms
 from labkit.nodes.program import Program

@@ -5,13 +5,13 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from checks_common_election import FROM_LEADER, TO_LEADER
-from checks_driver import Driver, drive
-from checks_faults import random_faults
-from checks_leader_changes import bare_majority_after_faults
-from checks_milestone2_replication import WRITES
 from given import AppendEntries, AppendEntriesReply, ClientRequest
 
+from checks.driver import Driver, drive
+from checks.election_invariants import FROM_LEADER, TO_LEADER
+from checks.faults import random_faults
+from checks.leader_changes import bare_majority_after_faults
+from checks.milestone2_replication import WRITES
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 

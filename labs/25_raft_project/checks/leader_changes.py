@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from checks import TIMEOUT_MS
-from checks_common_election import FROM_LEADER, RAFT_MESSAGES, TO_LEADER
-from checks_driver import Driver
-from checks_faults import Faults
 from given import ClientRequest, RequestVote
 
+from checks.driver import Driver
+from checks.election_invariants import FROM_LEADER, RAFT_MESSAGES, TO_LEADER
+from checks.faults import Faults
+from checks.limits import TIMEOUT_MS
 from labkit import expect
 
 

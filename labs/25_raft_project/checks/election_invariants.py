@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Any, NamedTuple, NoReturn
 
-from checks import TIMEOUT_MS, TIMEOUT_SLACK_MS
 from given import (
     AppendEntries,
     AppendEntriesReply,
@@ -19,6 +18,7 @@ from given import (
     RequestVoteReply,
 )
 
+from checks.limits import TIMEOUT_MS, TIMEOUT_SLACK_MS
 from labkit import NodeId, Violation
 from labkit.nodes.trace import HANDLERS
 from labkit.runs.runtime import Runtime

@@ -13,15 +13,15 @@ from statistics import fmean, median
 from typing import Any
 
 from given import THRESHOLD_KEY, KVClient
-from traces import latest_leader, periods, time_ms
 
 from labkit import Node, Simulation, simulate
 from labkit.judging.watchdog import watched
 from labkit.nodes.instrumentation import elapsed_ms, reference_figures, scorecard_table
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.trace import Event
+from support.traces import latest_leader, periods, time_ms
 
-STORED = Path(__file__).with_name("recorded") / "scorecard.json"
+STORED = Path(__file__).parents[1] / "recorded" / "scorecard.json"
 SERVERS, FOLLOWERS = 3, 2
 COMMANDS = 30
 LIMIT_MS = 5_000

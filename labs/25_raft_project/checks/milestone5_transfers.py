@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from functools import partial
 
-from checks_common_election import FROM_LEADER
-from checks_driver import Driver, drive
-from checks_milestone3_persistence import crash_on_acknowledgement
-from checks_milestone5_snapshots import (
+from given import ClientRequest, InstallSnapshot
+
+from checks.driver import Driver, drive
+from checks.election_invariants import FROM_LEADER
+from checks.milestone3_persistence import crash_on_acknowledgement
+from checks.milestone5_snapshots import (
     learn_commit_in_next_term,
     outgrow_log,
     require_restored,
     set_threshold,
 )
-from given import ClientRequest, InstallSnapshot
-
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Any
 
-from checks_common_election import FROM_LEADER, TO_LEADER, ElectionMonitor, Position
 from given import AppendEntries, Command, InstallSnapshot, RequestVote
 
+from checks.election_invariants import FROM_LEADER, TO_LEADER, ElectionMonitor, Position
 from labkit import NodeId
 from labkit.runs.runtime import Runtime
 

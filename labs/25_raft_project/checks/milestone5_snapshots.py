@@ -7,11 +7,6 @@ from functools import partial
 from itertools import product
 from typing import Any
 
-from checks import ATTRIBUTE_BYTES, STORAGE_BYTES, TIMEOUT_MS, size_of
-from checks_common_election import FROM_LEADER, TO_LEADER
-from checks_driver import Driver, drive
-from checks_milestone2_replication import FAST, cheap_commands
-from checks_milestone3_persistence import crash_on_acknowledgement
 from given import (
     THRESHOLD_KEY,
     AppendEntries,
@@ -19,6 +14,11 @@ from given import (
     InstallSnapshotReply,
 )
 
+from checks.driver import Driver, drive
+from checks.election_invariants import FROM_LEADER, TO_LEADER
+from checks.limits import ATTRIBUTE_BYTES, STORAGE_BYTES, TIMEOUT_MS, size_of
+from checks.milestone2_replication import FAST, cheap_commands
+from checks.milestone3_persistence import crash_on_acknowledgement
 from labkit import NodeId, checks, expect
 from labkit.nodes.program import Program
 

@@ -10,12 +10,12 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from checks import PROGRESS_MS, KeyValueModel
-from checks_common_election import ElectionMonitor
-from checks_common_service import MachineMonitor, SessionMonitor
-from checks_common_uptime import Uptime
 from given import ClientReply, RequestVote, RequestVoteReply
 
+from checks.election_invariants import ElectionMonitor
+from checks.limits import PROGRESS_MS, KeyValueModel
+from checks.service_invariants import MachineMonitor, SessionMonitor
+from checks.uptime import Uptime
 from labkit import (
     Link,
     NodeId,

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from traces import periods
-
 from labkit.figures.load import load_chart
+from support.traces import periods
 
 
 def timeline(run: Any) -> Any:

@@ -1,6 +1,6 @@
 """Node classes that adapt a Raft implementation to the five regions of lab 07's CAP explorer.
 
-`cap.py` adds this file's text to the program, so it imports only `labkit` and `given`.
+`support/cap.py` adds this file's text to the program, so it imports only `labkit` and `given`.
 """
 
 from collections.abc import Mapping

@@ -6,8 +6,7 @@ from collections import defaultdict
 from collections.abc import Collection
 from itertools import combinations, permutations
 
-from checks import HEALTHY_DELAY_MS
-
+from checks.limits import HEALTHY_DELAY_MS
 from labkit import NodeId, Simulation
 
 

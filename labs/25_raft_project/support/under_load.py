@@ -9,15 +9,15 @@ from typing import Any
 
 import given
 from given import KVClient
-from traces import latest_leader, periods
 
 from labkit import Node, simulate, start_cluster
 from labkit.cluster.recording import Recording, load_recording
-from labkit.nodes.bundle import Bundle
+from labkit.loading.bundle import Bundle
 from labkit.nodes.trace import ENDS, Trace
 from labkit.runs.workload import reads_and_writes
+from support.traces import latest_leader, periods
 
-RECORDING = Path(__file__).with_name("recorded") / "leader_killed.json"
+RECORDING = Path(__file__).parents[1] / "recorded" / "leader_killed.json"
 CLIENTS = 3
 TIMEOUT_S = 90
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from checks import TIMEOUT_MS
-from checks_common_election import FROM_LEADER, RAFT_MESSAGES, TO_LEADER
-from checks_driver import Driver, drive
-from checks_faults import random_faults
-from checks_leader_changes import bare_majority_after_faults
-from checks_milestone2_replication import WRITES
-from checks_milestone2_safety import LONG, figure_8
 from given import AppendEntries, ClientRequest, RequestVote, RequestVoteReply
 
+from checks.driver import Driver, drive
+from checks.election_invariants import FROM_LEADER, RAFT_MESSAGES, TO_LEADER
+from checks.faults import random_faults
+from checks.leader_changes import bare_majority_after_faults
+from checks.limits import TIMEOUT_MS
+from checks.milestone2_replication import WRITES
+from checks.milestone2_safety import LONG, figure_8
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 

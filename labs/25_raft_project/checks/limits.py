@@ -1,8 +1,4 @@
-"""The limits of the specification, and the two measures that the checks of lab 25 share.
-
-The `checks_common_*` files hold the invariants, `checks_driver` and `checks_faults` control a simulated
-cluster, and the `checks_milestone*` files hold the checks. Each file can import those that sort before it.
-"""
+"""The limits of the specification, and the two measures that the checks of lab 25 share."""
 
 from __future__ import annotations
 

@@ -1,0 +1,1 @@
+"""The demonstrations and charts of lab 25. You do not need to read this code."""
