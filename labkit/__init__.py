@@ -34,6 +34,8 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.figures import history_figure as history_figure
     from labkit.figures import panel as panel
     from labkit.figures import spacetime as spacetime
+    from labkit.judging.driver import Driver as Driver
+    from labkit.judging.driver import drive as drive
     from labkit.judging.goals import reach as reach
     from labkit.judging.model_based_testing import model_based_test as model_based_test
     from labkit.judging.model_based_testing import questions as questions
@@ -91,6 +93,7 @@ _HOME = {
     "CheckViolation": "judging.verdict",
     "Client": "nodes.node",
     "Cluster": "cluster",
+    "Driver": "judging.driver",
     "History": "nodes.history",
     "KeyValue": "consistency.models",
     "Link": "runs.network",
@@ -114,6 +117,7 @@ _HOME = {
     "dataset": "notebook.datasets",
     "debug": "notebook.checking.debugging",
     "dice": "judging.verdict",
+    "drive": "judging.driver",
     "earlier_lab": "notebook.program.earlier",
     "exercise": "notebook.program.exercise",
     "expect": "judging.verdict",

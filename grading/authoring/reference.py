@@ -24,7 +24,7 @@ GROUPS = {
         "History", "Operation", "check_linearizable", "Register", "KeyValue", "Model", "check_isolation",
         "dataset",
     ),
-    "Test your own protocol": ("verify", "Violation", "Bounds", "Stage"),
+    "Test your own protocol": ("verify", "drive", "Driver", "Violation", "Bounds", "Stage"),
     "Write a lab": (
         "unwritten", "earlier_lab", "load_lab", "System", "checks", "expect", "node_harness",
         "model_based_test",

@@ -12,7 +12,7 @@ from labkit.judging.replayed import Replayed, base_seed_of
 from labkit.judging.verdict import Check, Trial, Verdict, run_trial
 from labkit.judging.watchdog import watched
 from labkit.nodes.counterexample import Counterexample, Step
-from labkit.nodes.facts import Violation
+from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.history import History
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
@@ -104,6 +104,8 @@ def _from_file(program: Program, example: Counterexample) -> Replayed:
             run = ScriptedSimulation(
                 other, experiment.system, seed=example.seed, link=link_of(script), omitted=omitted
             )
+            if example.rule != STORM:  # the scenario may have raised the limit
+                run.events_max += example.events
             with closing(run):
                 run.follow(script, program.classes)
             return run

@@ -23,7 +23,7 @@ from labkit.nodes import printing, stops
 from labkit.nodes.counterexample import Counterexample, Step
 from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.garbage_collection import without_collection
-from labkit.nodes.handle import origin
+from labkit.nodes.handle import explain, origin
 from labkit.nodes.plain import NotPlainData, counted
 from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.runs.duplicates import duplicates_of
@@ -104,15 +104,27 @@ class _Scenario:
             if not (found and (run.violation or found.safety)):
                 return None, None
         except Exception as error:  # an earlier invariant violation takes precedence over this error
-            if run.violation is None and not isinstance(error, CheckViolation):
-                raise
-            if run.violation is None and isinstance(error, CheckViolation):
+            if run.violation is None:
+                if not isinstance(error, AssertionError if self.current.is_own_test else CheckViolation):
+                    raise
                 frames = traceback.walk_tb(error.__traceback__)
                 lines = [(frame.f_code, line) for frame, line in frames if not _is_simulator(frame)]
-                title = self.current.check.title
-                return Violation(title, str(error), about=error.about, safety=error.safety), lines
+                return self._violation(error), lines
         violation = self.experiment.verdict(run)
         return violation, violation and (violation.rule, origin(violation.what))
+
+    def _violation(self, error: AssertionError) -> Violation:
+        """Convert a failed assertion. In a learner's own test, the message also shows the failing line."""
+        what = assertion_text(error) if self.current.is_own_test else str(error)
+        if isinstance(error, CheckViolation):
+            return Violation(self.current.check.title, what, about=error.about, safety=error.safety)
+        return Violation(self.current.check.title, what)
+
+
+def assertion_text(error: AssertionError) -> str:
+    """Return the message of a failed assertion, followed by its traceback without the kit's frames."""
+    frames = explain(error).removeprefix(f"{type(error).__name__}: {error}")
+    return (str(error) or "an assertion failed") + frames
 
 
 def _is_simulator(frame: FrameType) -> bool:

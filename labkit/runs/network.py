@@ -195,6 +195,11 @@ class Network:
         return (source, destination) in self.cut_links
 
     @property
+    def default_link(self) -> Link:
+        """The settings of the links that have none of their own."""
+        return self._default
+
+    @property
     def cuts(self) -> frozenset[tuple[NodeId, NodeId]]:
         """The directed links that are currently cut."""
         return frozenset(self.cut_links)

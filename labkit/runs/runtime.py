@@ -122,6 +122,15 @@ class Runtime:
         """The functions that derive facts from this run's events."""
         return self._derive
 
+    @property
+    def events_max(self) -> int:
+        """The number of events at which the run fails as a message storm. A long scenario can raise it."""
+        return self._events_max
+
+    @events_max.setter
+    def events_max(self, count: int) -> None:
+        self._events_max = count
+
     def observe(self, id: NodeId) -> dict[str, Any]:
         """Return the node's observable state, or an empty dict while it is down."""
         member = self._members[id]

@@ -186,6 +186,10 @@ class Simulation(Interception):
         if member.up and not member.busy and member.waiting == len(member.calls) - 1:  # the client is idle
             self._may_invoke(member, first=True)
 
+    def queued(self, client: NodeId) -> int:
+        """Count the operations in a client's workload, including those that it has started."""
+        return len(self._members[client].calls)
+
     # -- the engine -----------------------------------------------------------------------------
 
     def _push(self, time_us: int, kind: int, source: NodeId, id: NodeId, count: int, data: Any) -> None:

@@ -21,7 +21,7 @@ from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.formatting import cut
 from labkit.nodes.node import Client, Node
 from labkit.nodes.program import LocalProgram
-from labkit.notebook.checking import failures
+from labkit.notebook.checking import failures, saved_tests
 from labkit.notebook.course.lab import CourseError, Lab, lab_of
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
@@ -29,16 +29,20 @@ from labkit.notebook.program.exercise import current_bundle
 
 WHAT_MAX = 400
 HIDDEN = "This run is from a hidden check, so only your nodes' own invariants are checked here."
+OWN_TEST = "This run is from your own test, whose assertions, judge and monitor are not checked here."
 MINIMIZED = "This run has been minimized, so it differs from the one in the original report."
 UNCHECKED = "That does not mean that it passes: the tests in the check's scenario are not applied to it."
 
 
-def debug(source: Any, name: str = "", *, file: str | Path | None = None) -> Debugger:
+def debug(source: Any = None, name: str = "", *, file: str | Path | None = None) -> Debugger:
     """Open the debugger on a failed check or a simulated run. A cluster or a trace opens read-only.
 
     ``debug("9.1")`` runs the latest failure of that check on your current code, and opens the debugger at the
-    failing step. `name` and `file` select another counterexample, as in ``replay``.
+    failing step. `name` and `file` select another counterexample, as in ``replay``. ``debug(file=...)`` alone
+    opens the run that a failing ``verify`` saved.
     """
+    if source is None and file is not None and not name:
+        return _debug_test(Path(file))
     if isinstance(source, str):
         lab = lab_of(source)
         return debug_failure(lab, current_bundle(lab), source, failures.path_of(lab, source, name, file))
@@ -86,6 +90,22 @@ def debug_failure(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> Debugg
     line = f"debug({arguments})"
     position = timeline.index_of_event(failing.focus)
     return Debugger(timeline, position, opened_by=line, reload=reload, guard=watched)
+
+
+def _debug_test(path: Path) -> Debugger:
+    """Repeat the saved run of a learner's own test on the current code, and return a debugger for it."""
+    example, program = saved_tests.load(path)
+    try:
+        failing = reproduce(None, program, example)
+    except NotReproducible as reason:
+        raise CourseError(f"there is no run to debug: {reason}") from None
+    with watched():
+        timeline = record(failing.run, None, failing.violation)
+    if timeline.failed_at is None:
+        timeline.setup = timeline.setup and replace(timeline.setup, unchecked=UNCHECKED)
+        timeline.note += f" {OWN_TEST} The original failure: {cut(example.what, WHAT_MAX)}"
+    position, line = timeline.index_of_event(failing.focus), f"debug(file={str(path)!r})"
+    return Debugger(timeline, position, opened_by=line, reload=_with_classes, guard=watched)
 
 
 def _outcome(verdict: Verdict | None) -> str:

@@ -6,16 +6,14 @@ A *project* is a lab in which the learner writes one whole program. It is graded
 from __future__ import annotations
 
 import types
-from importlib import import_module
 from pathlib import Path
 
-from labkit.loading.bundle import Bundle
-from labkit.nodes.namespaces import namespaces_of
 from labkit.notebook.checking.check import check, show
+from labkit.notebook.checking.project_module import calling_files, is_in_notebook, lab_around, project_module
 from labkit.notebook.course.cells import lab_in
 from labkit.notebook.course.lab import CourseError, Lab, load_lab
-from labkit.notebook.program.exercise import current_bundle, recorder
-from labkit.notebook.program.project import Project, ProjectError, project_of
+from labkit.notebook.program.exercise import recorder
+from labkit.notebook.program.project import Project, project_of
 
 
 def load_project() -> types.ModuleType:
@@ -23,21 +21,11 @@ def load_project() -> types.ModuleType:
 
     Use its classes in your own runs: ``simulate(load_project().Raft, 3)``. Each call loads the
     current code. If you have not started, the result is the starter code.
+
+    It also works in a script or a pytest file in the lab's folder, from any working directory. There, it
+    reads the program's file or the saved notebook.
     """
-    lab, project = _current()
-    given = types.ModuleType("given")  # reuse the lab's classes that the notebook has already imported
-    for path in lab.files("given"):
-        vars(given).update({n: v for n, v in vars(import_module(path.stem)).items() if n[:2] != "__"})
-    loaded = Bundle().load_given(given=given)
-    bundle = current_bundle(lab)
-    loaded.add(bundle.sections, modules=bundle.modules)
-    if loaded.problems and not loaded.namespace.keys() >= {*project.classes}:
-        raise ProjectError("\n".join(loaded.problems))
-    for warning in (*loaded.omissions, *loaded.problems):
-        print(f"! {warning}")
-    for names in namespaces_of(loaded.namespace):  # the debugger's rerun() calls this to load edited code
-        vars(import_module(names["__name__"]))["__reload__"] = load_project
-    return import_module(loaded.namespace["__name__"])
+    return project_module(_current()[0])
 
 
 def check_project(*, budget: str = "") -> None:
@@ -52,11 +40,15 @@ def check_project(*, budget: str = "") -> None:
 
 
 def _current() -> tuple[Lab, Project]:
-    """Return the current notebook's lab and project. Raise CourseError if the lab is not a project."""
+    """Return the lab and project of the current notebook or script, or raise CourseError if it has none."""
+    if not is_in_notebook():
+        found = next(filter(None, map(lab_around, [*calling_files(), Path.cwd()])), None)
+        if found and (project := project_of(found)):
+            return found, project
     id = lab_in(ran.cell for ran in recorder.executed()) or Path.cwd().resolve().name[:2]
     if id.isdigit() and (project := project_of(lab := load_lab(id))):
         return lab, project
     raise CourseError(
-        "load_project() and check_project() work only in the notebook of a project lab. "
+        "load_project() and check_project() work only in the notebook or the folder of a project lab. "
         "In other labs, run check(...) for each exercise, and use your classes directly."
     )

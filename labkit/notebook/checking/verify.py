@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import wraps
+from types import ModuleType, TracebackType
+from warnings import warn
 
 from labkit.judging.error_attribution import ODD_FORM, own_fault
-from labkit.judging.verdict import Check, NotExercised, Undecided, run_check, trial
+from labkit.judging.goals import MISSED
+from labkit.judging.timed import assertion_text
+from labkit.judging.verdict import Check, CheckViolation, NotExercised, Undecided, Verdict, run_check, trial
+from labkit.nodes.handle import KIT
 from labkit.nodes.node import Node
 from labkit.nodes.phrases import SEARCH_SKIPPED
-from labkit.nodes.program import LocalProgram, Program, Unwritten
-from labkit.notebook.display.report import Steps
+from labkit.nodes.program import Program, Unwritten
+from labkit.notebook.checking import saved_tests
+from labkit.notebook.checking.project_module import is_in_notebook
 
 
 class _NotWritten(AssertionError, Unwritten):
@@ -20,39 +26,77 @@ class _NotWritten(AssertionError, Unwritten):
     """
 
 
-def verify(check: Callable[[Program], object], *classes: type[Node], seed: object = 0) -> str:
+def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType, seed: object = 0) -> str:
     """Run `check` on a program made of the given node and client classes, for example in a pytest test.
 
-    `check` receives the program, and passes it to ``walks``, ``scenarios``, ``model_check`` or
-    ``node_harness``. If the check passes, return a summary of the explored runs. Otherwise, raise
-    AssertionError with the violated invariant and a short counterexample. The same `seed` always gives the
-    same result. AssertionError is also raised if the check runs nothing or if model checking is skipped.
+    A module, such as ``load_project()``, stands for all of its classes. `check` receives the program, and
+    passes it to ``drive``, ``walks``, ``scenarios``, ``model_check`` or ``node_harness``. A scenario may use
+    ``assert``. If the check passes, return a summary of the explored runs. Otherwise, raise AssertionError
+    with the violated invariant, a short counterexample, and the line that opens the run in the debugger. The
+    same `seed` always gives the same result. AssertionError is also raised if the check runs nothing or if
+    model checking is skipped. Outside a notebook, a goal that no run reached causes a warning.
     """
     __tracebackhide__ = True  # hide this frame from pytest's tracebacks
-    if not classes or not all(isinstance(cls, type) and issubclass(cls, Node) for cls in classes):
-        raise TypeError("verify(check, *classes) needs the check first, and then one or more Node subclasses")
+    if not classes or not all(map(_is_part, classes)):
+        raise TypeError(
+            "verify(check, *classes) needs the check first, and then one or more Node subclasses or modules"
+        )
     raised: list[Exception] = []
 
     @wraps(check)
     def run(program: Program) -> None:
+        trial().is_own_test = True
         try:
             check(program)
         except Exception as error:
             raised.append(error)
+            if type(error) is AssertionError and trial().taken:  # show the steps of ``node_harness``
+                raise CheckViolation(assertion_text(error)) from None
             raise
         _require_exploration()
 
-    title = getattr(check, "__name__", "check").replace("<lambda>", "check")
-    verdict = run_check(Check("", title, run), LocalProgram.of(*classes), seed=str(seed))
+    own = Check("", getattr(check, "__name__", "check").replace("<lambda>", "check"), run)
+    verdict = run_check(own, saved_tests.program_of(classes), seed=str(seed))
     if verdict.passed:
+        if MISSED in verdict.evidence and not is_in_notebook():  # pytest does not show the returned summary
+            warn(f"the test stopped early in every run: {verdict.evidence}", stacklevel=2)
         return verdict.evidence
     if raised and (verdict.what.startswith(ODD_FORM) or verdict.what == own_fault(raised[0])):
-        raise raised[0]  # a bug in the check function itself: its traceback is more useful than a report
+        raise _without_kit_frames(raised[0])  # a bug in the test: its traceback is more useful than a report
     if raised and isinstance(raised[0], Unwritten):
-        raise _NotWritten(f"{title}: {verdict.status}\n{verdict.what} ({raised[0]})")
+        raise _NotWritten(f"{own.title}: {verdict.status}\n{verdict.what} ({raised[0]})")
+    raise AssertionError("\n".join(_report(verdict, own, classes)))
+
+
+def _is_part(part: object) -> bool:
+    return isinstance(part, ModuleType) or (isinstance(part, type) and issubclass(part, Node))
+
+
+def _report(verdict: Verdict, check: Check, parts: Sequence[saved_tests.Part]) -> list[str]:
+    """Return the lines that describe a failure, and save its run for the debugger."""
     found = verdict.counterexample
-    lines = [f"{found.rule if found else title}: {verdict.status}", verdict.what]
-    raise AssertionError("\n".join([*lines, *([str(Steps(found, None))] if found else [])]))
+    if found is None:
+        return [f"{check.title}: {verdict.status}", verdict.what]
+    try:
+        path = saved_tests.save(found, check, parts)
+        last = f"To open this run: from labkit import debug; debug(file={str(path)!r})"
+    except saved_tests.NotSaved as reason:
+        last = f"This run was not saved for the debugger: {reason}."
+    return [f"{found.rule}: {verdict.status}", verdict.what, found.text(), last]
+
+
+def _without_kit_frames(error: Exception) -> Exception:
+    """Remove the kit's frames from a traceback, unless the error may be a bug in the kit."""
+    entries, trace = [], error.__traceback__
+    while trace is not None:
+        entries.append(trace)
+        trace = trace.tb_next
+    kept = [entry for entry in entries if not entry.tb_frame.f_code.co_filename.startswith(KIT)]
+    if entries[-1] not in kept and not isinstance(error, TypeError | ValueError):
+        return error
+    for entry in reversed(kept):
+        trace = TracebackType(trace, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)
+    return error.with_traceback(trace)
 
 
 def _require_exploration() -> None:
@@ -66,4 +110,4 @@ def _require_exploration() -> None:
             raise Undecided(evidence)
     # A check that only calls ``questions()`` records no evidence or steps, but it uses the seed (`drawn`).
     if not (current.evidence or current.taken or current.drawn):
-        raise NotExercised("the check ran nothing; call walks, scenarios, model_check or by_hand in it")
+        raise NotExercised("the check ran nothing; call drive, walks, scenarios or model_check in it")

@@ -1,0 +1,354 @@
+"""``Driver`` and ``drive``: script a failure step by step, and run the script under several seeds.
+
+A *scenario* is a function of a driver. It *requires* what the specification promises, and *reaches* every
+other state: if a design avoids that state, the run ends without a failure.
+
+    def scenario(driver):
+        lost = driver.drop(to="c1", kinds=Reply)
+        driver.invoke("c1", "append", "x", "a")
+        driver.reach("a reply is lost", lambda: lost.messages)
+        driver.repair()
+        driver.finish()
+
+    drive(program, system, scenario)
+
+A lab adds the steps of its own protocol, such as waiting for a leader, in a subclass.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, Protocol, TypeVar
+from weakref import WeakKeyDictionary
+
+from labkit.judging.goals import reach
+from labkit.judging.randomized_testing import scenarios
+from labkit.judging.verdict import expect
+from labkit.nodes.facts import Violation
+from labkit.nodes.history import Operation
+from labkit.nodes.message import NodeId
+from labkit.nodes.program import Program
+from labkit.nodes.system import System
+from labkit.runs.explorer import Judge
+from labkit.runs.interception import Predicate, Rule
+from labkit.runs.network import Link, Stream
+from labkit.runs.runtime import Runtime
+from labkit.runs.simulation import Simulation
+
+Condition = Callable[[], object]
+Parties = str | Sequence[str] | None
+"""Servers or clients: one id, several, or None for all."""
+
+START_MS = 10
+"""How long ``finish`` waits for a client to start its next operation, in addition to ``System.gap_ms``."""
+
+
+class Monitor(Protocol):
+    """Checks invariants while a run is in progress."""
+
+    def scan(self) -> Violation | None:
+        """Examine the events since the last call, and return the first violation so far."""
+
+
+class Driver:
+    """The steps of a scenario: client operations, faults, and waiting in virtual time. ``drive`` creates it.
+
+    Time advances only while the driver waits. ``run`` is the ``Simulation``, which has further faults and the
+    ``history``. ``servers`` lists the servers' ids, and ``random`` is a generator seeded for this run.
+    """
+
+    def __init__(self, run: Simulation, monitor: Any = None) -> None:
+        self.run, self.monitor = run, monitor
+        self.servers = list(run.system.node_ids)
+        self.random = Stream(run.seed, "scenario")
+        self._delay_ms = run.network.default_link.delay_ms
+        self._rules: list[Rule] = []
+        self._started: dict[NodeId, list[int]] = {id: [] for id in run.system.client_ids}
+        self._seen = 0
+        self._omitted = Counter[NodeId]()
+
+    # -- time -----------------------------------------------------------------------------------
+
+    def until(self, condition: Condition, within_ms: float) -> bool:
+        """Run until `condition()` is true, for at most `within_ms`. Return whether it is true."""
+        if not callable(condition):
+            raise TypeError(f"the condition must be a function, but got {condition!r}; put lambda: before it")
+        if within_ms < 0:
+            raise ValueError(f"cannot wait for {within_ms:g} ms; pass a duration of 0 or more")
+        run = self.run
+        run.run_until(lambda: self._is_violated() or bool(condition()), run.now_ms + within_ms)
+        expect(not self._is_violated(), "an invariant is violated")  # the report shows the violation itself
+        return bool(condition())
+
+    def wait(self, duration_ms: float) -> None:
+        """Run for `duration_ms`."""
+        self.until(lambda: False, duration_ms)
+
+    def require(self, goal: str, condition: Condition, within_ms: float = 3_000) -> None:
+        """Run until `condition()` is true, or else fail. `goal` describes that state."""
+        _require_text(goal)
+        expect(self.until(condition, within_ms), f"this did not happen within {within_ms:,.0f} ms: {goal}")
+
+    def reach(self, goal: str, condition: Condition, within_ms: float = 3_000) -> None:
+        """Run until `condition()` is true, or else end this run without a failure, and report the goal."""
+        _require_text(goal)
+        self.until(condition, within_ms)
+        reach(self.run, goal, condition, within_ms=0)
+
+    def _is_violated(self) -> bool:
+        if self.run.violation is None and self.monitor is not None:
+            self.run.violation = self.monitor.scan()
+        return self.run.violation is not None
+
+    # -- clients --------------------------------------------------------------------------------
+
+    @property
+    def progress_ms(self) -> float:
+        """The default time limit for one operation: 5,000 ms, unless a subclass overrides it."""
+        return 5_000
+
+    def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> Any:
+        """Queue an operation without waiting, and return its `value`. A client runs one at a time."""
+        self._started_by(client)
+        queued = self.run.queued(client)
+        self.run.invoke(client, f, key, value)
+        # The minimizer omits operations. One that stays pending keeps the scenario from using its result.
+        self._omitted[client] += self.run.queued(client) == queued
+        return value
+
+    def operations(self, client: NodeId) -> list[Operation]:
+        """Return the operations that `client` has started, each with its ``outcome`` and ``result``."""
+        return [self.run.history.operations[id] for id in self._started_by(client)]
+
+    def pending(self, *clients: NodeId) -> int:
+        """Count the operations that are queued or in flight at these clients, by default at all."""
+        count = 0
+        for client in clients or self._started:
+            started = len(self._started_by(client))
+            count += self.run.queued(client) + self._omitted[client] - started
+            count += self.in_flight(client) is not None
+        return count
+
+    def in_flight(self, client: NodeId) -> Operation | None:
+        """Return the operation that `client` is waiting for, if any."""
+        started = self._started_by(client)
+        last = self.run.history.operations[started[-1]] if started else None
+        return last if last is not None and last.returned is None else None
+
+    def finish(self, *clients: NodeId, within_ms: float | None = None, when: str = "") -> None:
+        """Run until these clients, by default all, have no pending operation. Fail if one takes too long.
+
+        The limit `within_ms` counts from now, or from the operation's invocation if that is later. `when`
+        describes the situation in the failure message, as in "after the leader crashed".
+        """
+        start_ms = self.run.now_ms
+        for client in clients or self._started:
+            while self.pending(client):
+                limit_ms = self.progress_ms if within_ms is None else within_ms
+                if not self._ends_operation(client, start_ms, limit_ms):
+                    self._fail_stuck(client, limit_ms, when)
+
+    def call(
+        self,
+        f: str,
+        key: Any = None,
+        value: Any = None,
+        *,
+        client: NodeId = "c1",
+        within_ms: float | None = None,
+        when: str = "",
+    ) -> Operation:
+        """Invoke one operation, ``finish`` it, and return it."""
+        self.invoke(client, f, key, value)
+        self.finish(client, within_ms=within_ms, when=when)
+        return self.operations(client)[-1]
+
+    def _ends_operation(self, client: NodeId, start_ms: float, limit_ms: float) -> bool:
+        """Run until the client's next pending operation ends. Return False if it exceeds the limit."""
+        left = self.pending(client)
+
+        def has_ended() -> bool:
+            return self.pending(client) < left
+
+        self.until(lambda: self.in_flight(client) or has_ended(), self.run.system.gap_ms + START_MS)
+        if operation := self.in_flight(client):
+            start_ms = max(start_ms, (operation.invoked_us or 0) / 1000)
+        return self.until(has_ended, max(0, start_ms + limit_ms - self.run.now_ms))
+
+    def _fail_stuck(self, client: NodeId, limit_ms: float, when: str) -> None:
+        """Fail because an operation exceeded its limit. A subclass can add its protocol's advice."""
+        operation = self.in_flight(client)
+        name = str(operation).removesuffix(" (unknown)") if operation else f"{client}'s next operation"
+        what = f"{name} did not complete within {limit_ms:,.0f} ms {when}"
+        expect(False, what.rstrip(), about=[operation or client])
+
+    def _started_by(self, client: NodeId) -> list[int]:
+        """Return the history's ids of the operations that `client` has started."""
+        if client not in self._started:
+            known = f"the clients are {', '.join(self._started)}" if self._started else "the system has none"
+            raise ValueError(f"there is no client {client!r}; {known}")
+        operations = self.run.history.operations
+        while self._seen < len(operations):
+            self._started[operations[self._seen].client].append(self._seen)
+            self._seen += 1
+        return self._started[client]
+
+    # -- faults ---------------------------------------------------------------------------------
+
+    def members(self, parties: Parties) -> list[NodeId]:
+        """Return the ids that `parties` names: one id, several, or None for all servers and clients."""
+        everyone = [*self.servers, *self._started]
+        if parties is None:
+            return everyone
+        ids = [parties] if isinstance(parties, str) else list(parties)
+        for id in ids:
+            if id not in everyone:
+                raise ValueError(f"there is no node {id!r}; the nodes are {', '.join(everyone)}")
+        return ids
+
+    def crash(self, *parties: str) -> None:
+        """Crash these nodes. They lose their attributes and timers, and keep their storage."""
+        self._await_start()
+        for id in self.members(parties):
+            self.run.crash(id)
+
+    def restart(self, *parties: str) -> None:
+        """Restart those of these nodes that have crashed."""
+        self._await_start()
+        for id in self.members(parties):
+            self.run.restart(id)
+
+    def reboot(self, *parties: str) -> None:
+        """Crash these nodes, and restart them at once."""
+        self.crash(*parties)
+        self.restart(*parties)
+
+    def partition(self, side: Parties, other: Parties = None) -> None:
+        """Cut the links between `side` and `other`, by default everyone else, including the clients."""
+        inside = self.members(side)
+        if outside := [id for id in self.members(other) if id not in inside]:
+            self.run.partition(inside, outside)
+
+    def drop(self, source: Parties = None, to: Parties = None, **filters: Any) -> Rule:
+        """Drop the messages of a ``selection`` until the rule's ``lift()``. Its ``messages`` lists them."""
+        return self.track(self.run.drop(*self.selection(source, to, **filters)))
+
+    def hold(self, source: Parties = None, to: Parties = None, *, copy: bool = False, **filters: Any) -> Rule:
+        """Like ``drop``, but the rule's ``release()`` delivers them late. `copy` also delivers them now."""
+        return self.track(self.run.hold(*self.selection(source, to, **filters), copy=copy))
+
+    def selection(
+        self,
+        source: Parties = None,
+        to: Parties = None,
+        *,
+        kinds: Any = object,
+        where: Predicate | None = None,
+        what: str = "",
+    ) -> tuple[Predicate, str]:
+        """Select messages by sender, receiver, class (`kinds`) and ``where(source, destination, message)``.
+
+        Return a predicate for the simulator's rules, and its description in reports, which `what` replaces.
+        """
+        classes = kinds if isinstance(kinds, tuple) else (kinds,)
+        if not all(isinstance(kind, type) for kind in classes):
+            raise TypeError(f"kinds must be a message class or a tuple of them, but got {kinds!r}")
+        if where is not None and not callable(where):
+            raise TypeError(f"where must be a function of (source, destination, message), but got {where!r}")
+        for parties in source, to:
+            if callable(parties) or (isinstance(parties, tuple) and any(map(callable, parties))):
+                raise TypeError(
+                    "source and to are node ids; pass classes as kinds=, and a function as where="
+                )
+        senders, receivers = frozenset(self.members(source)), frozenset(self.members(to))
+
+        def selects(sender: NodeId, receiver: NodeId, message: Any) -> object:
+            if not (sender in senders and receiver in receivers and isinstance(message, classes)):
+                return False
+            try:
+                return where is None or where(sender, receiver, message)
+            except Exception as error:
+                error.add_note(f"The filter was called as where({sender!r}, {receiver!r}, {message!r}).")
+                raise
+
+        return selects, what or self._describe(source, to, classes, "some" if where else "")
+
+    @staticmethod
+    def _describe(source: Parties, to: Parties, classes: Iterable[type], prefix: str = "") -> str:
+        names = " and ".join("messages" if kind is object else kind.__name__ for kind in classes)
+        parts = [prefix, names]
+        for word, parties in ("from", source), ("to", to):
+            if parties is not None:
+                parts += [word, parties if isinstance(parties, str) else ", ".join(parties)]
+        return " ".join(filter(None, parts))
+
+    def track(self, rule: Rule) -> Rule:
+        """Make ``repair`` lift a rule of the simulator, such as ``run.crash_after_sending(...)``."""
+        self._rules.append(rule)
+        return rule
+
+    def repair(self) -> None:
+        """Lift all rules, make all links reliable, and resume or restart all servers.
+
+        Held messages stay held until their rule's ``release``.
+        """
+        self._await_start()
+        run = self.run
+        while self._rules:
+            self._rules.pop().lift()
+        run.heal()
+        run.set_link(delay_ms=self._delay_ms, loss=0, duplication=0, tail=0)
+        if run.network.default_link.corruption:
+            run.set_link(corruption=0)
+        for id in self.servers:
+            run.crash_within(id, None)
+            run.resume(id)
+            run.restart(id)
+
+    def _await_start(self) -> None:
+        """Let the nodes start. Before that, the simulator would ignore a crash, or start a node twice."""
+        if not self.run.events:
+            self.until(lambda: False, 0)
+
+
+def _require_text(goal: object) -> None:
+    if not isinstance(goal, str):
+        raise TypeError('describe the goal first, as in driver.require("a reply is lost", lambda: ...)')
+
+
+D = TypeVar("D", bound=Driver)
+
+
+def drive(
+    program: Program,
+    system: System,
+    scenario: Callable[[D], object],
+    *,
+    runs: int = 10,
+    link: Link | None = None,
+    judge: Judge | None = None,
+    monitor: Callable[[Any], Monitor] | None = None,
+    driver: Callable[[Simulation, Any], D] = Driver,  # type: ignore[assignment]
+) -> None:
+    """Run ``scenario(driver)`` in `runs` seeded simulations of `system`. The first failure fails the check.
+
+    `judge` checks each finished run, as ``linearizable`` does. ``monitor(run)`` creates an object whose
+    ``scan()`` is called after every event, and returns a ``Violation`` or None. Both also see the untimed
+    replays that shrink a failure. `driver` is a subclass of ``Driver``.
+    """
+    monitors: WeakKeyDictionary[Runtime, Monitor] = WeakKeyDictionary()
+
+    def monitor_of(run: Runtime) -> Monitor | None:
+        if monitor is not None and run not in monitors:
+            monitors[run] = monitor(run)
+        return monitors.get(run)
+
+    def play(run: Simulation) -> None:
+        scenario(driver(run, monitor_of(run)))
+
+    def verdict(run: Runtime) -> Violation | None:
+        watching = monitor_of(run)
+        return (None if watching is None else watching.scan()) or (judge(run) if judge else None)
+
+    scenarios(program, system, play, runs=runs, link=link, judge=verdict)
