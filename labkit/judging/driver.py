@@ -209,14 +209,12 @@ class Driver:
 
     def crash(self, *parties: str) -> None:
         """Crash these nodes. They lose their attributes and timers, and keep their storage."""
-        self._await_start()
-        for id in self.members(parties):
+        for id in self._targets(parties):
             self.run.crash(id)
 
     def restart(self, *parties: str) -> None:
         """Restart those of these nodes that have crashed."""
-        self._await_start()
-        for id in self.members(parties):
+        for id in self._targets(parties):
             self.run.restart(id)
 
     def reboot(self, *parties: str) -> None:
@@ -258,9 +256,7 @@ class Driver:
             raise TypeError(f"where must be a function of (source, destination, message), but got {where!r}")
         for parties in source, to:
             if callable(parties) or (isinstance(parties, tuple) and any(map(callable, parties))):
-                raise TypeError(
-                    "source and to are node ids; pass classes as kinds=, and a function as where="
-                )
+                raise TypeError("source and to are node ids; pass classes as kinds=, a function as where=")
         senders, receivers = frozenset(self.members(source)), frozenset(self.members(to))
 
         def selects(sender: NodeId, receiver: NodeId, message: Any) -> object:
@@ -305,6 +301,13 @@ class Driver:
             run.crash_within(id, None)
             run.resume(id)
             run.restart(id)
+
+    def _targets(self, parties: Sequence[str]) -> list[NodeId]:
+        if not parties:
+            raise ValueError("name at least one node; for all servers, pass *driver.servers")
+        ids = self.members(parties)
+        self._await_start()
+        return ids
 
     def _await_start(self) -> None:
         """Let the nodes start. Before that, the simulator would ignore a crash, or start a node twice."""

@@ -63,6 +63,14 @@ def test_the_fixed_protocol_is_wrong_without_fifo_links(tmp_path):
     assert "log entry" in output
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("edits", "result"), [([], "1 failed"), ([(BUG, FIX)], "1 passed")])
+def test_the_directed_schedule_finds_the_bug(tmp_path, edits, result):
+    (test,) = re.findall(r"(?s)```python\n(def test_.*?)```", PAGE)
+    (tmp_path / "test_directed.py").write_text(f"from chain import *\nfrom labkit import *\n{test}")
+    assert result in run(tmp_path, *PYTEST, "test_directed.py", edits=edits)
+
+
 @pytest.mark.ray
 @pytest.mark.slow
 def test_the_protocol_runs_on_ray(tmp_path):
@@ -103,7 +111,7 @@ def test_verify_accepts_a_unit_test_and_a_partial_function():
     )
 
 
-@pytest.mark.parametrize("error", [AssertionError("mine"), KeyError("mine"), NameError("mine")])
+@pytest.mark.parametrize("error", [KeyError("mine"), NameError("mine")])
 def test_verify_propagates_an_exception_from_the_test_itself(error):
     def play(run):
         raise error

@@ -29,7 +29,7 @@ from labkit.notebook.program.exercise import current_bundle
 
 WHAT_MAX = 400
 HIDDEN = "This run is from a hidden check, so only your nodes' own invariants are checked here."
-OWN_TEST = "This run is from your own test, whose assertions, judge and monitor are not checked here."
+OWN_TEST = "This run is from your own test; run the test again to see whether it passes."
 MINIMIZED = "This run has been minimized, so it differs from the one in the original report."
 UNCHECKED = "That does not mean that it passes: the tests in the check's scenario are not applied to it."
 
@@ -102,7 +102,7 @@ def _debug_test(path: Path) -> Debugger:
     with watched():
         timeline = record(failing.run, None, failing.violation)
     if timeline.failed_at is None:
-        timeline.setup = timeline.setup and replace(timeline.setup, unchecked=UNCHECKED)
+        timeline.setup = timeline.setup and replace(timeline.setup, unchecked=UNCHECKED, is_hidden=True)
         timeline.note += f" {OWN_TEST} The original failure: {cut(example.what, WHAT_MAX)}"
     position, line = timeline.index_of_event(failing.focus), f"debug(file={str(path)!r})"
     return Debugger(timeline, position, opened_by=line, reload=_with_classes, guard=watched)

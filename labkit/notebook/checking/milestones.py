@@ -25,7 +25,11 @@ def load_project() -> types.ModuleType:
     It also works in a script or a pytest file in the lab's folder, from any working directory. There, it
     reads the program's file or the saved notebook.
     """
-    return project_module(_current()[0])
+    __tracebackhide__ = True  # pytest shows the message without the kit's frames
+    try:
+        return project_module(_current()[0])
+    except CourseError as error:
+        raise error.with_traceback(None) from None
 
 
 def check_project(*, budget: str = "") -> None:

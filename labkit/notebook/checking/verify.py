@@ -11,7 +11,7 @@ from labkit.judging.error_attribution import ODD_FORM, own_fault
 from labkit.judging.goals import MISSED
 from labkit.judging.timed import assertion_text
 from labkit.judging.verdict import Check, CheckViolation, NotExercised, Undecided, Verdict, run_check, trial
-from labkit.nodes.handle import KIT
+from labkit.nodes.handle import KIT, NOT_THEIRS
 from labkit.nodes.node import Node
 from labkit.nodes.phrases import SEARCH_SKIPPED
 from labkit.nodes.program import Program, Unwritten
@@ -64,7 +64,7 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
     if raised and (verdict.what.startswith(ODD_FORM) or verdict.what == own_fault(raised[0])):
         raise _without_kit_frames(raised[0])  # a bug in the test: its traceback is more useful than a report
     if raised and isinstance(raised[0], Unwritten):
-        raise _NotWritten(f"{own.title}: {verdict.status}\n{verdict.what} ({raised[0]})")
+        raise _NotWritten(f"the test needs code that is not written yet ({raised[0]})")
     raise AssertionError("\n".join(_report(verdict, own, classes)))
 
 
@@ -86,13 +86,14 @@ def _report(verdict: Verdict, check: Check, parts: Sequence[saved_tests.Part]) -
 
 
 def _without_kit_frames(error: Exception) -> Exception:
-    """Remove the kit's frames from a traceback, unless the error may be a bug in the kit."""
+    """Remove the frames of the kit and of libraries from a traceback, unless the error may be a bug in the kit."""
     entries, trace = [], error.__traceback__
     while trace is not None:
         entries.append(trace)
         trace = trace.tb_next
-    kept = [entry for entry in entries if not entry.tb_frame.f_code.co_filename.startswith(KIT)]
-    if entries[-1] not in kept and not isinstance(error, TypeError | ValueError):
+    kept = [entry for entry in entries if not entry.tb_frame.f_code.co_filename.startswith(NOT_THEIRS)]
+    is_from_kit = entries[-1].tb_frame.f_code.co_filename.startswith(KIT)
+    if is_from_kit and not isinstance(error, TypeError | ValueError):
         return error
     for entry in reversed(kept):
         trace = TracebackType(trace, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)

@@ -1,0 +1,227 @@
+"""The scenario driver: its steps, its monitor hook, and its errors."""
+
+from __future__ import annotations
+
+import pytest
+
+from labkit import Client, Driver, Link, Node, Simulation, System, Violation, drive, message, verify
+from labkit.judging.goals import GoalMissed
+from labkit.nodes.program import LocalProgram
+
+
+@message
+class Add:
+    amount: int
+
+
+@message
+class Total:
+    total: int
+
+
+class Counter(Node):
+    def on_start(self):
+        self.total = self.storage.get("total", 0)
+
+    def on_message(self, source, message):
+        self.total += message.amount
+        self.storage.save(total=self.total)
+        self.send(source, Total(self.total))
+
+
+class Adder(Client):
+    """Sends each operation once, to the server that its key names."""
+
+    def on_invoke(self, operation):
+        self.operation = operation
+        self.send(operation.key, Add(operation.value))
+
+    def on_message(self, source, message):
+        if self.operation:
+            self.complete(self.operation, message.total)
+        self.operation = None
+
+
+SYSTEM = System.of(2, "Counter", client="Adder", workload={"c1": [], "c2": []})
+
+
+def new_driver(system=SYSTEM, **options):
+    return Driver(Simulation(LocalProgram.of(Counter, Adder), system, **options))
+
+
+@pytest.fixture
+def driver():
+    return new_driver()
+
+
+def test_call_returns_the_completed_operation(driver):
+    assert [driver.call("add", "n1", amount).result for amount in (1, 2)] == [1, 3]
+    assert (driver.pending(), len(driver.operations("c1")), driver.operations("c2")) == (0, 2, [])
+
+
+def test_pending_counts_the_workload_and_operations_invoked_on_the_simulation():
+    driver = new_driver(System.of(1, "Counter", client="Adder", workload={"c1": [("add", "n1", 1)]}))
+    driver.run.invoke("c1", "add", "n1", 2)
+    assert driver.pending() == 2
+    assert driver.call("add", "n1", 4).result == 7
+
+
+def test_the_limit_of_finish_counts_from_each_invocation():
+    system = System.of(1, "Counter", client="Adder", workload={"c1": [("add", "n1", 1)] * 3}, gap_ms=500)
+    driver = new_driver(system)
+    driver.finish(within_ms=25)
+    assert driver.operations("c1")[-1].result == 3
+
+
+def test_finish_names_the_operation_that_is_stuck(driver):
+    driver.drop(to="c1")
+    with pytest.raises(
+        AssertionError, match=r"c1: add\('n1', 1\) did not complete within 200 ms in the dark"
+    ):
+        driver.call("add", "n1", 1, within_ms=200, when="in the dark")
+    assert driver.run.now_ms == 200
+
+
+def test_drop_selects_by_source_destination_class_and_content(driver):
+    others = [driver.drop("n2"), driver.drop(to="c2"), driver.drop(kinds=Add, where=lambda *sent: False)]
+    lost = driver.drop(["n1"], "c1", kinds=(Total,), where=lambda _a, _b, sent: sent.total > 1)
+    driver.call("add", "n1", 1)
+    driver.invoke("c1", "add", "n1", 1)
+    driver.require("a reply is lost", lambda: lost.messages)
+    assert (lost.messages, lost.what) == ([("n1", "c1", Total(2))], "dropping some Total from n1 to c1")
+    assert not any(rule.messages for rule in others)
+
+
+@pytest.mark.parametrize(("copy", "before", "after"), [(False, 0, 1), (True, 1, 2)])
+def test_held_messages_arrive_on_release_and_not_on_repair(driver, copy, before, after):
+    held = driver.hold(kinds=Add, copy=copy)
+    driver.invoke("c1", "add", "n1", 1)
+    driver.wait(50)
+    driver.repair()
+    driver.wait(50)
+    assert driver.run.observe("n1")["total"] == before
+    held.release()
+    driver.wait(50)
+    assert driver.run.observe("n1")["total"] == after
+
+
+def test_a_partition_cuts_a_side_off_from_everyone_by_default(driver):
+    driver.partition("n1", "n2")
+    assert driver.run.network.cuts == {("n1", "n2"), ("n2", "n1")}
+    driver.partition("n1")
+    assert {b for a, b in driver.run.network.cuts if a == "n1"} == {"n2", "c1", "c2"}
+
+
+def test_a_crash_in_the_first_line_takes_effect(driver):
+    driver.crash("n1")
+    driver.wait(10)
+    assert not driver.run.is_up("n1")
+
+
+@pytest.mark.parametrize("step", [lambda driver: driver.restart("n1"), Driver.repair])
+def test_a_restart_in_the_first_line_does_not_start_a_node_twice(driver, step):
+    step(driver)
+    driver.wait(10)
+    assert [event.node for event in driver.run.trace.of_kind("start")].count("n1") == 1
+
+
+def test_repair_ends_every_fault_and_keeps_the_initial_delay():
+    driver = new_driver(link=Link(delay_ms=(40, 40)))
+    driver.call("add", "n1", 1)
+    driver.crash("n1")
+    driver.run.pause("n2")
+    driver.drop()
+    driver.partition("c1")
+    driver.run.set_link(loss=1, corruption=1, delay_ms=(900, 900))
+    driver.repair()
+    assert [driver.call("add", id, 1, within_ms=80).result for id in driver.servers] == [2, 1]
+    assert driver.run.network.default_link == Link(delay_ms=(40, 40))
+
+
+def test_a_condition_that_never_holds(driver):
+    assert driver.until(lambda: False, 100) is False
+    with pytest.raises(AssertionError, match="this did not happen within 100 ms: it rains"):
+        driver.require("it rains", lambda: False, 100)
+    with pytest.raises(GoalMissed):
+        driver.reach("it snows", lambda: False, 100)
+    assert (driver.run.now_ms, driver.run.goals) == (300, [("it snows", False)])
+
+
+@pytest.mark.parametrize(
+    ("step", "text"),
+    [
+        (lambda driver: driver.crash("n1", "n9"), "no node 'n9'; the nodes are n1, n2, c1, c2"),
+        (lambda driver: driver.crash(None), "no node None"),
+        (lambda driver: driver.crash(), "name at least one node"),
+        (lambda driver: driver.restart("n9"), "no node 'n9'"),
+        (lambda driver: driver.partition(["n1"], ["n9"]), "no node 'n9'"),
+        (lambda driver: driver.drop(to="n9"), "no node 'n9'"),
+        (lambda driver: driver.invoke("n1", "add"), "no client 'n1'; the clients are c1, c2"),
+        (lambda driver: driver.finish("c9"), "no client 'c9'"),
+        (lambda driver: driver.drop(Add), "pass classes as kinds="),
+        (lambda driver: driver.hold(lambda *sent: True), "a function as where="),
+        (lambda driver: driver.drop(kinds="Add"), "kinds must be a message class"),
+        (lambda driver: driver.drop(where=True), "where must be a function"),
+        (lambda driver: driver.until([], 10), "the condition must be a function"),
+        (lambda driver: driver.require(lambda: True, 10), "describe the goal first"),
+        (lambda driver: driver.wait(-1), "cannot wait for -1 ms"),
+    ],
+)
+def test_misuse_is_explained(driver, step, text):
+    with pytest.raises((TypeError, ValueError), match=text):
+        step(driver)
+    assert not driver.run.faults
+
+
+def test_a_filter_that_raises_shows_its_arguments_and_no_frame_of_the_kit():
+    def scenario(driver):
+        driver.drop(where=lambda _a, _b, sent: sent.total)
+        driver.call("add", "n1", 1)
+
+    with pytest.raises(AttributeError) as caught:
+        verify(lambda program: drive(program, SYSTEM, scenario), Counter, Adder)
+    assert caught.value.__notes__ == ["The filter was called as where('c1', 'n1', Add(amount=1))."]
+    assert {entry.path.name for entry in caught.traceback.filter(caught)} == {"test_driver.py"}
+
+
+def test_a_monitor_stops_the_scenario_at_the_violating_event():
+    class AtMostTwo:
+        def __init__(self, run):
+            self.run = run
+
+        def scan(self):
+            total = self.run.observe("n1").get("total", 0)
+            return Violation("at most two", f"n1 has {total}") if total > 2 else None
+
+    results = []
+
+    def scenario(driver):
+        for _ in range(5):
+            results.append(driver.call("add", "n1", 1).result)
+
+    with pytest.raises(AssertionError, match="at most two: failed\nn1 has 3"):
+        verify(lambda program: drive(program, SYSTEM, scenario, monitor=AtMostTwo), Counter, Adder)
+    assert max(results) == 2
+
+
+def test_drive_uses_the_subclass_and_the_judge_for_each_seed():
+    class Own(Driver):
+        progress_ms = 50
+
+    seeds, judged = [], []
+
+    def scenario(driver):
+        seeds.append((type(driver), driver.run.seed))
+        driver.call("add", "n1", 1)
+
+    verify(lambda p: drive(p, SYSTEM, scenario, runs=3, judge=judged.append, driver=Own), Counter, Adder)
+    assert seeds == [(Own, f"0/1/{number}") for number in range(3)]
+    assert len(judged) == 3
+
+
+def test_verify_warns_if_every_run_misses_a_goal():
+    def scenario(driver):
+        driver.reach("it snows", lambda: False)
+
+    with pytest.warns(UserWarning, match="stopped early in every run.*it snows"):
+        verify(lambda program: drive(program, SYSTEM, scenario), Counter, Adder)
