@@ -194,6 +194,7 @@ def _parameters(function: Any, without: tuple[str, ...] = ()) -> str:
     parameters = signature.parameters.items()
     given = [one.replace(annotation=one.empty) for name, one in parameters if name not in without]
     text = str(signature.replace(parameters=given, return_annotation=signature.empty))
+    text = re.sub(r"<class '(?:\w+\.)*(\w+)'>", r"\1", text)
     return re.sub(r"<function (\w+) at \w+>", r"\1", text)  # drop memory addresses, which vary between runs
 
 

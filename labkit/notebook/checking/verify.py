@@ -86,7 +86,7 @@ def _report(verdict: Verdict, check: Check, parts: Sequence[saved_tests.Part]) -
 
 
 def _without_kit_frames(error: Exception) -> Exception:
-    """Remove the frames of the kit and of libraries from a traceback, unless the error may be a bug in the kit."""
+    """Remove kit and library frames from a traceback, unless the error may be a bug in the kit."""
     entries, trace = [], error.__traceback__
     while trace is not None:
         entries.append(trace)
