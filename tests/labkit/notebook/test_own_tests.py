@@ -213,3 +213,12 @@ def test_a_saved_run_that_cannot_be_opened_says_why(failure, old, new, said):
     path.write_text(path.read_text().replace(old, new))
     with pytest.raises(CourseError, match=said):
         debug(file=path)
+
+
+@pytest.mark.slow
+def test_a_program_of_several_files_is_tested_and_debugged(folder):
+    (folder / "servers.py").write_text(FORGETFUL)
+    (folder / FILE).write_text("from servers import Mirror, Server\n")
+    (line,) = re.findall(r"To open this run: (.*)", python(folder, "test_mirror.py"))
+    output = python(folder, "-c", line.replace("; debug(", "; run = debug(") + "; print(run.search('FETCH'))")
+    assert "n2 receives Copy(FETCH, 0) from n1" in output
