@@ -433,7 +433,7 @@ assert "20 of 20 goals reached" in output
 # ## Scorecard
 # The scorecard compares your program with the reference solution on two simulated servers. It carries no points.
 # Lower is better in every row, and the last column has the limit that the checks enforce.
-# A row that your program cannot run yet shows a dash.
+# A row that your program cannot run yet shows a dash, and the reason is below the table.
 
 # %% run
 from support.scorecard import scorecard
@@ -445,8 +445,10 @@ figures = scorecard(load_project())
 # For example, batching operations saves messages between replicas, but an operation must then wait for its batch.
 
 # %% claim solved
-from support.scorecard import REFERENCE
-assert figures == REFERENCE
+from support.scorecard import measure
+card = measure(load_project())
+assert not card.problems
+assert figures == card.yours == card.reference  # if not, run: python -m grading build --record 24
 assert "too high" not in output
 
 # %% [markdown]

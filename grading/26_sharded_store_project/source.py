@@ -599,7 +599,8 @@ assert "The get returned 'a' after g1 was restarted" in output
 # %% [markdown]
 # ## Scorecard
 # The scorecard compares your program with the reference solution, on three simulated groups of three replicas and links that take 2 ms. It carries no points.
-# Under contention, four clients append to the same three keys, one in each group. A row that your program cannot run yet shows a dash.
+# Under contention, four clients append to the same three keys, one in each group.
+# The last column has the limit that the checks enforce, if there is one. A row that your program cannot run yet shows a dash, and the reason is below the table.
 
 # %% run
 from support.scorecard import latency_chart, scorecard, transaction_latency
@@ -611,6 +612,7 @@ card
 assert not card.problems
 assert card.yours == card.reference  # if not, run: python -m grading build --record 26
 assert card.yours["mean latency of a put (ms)"] == 8
+assert "too high" not in output
 
 # %% [markdown]
 # A put takes at least 8 ms here: one round trip from the client to the leader, and one from the leader to a backup.

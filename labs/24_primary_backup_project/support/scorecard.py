@@ -1,42 +1,40 @@
-"""The scorecard: a program's costs beside those of the reference solution and the specification's limits."""
+"""The measurements for the scorecard of lab 24. They are the same as in the checks, on two servers."""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
+from functools import partial
+from pathlib import Path
 from types import ModuleType
-from typing import Any
 
-from checks.limits import scorecard as measure
+from checks.driver import Driver, system_of
+from checks.limits import LIMITS, busy_figures, failover_figures, idle_figures, memory_figures
 
-from labkit.judging.watchdog import watched
+from labkit import Simulation
 from labkit.nodes.program import LocalProgram
-from support.failover import can_start
+from labkit.notebook.study.scorecard import Figures, Scorecard, measuring
 
-REFERENCE: dict[str, float] = {
-    "longest time without a ping (ms)": 100.0,
-    "messages per second to the view service": 10.0,
-    "size of a server's attributes (bytes)": 398.0,
-    "mean latency of an operation (ms)": 22.2,
-    "replica messages per operation": 2.1,
-    "replica bytes per operation": 133.2,
-    "replica messages per idle second": 0.0,
-    "replica bytes per idle second": 0.0,
-    "time to fail over (ms)": 526.5,
-}
-"""The reference solution's figures. A claim in the notebook's source fails if they are out of date."""
+RECORDING = Path(__file__).parents[1] / "recorded" / "scorecard.json"
 
 
-def scorecard(program: ModuleType) -> dict[str, Any]:
-    """Measure the result of ``load_project()``, print the table, and return the figures by name."""
-    if not can_start(program.Replica):
-        return {}
-    with watched():
-        rows: list[dict[str, Any]] = measure(LocalProgram(vars(program)))
-    width = max(len(row["figure"]) for row in rows)
-    print(f"{'':{width}}{'yours':>10}{'reference':>11}{'limit':>8}")
-    for row in rows:
-        name, value, limit = row["figure"], row["value"], row["limit"]
-        yours, note = ("-", "") if value is None else (f"{value:,.1f}", "  too high" * (value > limit))
-        print(f"{name:{width}}{yours:>10}{REFERENCE[name]:>11,.1f}{limit:>8,}{note}")
-    if any(row["value"] is None for row in rows):
-        print('A dash means that the run failed or made no progress. Run check("24.2") to see why.')
-    return {row["figure"]: row["value"] for row in rows}
+def measure(project: ModuleType) -> Scorecard:
+    """Measure the result of `load_project()`. This does not check that it is correct."""
+    parts = busy_figures, idle_figures, memory_figures, failover_figures
+    limits = {row: limit.most for row, limit in LIMITS.items()}
+    return Scorecard.measure([partial(_figures, project, part) for part in parts], RECORDING, limits)
+
+
+def scorecard(program: ModuleType) -> dict[str, float | None]:
+    """Print the result of `measure`, and return the figures by row name. A missing figure is None."""
+    card = measure(program)
+    print(card)
+    return {row: card.yours.get(row) for row in card.reference}
+
+
+def _figures(project: ModuleType, part: Callable[[Driver], Mapping[str, float]]) -> Figures:
+    """Run `part` on a new system, once its backup is ready."""
+    run = Simulation(LocalProgram(vars(project)), system_of(2))
+    with measuring(run):
+        driver = Driver(run, milestone=4)
+        driver.recover()
+        return part(driver).items()

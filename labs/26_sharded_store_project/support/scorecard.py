@@ -1,29 +1,24 @@
-"""Measure a sharded store in the simulator, and compare it with the reference solution.
-
-The runs have fixed seeds and use virtual time, so the same code always gets the same figures.
-``python -m grading build --record 26`` stores those of the reference solution.
-"""
+"""The measurements for the scorecard and the latency chart of lab 26."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from collections.abc import Callable
+from functools import partial
 from itertools import permutations
 from pathlib import Path
 from statistics import fmean
 from typing import Any
 
 from checks.driver import Driver, system_of
-from checks.limits import CONTENTION_MS
+from checks.limits import CONTENTION_MS, IDLE_MESSAGES_PER_GROUP_S, LATENCY_MS
 from checks.monitor import Monitor
 from given import Aborted, StoreClient, is_log_message
 
 from labkit import Link, Simulation
 from labkit.figures.charts import instead, sweep
-from labkit.judging.verdict import CheckViolation
-from labkit.judging.watchdog import watched
-from labkit.nodes.instrumentation import elapsed_ms, reference_figures, scorecard_table
+from labkit.nodes.instrumentation import elapsed_ms
 from labkit.nodes.program import LocalProgram
+from labkit.notebook.study.scorecard import Figures, Scorecard, measuring
 
 STORED = Path(__file__).parents[1] / "recorded"
 GROUPS_MAX = 5
@@ -31,29 +26,21 @@ REPEATS = 5
 PAUSE_MS = 230
 """The pause between measured operations. It lets a transaction release its locks."""
 
-Figures = Iterator[tuple[str, float]]
-
-
-@dataclass(repr=False)
-class Scorecard:
-    """Your figures and those of the reference solution. `problems` explains the missing figures."""
-
-    yours: dict[str, float] = field(default_factory=dict)
-    reference: dict[str, float] = field(default_factory=dict)
-    problems: list[str] = field(default_factory=list)
-
-    def __repr__(self) -> str:
-        return scorecard_table(self.yours, self.reference, self.problems)
+PUT, GET = "mean latency of a put (ms)", "mean latency of a get (ms)"
+IDLE = "idle messages per group per second (not the log's)"
+LIMITS = {PUT: LATENCY_MS, GET: LATENCY_MS, IDLE: IDLE_MESSAGES_PER_GROUP_S}
 
 
 def scorecard(project: Any) -> Scorecard:
     """Measure the result of `load_project()` on three groups. This does not check that it is correct."""
-    return _measure("scorecard", project, 3, (_static, _migration, _contention))
+    measurements = [partial(_figures, project, 3, part) for part in (_static, _migration, _contention)]
+    return Scorecard.measure(measurements, STORED / "scorecard.json", LIMITS)
 
 
 def transaction_latency(project: Any) -> Scorecard:
     """Measure the latency of a transaction that appends to one key in each of 1 to 5 groups."""
-    return _measure("transaction_latency", project, GROUPS_MAX, (_by_groups,))
+    measurement = partial(_figures, project, GROUPS_MAX, _by_groups)
+    return Scorecard.measure([measurement], STORED / "transaction_latency.json")
 
 
 def latency_chart(card: Scorecard) -> Any:
@@ -69,23 +56,13 @@ def latency_chart(card: Scorecard) -> Any:
     return sweep(rows, "groups", "latency_ms", by="program", title=title)
 
 
-def _measure(
-    name: str, project: Any, groups: int, parts: tuple[Callable[[Driver], Figures], ...]
-) -> Scorecard:
-    """Run each part on a new system, whose groups and controller have three replicas each."""
-    card = Scorecard()
+def _figures(project: Any, groups: int, part: Callable[[Driver], Figures]) -> Figures:
+    """Run `part` on a new system, whose groups and controller have three replicas each."""
     program = LocalProgram.of(project.Controller, project.ShardServer, StoreClient)
-    for part in parts:
-        system = system_of([3] * groups, 3, ["c1", "c2", "c3", "c4"])
-        run = Simulation(program, system, link=Link(delay_ms=(2, 2)))
-        try:
-            with watched():
-                for row, figure in part(Driver(run, Monitor(run))):
-                    card.yours[row] = round(figure, 1)
-        except CheckViolation as failure:
-            card.problems.append((run.violation.what if run.violation else str(failure)).splitlines()[0])
-    card.reference = reference_figures(STORED / f"{name}.json", card.yours)
-    return card
+    system = system_of([3] * groups, 3, ["c1", "c2", "c3", "c4"])
+    run = Simulation(program, system, link=Link(delay_ms=(2, 2)))
+    with measuring(run):
+        yield from part(Driver(run, Monitor(run)))
 
 
 def _start(driver: Driver, groups: list[str]) -> None:
@@ -105,13 +82,13 @@ def _mean_latency_ms(driver: Driver, *operation: Any) -> float:
 
 def _static(driver: Driver) -> Figures:
     _start(driver, driver.groups)
-    yield "mean latency of a put (ms)", _mean_latency_ms(driver, "put", driver.key_of("g1"))
-    yield "mean latency of a get (ms)", _mean_latency_ms(driver, "get", driver.key_of("g1"))
+    yield PUT, _mean_latency_ms(driver, "put", driver.key_of("g1"))
+    yield GET, _mean_latency_ms(driver, "get", driver.key_of("g1"))
     first = len(driver.run.trace)
     driver.wait(2_000)
     window = driver.run.trace.last(len(driver.run.trace) - first)
     sent = sum(not is_log_message(send.data) for send in window.of_kind("send"))
-    yield "idle messages per group per second (not the log's)", sent / 2 / len(driver.groups)
+    yield IDLE, sent / 2 / len(driver.groups)
 
 
 def _migration(driver: Driver) -> Figures:
