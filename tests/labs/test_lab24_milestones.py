@@ -1,4 +1,4 @@
-"""Lab 24: an unfinished program passes exactly the milestones that it implements; the scorecard."""
+"""Lab 24: an unfinished program passes exactly the milestones that it implements."""
 
 import pytest
 
@@ -35,12 +35,6 @@ def edited(edits):
     return Bug("this test", "24.1", "unfinished", "", "reference", tuple(edits))
 
 
-def scorecard(edits):
-    loaded = bundle_of(LAB, edited(edits).program(LAB)).load()
-    limits = LAB.lab.load_checks_modules(loaded.given)["checks.limits"]
-    return {row["figure"]: row for row in limits.scorecard(LocalProgram(loaded.namespace))}
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("done", range(4))
 def test_a_partial_program_passes_every_check_of_its_milestones_and_no_other(done):
@@ -72,16 +66,6 @@ def test_duplicates_that_wait_in_a_queue_do_not_count_as_a_memory_leak():
     assert program.runner(LAB).run("replication_costs", budget="public").verdict.passed
 
 
-def test_the_scorecard_measures_a_program_within_its_limits():
-    rows = scorecard(
-        [("            self.ping()\n            self.retransmit()", "            self.retransmit()")]
-    )
-    assert [name for name, row in rows.items() if not 0 <= row["value"] <= row["limit"]] == []
-    assert rows["replica messages per operation"]["value"] == pytest.approx(2, abs=0.3)
-    assert rows["replica messages per idle second"]["value"] == 0
-    assert rows["time to fail over (ms)"]["value"] > 300
-
-
 def test_costs_are_measured_over_the_whole_workload_when_all_clients_finish_together():
     loaded = bundle_of(LAB, read_program(designs(LAB)["batched"])).load()
     modules = LAB.lab.load_checks_modules(loaded.given)
@@ -92,7 +76,3 @@ def test_costs_are_measured_over_the_whole_workload_when_all_clients_finish_toge
         driver.recover()
         modules["checks.limits"].busy_figures(driver)
         assert [operation.outcome for operation in run.history] == ["ok"] * 190
-
-
-def test_the_scorecard_has_no_latency_for_a_program_that_never_replies():
-    assert scorecard(WITHOUT_REPLIES)["mean latency of an operation (ms)"]["value"] is None

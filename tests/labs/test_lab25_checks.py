@@ -1,4 +1,4 @@
-"""Lab 25: the points of unfinished programs, reports from other processes, and the scorecard."""
+"""Lab 25: the points of unfinished programs, and reports from other processes."""
 
 from pathlib import Path
 
@@ -6,7 +6,6 @@ import pytest
 
 from grading.authoring.programs import Runner, all_checks, bundle_of, designs, open_project, read_program
 from grading.untrusted.judge import judging
-from grading.untrusted.programs import TrustedProgram
 from labkit.loading.bundle import Section
 
 LAB = open_project("25", Path(__file__).parents[2])
@@ -93,16 +92,3 @@ def test_state_machine_reports_reach_the_checks_from_other_processes():
         )
     assert right.passed
     assert wrong.rejects
-
-
-def scorecard(edits):
-    program = TrustedProgram(bundle_of(LAB, edited(edits)))
-    return LAB.lab.load_checks_modules(program.given)["checks.scorecard"].scorecard(program)
-
-
-def test_the_scorecard_shows_which_figures_exceed_their_limits():
-    assert all(figure.value <= figure.limit for figure in scorecard([]))
-    assert [figure.name for figure in scorecard(NO_SNAPSHOTS) if figure.value > figure.limit] == [
-        "largest storage"
-    ]
-    assert {figure.milestone for figure in scorecard(NO_COMMANDS) if figure.value is not None} == {1}

@@ -1,20 +1,17 @@
-"""Lab 24, shared by all checks: measurements of a program's costs, their limits, and the scorecard."""
+"""Lab 24, shared by all checks: measurements of a program's costs, and their limits."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable
-from contextlib import closing, suppress
 from statistics import mean
 from typing import NamedTuple
 
 from given import VIEW_SERVICE, Ping
 
-from checks.driver import RECOVERY_MS, WRITERS, Driver, system_of
+from checks.driver import RECOVERY_MS, WRITERS, Driver
 from checks.monitor import size_of
-from labkit import Operation, Simulation, expect
-from labkit.judging.verdict import CheckViolation
-from labkit.nodes.program import Program
+from labkit import Operation, expect
 
 BUSY_CLIENTS = WRITERS[:3]
 Figures = dict[str, float]
@@ -161,22 +158,3 @@ def failover_figures(driver: Driver) -> Figures:
     driver.invoke(WRITERS[0], "append", "x")
     driver.expect_progress()
     return {FAILOVER: max(_latencies_ms(driver.run.history), default=0)}
-
-
-def scorecard(program: Program, seed: int = 0) -> list[dict[str, str | float | None]]:
-    """Measure `program` on two servers. Each row has a "figure", its "value" and its "limit".
-
-    A value is None if the program raised an exception or made no progress in that measurement.
-    """
-    figures: Figures = {}
-    for measure in busy_figures, idle_figures, memory_figures, failover_figures:
-        with closing(Simulation(program, system_of(2), seed=seed)) as run, suppress(CheckViolation):
-            driver = Driver(run, milestone=4)
-            driver.recover()
-            measured = measure(driver)
-            if run.violation is None:
-                figures |= {name: max(value, figures.get(name, 0)) for name, value in measured.items()}
-    return [
-        {"figure": name, "value": round(figures[name], 1) if name in figures else None, "limit": limit.most}
-        for name, limit in LIMITS.items()
-    ]

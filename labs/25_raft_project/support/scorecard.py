@@ -1,47 +1,46 @@
-"""Measure a Raft implementation in the simulator, and compare it with the reference solution.
-
-The runs have fixed seeds and use virtual time, so the same code always gets the same figures.
-``python -m grading build --record 25`` stores those of the reference solution.
-"""
+"""The measurements for the scorecard of lab 25, on three servers."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from statistics import fmean, median
-from typing import Any
 
+from checks.limits import (
+    COPIES_PER_FOLLOWER,
+    FAILOVER_MEDIAN_MS,
+    IDLE_MESSAGES_PER_FOLLOWER_S,
+    LATENCY_MS,
+    PROGRESS_MS,
+    STORAGE_BYTES,
+    size_of,
+)
 from given import THRESHOLD_KEY, KVClient
 
-from labkit import Node, Simulation, simulate
-from labkit.judging.watchdog import watched
-from labkit.nodes.instrumentation import elapsed_ms, reference_figures, scorecard_table
-from labkit.nodes.message import canonical, encode
+from labkit import CheckViolation, Node, Simulation, simulate
+from labkit.nodes.instrumentation import elapsed_ms
 from labkit.nodes.trace import Event
+from labkit.notebook.study.scorecard import Figures, Scorecard
 from support.traces import latest_leader, periods, time_ms
 
 STORED = Path(__file__).parents[1] / "recorded" / "scorecard.json"
 SERVERS, FOLLOWERS = 3, 2
 COMMANDS = 30
-LIMIT_MS = 5_000
-
-
-class NoFigure(Exception):
-    """A run violated an invariant or made no progress. The message says which."""
+VALUE_LENGTH = 5_000
 
 
 def _advance(run: Simulation, until_ms: float, goal: Callable[[], bool] = lambda: False) -> None:
     run.run_until(goal, until_ms)
     if run.violation:
-        raise NoFigure(run.violation.what.splitlines()[0])
+        raise CheckViolation(run.violation.what)
 
 
 def _await_leader(run: Simulation, other_than: str | None = None) -> str:
-    deadline_ms = run.now_ms + LIMIT_MS
+    deadline_ms = run.now_ms + PROGRESS_MS
     while (leader := latest_leader(run)) is None or leader == other_than:
         if run.now_ms >= deadline_ms:
-            raise NoFigure("no leader was elected within 5 s")
+            raise CheckViolation("no leader was elected within 5 s")
         _advance(run, run.now_ms + 250)
     return leader
 
@@ -64,19 +63,15 @@ def _execute(run: Simulation, f: str, key: str, value: str | None = None) -> flo
     def is_done() -> bool:
         return len(run.history) > count and run.history.operations[count].outcome == "ok"
 
-    _advance(run, run.now_ms + LIMIT_MS, is_done)
+    _advance(run, run.now_ms + PROGRESS_MS, is_done)
     if not is_done():
-        raise NoFigure(f"a {f} did not complete within 5 s")
+        raise CheckViolation(f"a {f} did not complete within 5 s")
     return elapsed_ms(run.history.operations[count])
 
 
 def _between_servers(run: Simulation, since_ms: float) -> list[Event]:
     sends = run.trace.of_kind("send")
     return [send for send in sends if time_ms(send) >= since_ms and "c1" not in (send.node, send.peer)]
-
-
-def _size(value: Any) -> int:
-    return len(canonical(encode(value)))
 
 
 def _failover_ms(raft: type[Node]) -> float:
@@ -112,54 +107,43 @@ def _messages_per_put(raft: type[Node]) -> float:
 
 
 def _bytes_per_put(raft: type[Node]) -> float:
-    return sum(_size(send.data) for send in _series(raft, "put", "v" * 5_000)[1]) / COMMANDS / FOLLOWERS
+    sends = _series(raft, "put", "v" * VALUE_LENGTH)[1]
+    return sum(size_of(send.data) for send in sends) / COMMANDS / FOLLOWERS
 
 
 def _peak_storage(raft: type[Node]) -> float:
     run = _started(raft)
     _execute(run, "put", THRESHOLD_KEY, "10")
-    for number in range(2 * COMMANDS):
+    for number in range(6 * COMMANDS):  # enough for a log without snapshots to exceed the limit
         _execute(run, "put", "xyz"[number % 3], "v" * 200)
     sizes: dict[str, dict[str, int]] = {server: {} for server in run.system.node_ids}
     peak = 0
     for save in run.trace.of_kind("save"):
-        sizes[save.node] |= {name: 0 if value is None else _size(value) for name, value in save.data.items()}
+        sizes[save.node] |= {name: size_of(value) for name, value in save.data.items()}
         peak = max(peak, sum(sizes[save.node].values()))
     if peak == 0:
-        raise NoFigure("the servers saved nothing")
+        raise CheckViolation("the servers saved nothing")
     return peak
 
 
-MEASURES: dict[str, Callable[[type[Node]], float]] = {
-    "median time to a new leader (ms)": _failover_ms,
-    "idle messages per follower per second": _idle_messages,
-    "mean latency of a put (ms)": lambda raft: _series(raft, "put", "v")[0],
-    "mean latency of a get (ms)": lambda raft: _series(raft, "get")[0],
-    "messages per put per follower": _messages_per_put,
-    "bytes per 5,000-character put per follower": _bytes_per_put,
-    "peak storage with a threshold of 10 (bytes)": _peak_storage,
+ROWS: dict[str, tuple[Callable[[type[Node]], float], int | None]] = {
+    "median time to a new leader (ms)": (_failover_ms, FAILOVER_MEDIAN_MS),
+    "idle messages per follower per second": (_idle_messages, IDLE_MESSAGES_PER_FOLLOWER_S),
+    "mean latency of a put (ms)": (lambda raft: _series(raft, "put", "v")[0], LATENCY_MS),
+    "mean latency of a get (ms)": (lambda raft: _series(raft, "get")[0], LATENCY_MS),
+    "messages per put per follower": (_messages_per_put, None),  # the limit depends on the time taken
+    "bytes per 5,000-character put per follower": (_bytes_per_put, COPIES_PER_FOLLOWER * VALUE_LENGTH),
+    "peak storage with a threshold of 10 (bytes)": (_peak_storage, STORAGE_BYTES),
 }
-
-
-@dataclass(frozen=True, repr=False)
-class Scorecard:
-    """Your figures and those of the reference solution. `problems` explains each missing figure."""
-
-    yours: Mapping[str, float]
-    reference: Mapping[str, float]
-    problems: Mapping[str, str]
-
-    def __repr__(self) -> str:
-        return scorecard_table(self.yours, self.reference, self.problems.values())
+"""Each row's measurement, and its limit."""
 
 
 def scorecard(raft: type[Node]) -> Scorecard:
     """Measure the node class `raft`. This does not check that it is correct."""
-    figures, problems = {}, {}
-    for name, measure in MEASURES.items():
-        try:
-            with watched():
-                figures[name] = round(measure(raft), 1)
-        except NoFigure as problem:
-            problems[name] = str(problem)
-    return Scorecard(figures, reference_figures(STORED, figures), problems)
+
+    def figures(row: str) -> Figures:
+        measure, _ = ROWS[row]
+        return [(row, measure(raft))]
+
+    limits = {row: limit for row, (_, limit) in ROWS.items() if limit is not None}
+    return Scorecard.measure([partial(figures, row) for row in ROWS], STORED, limits)
