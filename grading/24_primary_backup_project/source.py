@@ -71,7 +71,7 @@ assert not any(is_message(event.data) for event in recording.trace)
 # A client has one operation in flight at a time. It sends `Request(client, sequence, command)` to the primary of the latest view that it knows, and waits for `Reply(sequence, result)`.
 # Every 100 ms (`RETRY_MS`) without that reply, it asks the view service for the view and sends the same request again, possibly to another server.
 # A client numbers its operations from 1, in `sequence`. It may give up on an operation and start its next one, so a server may see gaps in the numbers.
-# Any server may send the reply. Clients understand no other message from a server, and ignore a reply with any other `sequence`. A server may ignore a request, as long as every client still makes progress (property 1.2).
+# Any server may send the reply. Clients understand no other message from a server, and ignore a reply with any other `sequence`. A server may ignore a request, as long as the client's retries complete the operation in time.
 #
 # The diagram shows a client's first operation. What the primary n1 and the backup n2 say to each other is up to you.
 
@@ -94,7 +94,7 @@ spacetime(scripted(("vs", "n1", "n2", "c1"), [
 # A **view** has a number, a primary and at most one backup. The other servers are idle. A view names a server as `Server(id, incarnation)`.
 # The **incarnation** tells a restarted server, which has lost its data, from its former self: each server chooses its own, and it must be higher after every restart.
 #
-# Each server sends `Ping(incarnation, acknowledged)` to the view service every 100 ms (`PING_MS`), and gets a `ViewReply` with the current view. Other intervals and extra pings are allowed, within the limits of property 1.3. The view service sends nothing unasked.
+# Each server sends `Ping(incarnation, acknowledged)` to the view service every 100 ms (`PING_MS`), and gets a `ViewReply` with the current view. Other intervals and extra pings are allowed, if no gap exceeds 150 ms and the server averages at most 25 messages per second. The view service sends nothing unasked.
 # It **suspects** an incarnation after 400 to 500 ms without a ping, until it pings again. It suspects an incarnation at once, and for good, when a higher incarnation of the same server pings. A suspected server may well be running.
 #
 # The primary **acknowledges** view *v* with a ping whose `acknowledged` is *v*. This is a promise: *from now on, the backup of view v can take over without losing any completed operation.*
@@ -163,7 +163,7 @@ assert run.violation is None
 # A message between replicas is from an old view if its receiver has had a `ViewReply` with a newer view than the sender had when it sent the message. Only replies from the view service since a server's last restart count, not views that replicas pass on.
 # The view service and the clients never crash. Messages are never corrupted or forged.
 #
-# Replicas keep their data **in memory**: storage is too small for it (property 1.4). Some failures are therefore fatal. The system **may be stuck for good** exactly when the primary of the current view has crashed, and
+# Replicas keep their data **in memory**: a server's storage may hold only 200 bytes. Some failures are therefore fatal. The system **may be stuck for good** exactly when the primary of the current view has crashed, and
 # that view is unacknowledged, or has no backup, or its backup has crashed too. A restart does not undo a crash. A stuck system must still never give a wrong result.
 #
 # The system is **stable** while the network is healthy, all clocks run at normal speed, no server is paused, crashes or restarts, and it is not stuck for good. Crashed servers may stay down.
@@ -195,7 +195,8 @@ assert run.violation is None
 # | `@message` | a class decorator that makes an immutable dataclass, which you can send and save |
 # | `print(...)` | The output appears in reports and in the debugger, under the step that printed it. |
 #
-# Messages and saved values must be immutable: None, numbers, strings, bytes, enums, tuples, frozensets and other messages. Attributes can also be lists, dicts, sets and objects of your own.
+# A message is an instance of a `@message` class. Its fields, and the values that you save, must be immutable: None, numbers, strings, bytes, enums, tuples, frozensets and other messages.
+# Attributes can also be lists, dicts, sets and objects of your own.
 # Sends and saves take effect in the order in which you call them.
 
 # %% [markdown]
@@ -203,10 +204,18 @@ assert run.violation is None
 # One program grows through all four milestones. Write it in one of two places, but not in both:
 #
 # - **In the cell below.** Run the cell after each change.
-# - **In a file.** Choose File > New > Python File, name it `primary_backup.py`, and keep it beside this notebook. Paste the cell below into it, and leave the cell as it is. Any editor will do: each check reads the saved file again. The file can have up to 200,000 bytes, and cannot import other files of yours.
+# - **In files.** Choose File > New > Python File, name it `primary_backup.py`, and keep it beside this notebook. Paste the cell below into it, and leave the cell as it is. Any editor will do: each check reads the saved files again.
 #
 # You may add helper functions, classes and messages.
 # In your own experiments, get your class from `load_project().Replica`, which works in both cases.
+#
+# Your program can import modules of your own from this folder, such as `sessions.py`. They follow the same rules as `primary_backup.py`, and are handed in with it.
+#
+# | in this folder | contents |
+# |---|---|
+# | `given.py` | the given code |
+# | `checks/` | the public checks, which you may read |
+# | `support/`, `recorded/` | the experiments, charts and recorded runs of this page, which you need not read |
 
 # %% project=primary_backup.py
 from labkit import Node, message
@@ -230,14 +239,59 @@ class Replica(Node):
 # %% [markdown]
 # ## Milestones
 # Each milestone has its own check and points, and uses no faults of a later one. A program that stops after milestone 2 gets the points for 1 and 2.
-# A check stops at its first failure, and the same code always gets the same verdict. *Testing and debugging*, below, shows how to read a failure.
+# A check stops at its first failure, and the same code always gets the same verdict.
 # The grader adds hidden checks, worth 15 of the 100 points. They have further cases and seeds, but no further requirements.
-#
-# A change for one milestone can break an earlier one, so run `check_project()` in a new cell from time to time. It checks all four.
 #
 # Every property must also hold in the later milestones. A handler must never raise an exception.
 # The size of a message, of storage or of an attribute is about the length of its `repr`, and a message's field names do not count. All times are virtual.
 #
+# ### How to test
+# You do not have to finish a milestone to run your code. As soon as your server pings, run this in a new cell. It simulates one server and one client, and opens the run in the debugger.
+#
+# ```python
+# run = simulate(load_project().Replica, roles(1), client=StoreClient,
+#                workload={"c1": [("put", "x", "a"), ("get", "x")]})
+# debug(run)
+# ```
+#
+# Each milestone below has a `check` cell. A change for one milestone can break an earlier one, so run `check_project()` in a new cell from time to time. It checks all four.
+# You can also run the checks on your saved files from a terminal (File > New > Terminal):
+#
+# | command | effect |
+# |---|---|
+# | `labkit check 24` | runs the checks of all milestones |
+# | `labkit check 24.2 -x` | runs those of milestone 2, and stops at the first failure |
+# | `labkit check 24 --list` | lists the checks |
+# | `labkit check 24 -k restart` | runs the checks whose name or title contains "restart" |
+# | `labkit check 24.2 --seeds 100` | tries 100 seeds on all cores, to find a rare bug |
+# | `labkit check 24.2 --seed 17` | repeats the runs of one seed |
+# | `labkit check 24.2 --replay` | replays the latest failure on your current code, and prints every step |
+#
+# *Testing and debugging*, after the milestones, shows how to read a failure, state invariants and write tests for `pytest`. For more on the terminal, see `docs/projects.md` in the repository.
+#
+# ### Limits
+# This table collects the limits. The milestones give the exact conditions for each.
+#
+# | quantity | limit | requirement |
+# |---|---|---|
+# | time to complete an operation in a stable system | 1,500 ms | 1.2 |
+# | the same, for `ImpatientClient` | 1,000 ms | 1.2 |
+# | time between a server's pings | 150 ms | 1.3 |
+# | messages from a server to the view service | 25 per second | 1.3 |
+# | size of a server's attributes | 5,000 bytes | 1.4 |
+# | size of a server's storage | 200 bytes | 1.4 |
+# | time to acknowledge a view in a stable system | 1,500 ms | 2.2 |
+# | mean latency of an operation without faults | 75 ms | 2.3 |
+# | messages between replicas, per operation | 6 | 2.3 |
+# | bytes between replicas, per operation | 2,000 | 2.3 |
+# | messages between idle replicas | 50 per second | 2.4 |
+# | bytes between idle replicas | 5,000 per second | 2.4 |
+# | events (deliveries and timers) in one run | 30,000 | all |
+# | CPU time of one call of a handler | 2 s | all |
+# | size of your program's files, in total | 200,000 bytes | all |
+# | modules of your own that the program imports | 20 | all |
+
+# %% [markdown]
 # ### Milestone 1: one server (20 points)
 # The system has one server, which never crashes.
 #
@@ -258,7 +312,7 @@ check("24.1")
 # ### Milestone 2: a backup (30 points)
 # The system has two servers. Clients start only after a view with both of them is acknowledged, so both start from an empty store. At most one server crashes.
 #
-# - **2.1 Failover.** Properties 1.1 and 1.2 hold when the primary or the backup crashes: no completed operation is lost, and none is executed again when its client retries at the new primary.
+# - **2.1 Failover.** When the primary or the backup crashes, the history stays linearizable: no completed operation is lost, and none is executed again when its client retries at the new primary. Once the system is stable again, operations still complete within 1,500 ms.
 # - **2.2 Acknowledgement.** When the system has been stable for 1,500 ms, the current view is acknowledged, even if it has no backup.
 # - **2.3 Cost of an operation.** Without faults, three busy clients put and get values of 100 characters, while other keys hold 10 kB. An operation takes at most 75 ms on average. The replicas send each other at most 6 messages and 2,000 bytes per operation on average.
 # - **2.4 Cost of being idle.** Without faults, from one second after the last operation and the last view change, the replicas together send each other at most 50 messages and 5,000 bytes per second.
@@ -276,7 +330,7 @@ check("24.2")
 # The system has up to four servers, which join, crash and restart at any time, while clients are busy. A new backup needs a copy of the primary's state, which is called a **state transfer**. When there are faults, the store holds at most 20 keys.
 #
 # - **3.1 State transfer.** All earlier properties hold when a server becomes backup of a store that is already in use, whether it is new, restarted or was idle. Once the primary has acknowledged the view, it may crash at any moment.
-# - **3.2 Repeated failures.** The store survives any number of crashes, unless they leave it stuck for good as defined above.
+# - **3.2 Repeated failures.** The store survives any number of crashes, unless they leave it stuck for good: the current view's primary has crashed, and that view is unacknowledged, or has no backup, or its backup has crashed too.
 # - **3.3 Incarnations.** All pings between two restarts of a server carry the same incarnation, which is higher than in any of its earlier pings. A restarted server does not take up the role of its earlier incarnation.
 
 # %% check=24.3
@@ -342,7 +396,7 @@ reveal("loss_only", "violated" if broken.violation else "holds",
 
 # %% [markdown]
 # A reply was lost, the client retried, and the server appended again.
-# The checks also evaluate the `facts` of your `Replica` class, so state only what is always true. Attributes that you keep for them count towards property 1.4.
+# The checks also evaluate the `facts` of your `Replica` class, so state only what is always true. Attributes that you keep for them count towards the limit of 5,000 bytes on a server's attributes.
 
 # %% claim
 assert broken.violation.what.startswith("result of request")
@@ -395,8 +449,42 @@ assert "Violation at step" in output
 # | `replay("24.2")` | repeats that run on your current code, with the output of any `print` calls that you have added |
 #
 # ### Your own tests
-# Random faults rarely produce five unlucky events in the right order. A **directed schedule** arranges them: it drives the run to a goal, and then injects the next fault.
-# This test loses the reply to an append and crashes the primary, so the client's retry goes to the new primary.
+# Random faults rarely produce five unlucky events in the right order. A **directed schedule** arranges them: it uses a **driver** to invoke operations, inject faults and advance virtual time.
+# In this one, the reply to an append is lost, so the client sends its request again.
+# Save it as `test_primary_backup.py` beside this notebook, and run `pytest` in a terminal in that folder.
+#
+# ```python
+# from given import Reply, roles
+#
+# from labkit import System, drive, load_project, verify
+#
+# SYSTEM = System.of(roles(1), client="StoreClient", workload={"c1": []})
+#
+#
+# def lose_a_reply(driver):
+#     lost = driver.drop(to="c1", kinds=Reply)
+#     driver.invoke("c1", "append", "x", "a")
+#     driver.require("a reply is lost", lambda: lost.messages)
+#     lost.lift()
+#     driver.finish()  # the client retries
+#     value = driver.call("get", "x").result
+#     assert value == "a"
+#
+#
+# def test_a_retried_append_takes_effect_once():
+#     verify(lambda program: drive(program, SYSTEM, lose_a_reply), load_project())
+# ```
+#
+# The test reads your saved program, and `drive` runs the schedule under ten seeds. It passes once you have finished milestone 1.
+# A failure shows a counterexample, and ends with a line that opens the run in the debugger.
+# After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`, which delivers messages late.
+#
+# **Write a test of your own.** After milestone 2, use `roles(2)`, and wait until `driver.run.observe("vs")` shows an acknowledged view with a backup. Then drop all messages between the two servers, and invoke an append. May it complete? What must happen if the backup then crashes?
+
+# %% [markdown]
+# ### A test in the notebook
+# A test can also be a cell, and can control the simulation directly, without a driver.
+# This one loses the reply to an append and crashes the primary, so the client's retry goes to the new primary.
 
 # %% run
 def retry_after_failover(run):
@@ -424,7 +512,7 @@ except AssertionError as failure:
 
 # %% [markdown]
 # This test passes once you have finished milestone 2. A run that misses a goal of `reach` ends without a failure, so read the count of goals.
-# To write your own test, copy the code into a new cell and change the schedule. `run.hold(...)` delivers messages late, `run.crash_after_sending(...)` crashes a server inside a handler, and `run.partition(...)` splits the network. For the details, try `help(broken.hold)`.
+# To change the schedule, copy the code into a new cell. `run.hold(...)` delivers messages late, `run.crash_after_sending(...)` crashes a server inside a handler, and `run.partition(...)` splits the network. For the details, try `help(broken.hold)`.
 
 # %% claim solved
 assert "20 of 20 goals reached" in output
@@ -529,15 +617,15 @@ for region in ("Virginia", "São Paulo", "Tokyo", "Singapore"):
 
 # %% [markdown]
 # ## Handing in
-# Save the notebook, and `primary_backup.py` if you use it. Then run this in a new cell:
+# Save the notebook and your Python files. Then run this in a new cell:
 #
 # ```python
 # from labkit import hand_in
 # hand_in()
 # ```
 #
-# It checks your program and writes one file, `lab24-hand-in.zip`, with the notebook and your code. Read any line that starts with `!`, and then upload that file.
-# You can hand in an unfinished project.
+# It checks your program and writes one file, `lab24-hand-in.zip`, with the notebook, your program and every module of yours that it imports. Read any line that starts with `!`, and then upload that file.
+# In a terminal, `labkit hand-in 24` does the same. You can hand in an unfinished project.
 
 # %% [markdown]
 # ## Questions
@@ -549,7 +637,7 @@ for region in ("Virginia", "São Paulo", "Tokyo", "Singapore"):
 # <details><summary>Answers</summary>
 #
 # 1. The backup may already be the new primary, and may have completed a write. A response from the backup in the same view shows that it had not taken over when the get arrived. A lease avoids this round trip, but depends on a bound on clock drift.
-# 2. Yes. The operation took effect after its invocation and before the first reply was sent, so that result is still valid. Property 4.1 concerns operations that were invoked after the successor completed one.
+# 2. Yes. The operation took effect after its invocation and before the first reply was sent, so that result is still valid. The rule against split brain concerns only operations that were invoked after the successor completed one.
 # 3. A primary that restarts within 400 ms is never suspected. It would find its ID in the current view, and serve requests from an empty store.
 # 4. The view service. Two servers cannot tell a crash from a partition, so a third party decides which one continues. Here that party never fails. In practice it is replicated with a consensus protocol, and needs a majority itself.
 #

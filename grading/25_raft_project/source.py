@@ -196,7 +196,8 @@ assert [send.data.leader_commit for send in sends[-2:]] == [1, 1]
 # | `@message` | a class decorator that makes an immutable dataclass, which you can send and save |
 # | `print(...)` | The output appears in reports and in the debugger, under the step that printed it. |
 #
-# Messages and saved values must be immutable: None, numbers, strings, bytes, enums, tuples, frozensets and other messages. Attributes can also be lists, dicts, sets and objects of your own.
+# A message is an instance of a `@message` class. Its fields, and the values that you save, must be immutable: None, numbers, strings, bytes, enums, tuples, frozensets and other messages.
+# Attributes can also be lists, dicts, sets and objects of your own.
 # Sends and saves take effect in the order in which you call them.
 
 # %% [markdown]
@@ -204,10 +205,18 @@ assert [send.data.leader_commit for send in sends[-2:]] == [1, 1]
 # One program grows through all five milestones. Write it in one of two places, but not in both:
 #
 # - **In the cell below.** Run the cell after each change.
-# - **In a file.** Choose File > New > Python File, name it `raft.py`, and keep it beside this notebook. Paste the cell below into it, and leave the cell as it is. Any editor will do: each check reads the saved file again. The file can have up to 200,000 bytes, and cannot import other files of yours.
+# - **In files.** Choose File > New > Python File, name it `raft.py`, and keep it beside this notebook. Paste the cell below into it, and leave the cell as it is. Any editor will do: each check reads the saved files again.
 #
 # You may add helper functions, classes and messages.
 # In your own experiments, get your class from `load_project().Raft`, which works in both cases.
+#
+# Your program can import modules of your own from this folder, such as `log.py`. They follow the same rules as `raft.py`, and are handed in with it.
+#
+# | in this folder | contents |
+# |---|---|
+# | `given.py`, `given_test_clients.py` | the given code |
+# | `checks/` | the public checks, which you may read |
+# | `support/`, `recorded/` | the experiments, charts and recorded runs of this page, which you need not read |
 
 # %% project=raft.py
 from labkit import Node, message
@@ -232,11 +241,61 @@ class Raft(Node):
 # %% [markdown]
 # ## Milestones
 # Each milestone has its own check and points, and uses no faults of a later one. A program that stops after milestone 2 gets the points for 1 and 2.
-# A check stops at its first failure, and the same code always gets the same verdict. *Testing and debugging*, below, shows how to read a failure.
+# A check stops at its first failure, and the same code always gets the same verdict.
 # The grader adds hidden checks, worth 14 of the 100 points. They have further cases and seeds, but no further requirements.
 #
-# A change for one milestone can break an earlier one, so run `check_project()` in a new cell from time to time. It checks all five.
+# ### How to test
+# You do not have to finish a milestone to run your code. As soon as your server sets a timer, run this in a new cell. It simulates three servers for two seconds, and opens the run in the debugger.
 #
+# ```python
+# run = simulate(load_project().Raft, 3, until_ms=2_000)
+# debug(run)
+# ```
+#
+# Each milestone below has a `check` cell. A change for one milestone can break an earlier one, so run `check_project()` in a new cell from time to time. It checks all five.
+# You can also run the checks on your saved files from a terminal (File > New > Terminal):
+#
+# | command | effect |
+# |---|---|
+# | `labkit check 25` | runs the checks of all milestones |
+# | `labkit check 25.2 -x` | runs those of milestone 2, and stops at the first failure |
+# | `labkit check 25 --list` | lists the checks |
+# | `labkit check 25 -k snapshot` | runs the checks whose name or title contains "snapshot" |
+# | `labkit check 25.2 --seeds 100` | tries 100 seeds on all cores, to find a rare bug |
+# | `labkit check 25.2 --seed 17` | repeats the runs of one seed |
+# | `labkit check 25.2 --replay` | replays the latest failure on your current code, and prints every step |
+#
+# *Testing and debugging*, after the milestones, shows how to read a failure, state invariants and write tests for `pytest`. For more on the terminal, see `docs/projects.md` in the repository.
+#
+# ### Limits
+# This table collects the limits. The milestones give the exact conditions for each.
+#
+# | quantity | limit | requirement |
+# |---|---|---|
+# | election timeout | 150 to 500 ms, in a range at least 150 ms wide | 25.1 Timeouts |
+# | interval between heartbeats | 25 to 75 ms | 25.1 Timeouts |
+# | interval between ticks, if you count them | 10 to 25 ms | 25.1 Timeouts |
+# | time for a connected majority to elect a leader | 5 s | 25.1 Liveness |
+# | median time to replace a failed leader | 1 s | 25.1 Liveness |
+# | messages for the first election among three servers | 30 per server | 25.1 Cost |
+# | messages in an idle cluster | 100 per follower per second | 25.1 Cost |
+# | time to complete a command | 5 s | 25.2 Liveness |
+# | further time until every connected server has applied it | 5 s | 25.2 Liveness |
+# | times that a leader lowers `prev_log_index` to repair a log | 10 | 25.2 Log repair |
+# | mean latency of a command, with links of 2 ms | 30 ms | 25.2 Cost, 25.4 Cost |
+# | messages per command, beyond the limit for an idle cluster | 6 per follower | 25.2 Cost, 25.4 Cost |
+# | bytes per put of 5,000 characters | 10,000 per follower | 25.2 Cost |
+# | applied entries in the log | twice the snapshot threshold | 25.5 |
+# | size of a server's storage, with a threshold of 10 | 20,000 bytes | 25.5 Bounded state |
+# | size of a server's attributes, with a threshold of 10 | 40,000 bytes | 25.5 Bounded state |
+# | time for a follower to catch up from a snapshot | 5 s | 25.5 Catching up |
+# | your cap on the entries in one message, if you have one | at least 8 | all |
+# | events (deliveries and timers) in one run | 30,000 | all |
+# | CPU time of one call of a handler | 2 s | all |
+# | size of your program's files, in total | 200,000 bytes | all |
+# | modules of your own that the program imports | 20 | all |
+
+# %% [markdown]
 # ### Milestone 1: leader election (15 points)
 # There are no clients and no restarts yet.
 #
@@ -267,7 +326,7 @@ check("25.1")
 # ### Milestone 2: log replication (25 points)
 # Clients send puts and appends. There are still no restarts. A retried command may be executed more than once until milestone 4.
 #
-# - **Leader Append-Only, Log Matching, Leader Completeness and State Machine Safety**, as in the paper's figure 3. A server votes
+# - **Leader Append-Only, Log Matching, Leader Completeness and State Machine Safety**, which the table below defines. A server votes
 #   only for a candidate whose log is at least as up-to-date as its own (section 5.4.1).
 # - **Acknowledgements.** A follower acknowledges only entries that it holds, and drops entries only if they conflict with its leader's.
 # - **Commitment.** An entry from the leader's current term is committed once a majority has acknowledged it; the leader may count itself.
@@ -280,7 +339,7 @@ check("25.1")
 #   `prev_log_index` at most 10 times, even if the follower has 60 conflicting entries from one term, or lacks 60 entries.
 #   Only a value below all that it has sent to that follower in its term counts as lowering.
 # - **Cost.** With one client, no faults and a delay of 2 ms on every link, a command takes at most 30 ms on average. It costs at most 6 messages
-#   per follower, on top of the idle allowance. A put of 5,000 characters costs at most 10,000 bytes per follower. These limits are averages too.
+#   per follower, on top of the 100 per follower per second that an idle cluster may send. A put of 5,000 characters costs at most 10,000 bytes per follower. These limits are averages too.
 #
 # The paper's figure 3 defines the four properties in the first item:
 #
@@ -305,7 +364,7 @@ check("25.2")
 #
 # - A server never forgets a term that it has sent in a given message, a vote that it has cast (also for itself), or an entry that it
 #   has acknowledged. A leader counts itself towards a majority only for entries that would survive its crash.
-# - No command that was confirmed to a client is lost. This includes the schedule in the paper's figure 8.
+# - No command that was confirmed to a client is lost. This includes the schedule in the paper's figure 8, in which a later leader overwrites an entry that a majority holds.
 # - After a restart the state machine is empty, and the server applies the committed entries again once it knows that they are committed.
 
 # %% check=25.3
@@ -325,7 +384,8 @@ check("25.3")
 # - **Exactly-once semantics.** A put or append is executed at most once, however often it is retried or appears in the log, across leader
 #   changes and restarts. Its retry gets the result of the original execution; a get may be executed again. A put or append is not executed after a later put or append of
 #   the same client. Every server skips the same puts and appends, and never one that is newer than all of its client's earlier entries.
-# - **Cost.** The limits of milestone 2 on time and messages hold for gets too.
+# - **Cost.** With one client, no faults and a delay of 2 ms on every link, a get takes at most 30 ms on average, like any other command.
+#   It costs at most 6 messages per follower on average, on top of the 100 per follower per second that an idle cluster may send.
 #
 # A **history** is the record of all client operations, with their start and end times and their results.
 # It is **linearizable** if each operation appears to take effect at one instant between its start and its end, as if there were only one copy of the data.
@@ -460,7 +520,40 @@ assert "Violation at step" in output
 # | `replay("25.2")` | repeats that run on your current code, with the output of any `print` calls that you have added |
 #
 # ### Your own tests
-# Random faults rarely produce five unlucky events in the right order. A **directed schedule** arranges them: it drives the run to a goal, and then injects the next fault.
+# Random faults rarely produce five unlucky events in the right order. A **directed schedule** arranges them: it uses a **driver** to invoke operations, inject faults and advance virtual time.
+# In this one, no server can reach another, so a put has to wait until the network is repaired.
+# Save it as `test_raft.py` beside this notebook, and run `pytest` in a terminal in that folder.
+#
+# ```python
+# from labkit import System, drive, load_project, verify
+#
+# SYSTEM = System.of(3, "Raft", client="KVClient", workload={"c1": []})
+#
+#
+# def lose_the_majority(driver):
+#     driver.call("put", "x", "1")
+#     driver.partition("n1", ["n2", "n3"])
+#     driver.partition("n2", "n3")
+#     driver.invoke("c1", "put", "x", "2")
+#     driver.wait(1_000)
+#     assert driver.pending("c1") == 1, "a put completed without a majority"
+#     driver.repair()
+#     driver.finish()  # fails unless the put completes
+#
+#
+# def test_a_put_waits_for_a_majority():
+#     verify(lambda program: drive(program, SYSTEM, lose_the_majority), load_project())
+# ```
+#
+# The test reads your saved program, and `drive` runs the schedule under ten seeds. It passes once you have finished milestone 2.
+# A failure shows a counterexample, and ends with a line that opens the run in the debugger.
+# After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`, which delivers messages late.
+#
+# **Write a test of your own.** Keep copies of a client's requests with `copies = driver.hold("c1", copy=True)`, complete two appends, and then call `copies.release()`. What must a get return, and from which milestone on?
+
+# %% [markdown]
+# ### A test in the notebook
+# A test can also be a cell, and can control the simulation directly, without a driver.
 # In this one, a put is confirmed while only the leader and one follower hold it. Both crash, and only the follower comes back.
 
 # %% run
@@ -506,7 +599,7 @@ assert "10 of 10 goals reached" in output
 
 # %% [markdown]
 # This test passes once you have finished milestone 4. A run that misses a goal of `reach` ends without a failure, so read the count of goals.
-# To write your own test, copy the code into a new cell and change the schedule. `run.hold(...)` delivers messages late, `run.crash_after_sending(...)` crashes a server inside a handler, and `run.partition(...)` splits the network. For the details, try `help(run.hold)`.
+# To change the schedule, copy the code into a new cell. `run.hold(...)` delivers messages late, `run.crash_after_sending(...)` crashes a server inside a handler, and `run.partition(...)` splits the network. For the details, try `help(run.hold)`.
 #
 # Now we break the fault model on purpose: the follower comes back with an empty disk, as if it had been replaced by a new machine.
 
@@ -546,7 +639,7 @@ assert len(leaders(wiped)) >= 2
 # ## Scorecard
 # The scorecard compares your program with the reference solution on three simulated servers. It carries no points.
 # Links take 2 ms, except in the first row, where they take 1 to 10 ms. Message and byte counts include heartbeats.
-# A row that your program cannot run yet shows a dash.
+# The last column has the limit that the checks enforce on similar runs, if there is one. A row that your program cannot run yet shows a dash, and the reason is below the table.
 
 # %% run
 from support.scorecard import scorecard
@@ -558,6 +651,7 @@ card
 assert not card.problems
 assert card.yours == card.reference  # if not, run: python -m grading build --record 25
 assert 8 <= card.yours["mean latency of a put (ms)"] <= 30
+assert "too high" not in output
 
 # %% [markdown]
 # A put cannot take less than 8 ms here: one round trip from the client to the leader, and one from the leader to a follower.
@@ -645,15 +739,15 @@ assert steps["connected"].cp.latency_ms > 100 > 10 > steps["connected"].ap.laten
 
 # %% [markdown]
 # ## Handing in
-# Save the notebook, and `raft.py` if you use it. Then run this in a new cell:
+# Save the notebook and your Python files. Then run this in a new cell:
 #
 # ```python
 # from labkit import hand_in
 # hand_in()
 # ```
 #
-# It checks your program and writes one file, `lab25-hand-in.zip`, with the notebook and your code. Read any line that starts with `!`, and then upload that file.
-# You can hand in an unfinished project.
+# It checks your program and writes one file, `lab25-hand-in.zip`, with the notebook, your program and every module of yours that it imports. Read any line that starts with `!`, and then upload that file.
+# In a terminal, `labkit hand-in 25` does the same. You can hand in an unfinished project.
 
 # %% [markdown]
 # ## Questions

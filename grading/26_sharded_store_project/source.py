@@ -255,10 +255,18 @@ spacetime(transfer(), title="A transaction across two groups")
 # Write your program in one of two places, but not in both:
 #
 # - **In the cell below.** Run the cell after each change.
-# - **In a file.** Choose File > New > Python File, name it `sharded_store.py`, and keep it beside this notebook. Paste the cell below into it, and leave the cell as it is. Each check reads the saved file again. The file can have up to 200,000 bytes, and cannot import other files of yours.
+# - **In files.** Choose File > New > Python File, name it `sharded_store.py`, and keep it beside this notebook. Paste the cell below into it, and leave the cell as it is. Any editor will do: each check reads the saved files again.
 #
 # You may add helper functions, base classes and messages. Leave `ShardServer` as it is until milestone 2.
 # In your own experiments, get your classes from `load_project()`, which works in both cases.
+#
+# Your program can import modules of your own from this folder, such as `controller.py`. They follow the same rules as `sharded_store.py`, and are handed in with it.
+#
+# | in this folder | contents |
+# |---|---|
+# | `given.py`, `given_*.py` | the given code |
+# | `checks/` | the public checks, which you may read |
+# | `support/`, `recorded/` | the experiments, charts and recorded runs of this page, which you need not read |
 
 # %% project=sharded_store.py
 from labkit import Node, message
@@ -295,10 +303,56 @@ class ShardServer(Node):
 #
 # A program that stops after milestone 2 gets the points for 1 and 2. A check stops at its first failure, and the same code always gets the same verdict.
 # The grader adds hidden checks, worth 17 of the 100 points. They have further cases and seeds, but no further requirements.
-# A change for one milestone can break an earlier one, so run `check_project()` in a new cell from time to time.
 #
 # Requirements are numbered: 26.2.6 is requirement 6 of milestone 2. Read milestones 4 and 5 before you design your migration.
 #
+# ### How to test
+# You do not have to finish a milestone to run your code. As soon as your controller starts its log, run this in a new cell. It simulates three replicas and one `Join`, and opens the run in the debugger.
+#
+# ```python
+# run = simulate(load_project().Controller, ["ctla", "ctlb", "ctlc"],
+#                client=StoreClient, workload={"a1": [("join", None, ("g1",))]})
+# debug(run)
+# ```
+#
+# Each milestone below has a `check` cell. A change for one milestone can break an earlier one, so run `check_project()` in a new cell from time to time. It checks all five.
+# You can also run the checks on your saved files from a terminal (File > New > Terminal):
+#
+# | command | effect |
+# |---|---|
+# | `labkit check 26` | runs the checks of all milestones |
+# | `labkit check 26.2 -x` | runs those of milestone 2, and stops at the first failure |
+# | `labkit check 26 --list` | lists the checks |
+# | `labkit check 26 -k restart` | runs the checks whose name or title contains "restart" |
+# | `labkit check 26.2 --seeds 100` | tries 100 seeds on all cores, to find a rare bug |
+# | `labkit check 26.2 --seed 17` | repeats the runs of one seed |
+# | `labkit check 26.2 --replay` | replays the latest failure on your current code, and prints every step |
+#
+# *Testing and debugging*, after the milestones, shows how to read a failure, state invariants and write tests for `pytest`. For more on the terminal, see `docs/projects.md` in the repository.
+#
+# ### Limits
+# This table collects the limits. The milestones give the exact conditions for each.
+#
+# | quantity | limit | requirement |
+# |---|---|---|
+# | time to complete a command at the controller | 5 s | 26.1.6 |
+# | time to complete a get, put or append in a settled configuration | 5 s | 26.2.3, 26.2.4 |
+# | the same during a migration, on a shard that stays | 5 s | 26.4.1 |
+# | settling time, in which shards move and their old copies are deleted | 5 s, plus 1 s for each configuration since the last settled one | 26.3.3, 26.4.2, 26.4.3, 26.5.5 |
+# | latency of a get, put or append without faults | 100 ms | 26.2.5, 26.4.1 |
+# | growth of a server's storage when a workload is repeated | 1,000 bytes | 26.2.6 |
+# | growth of a server's attributes when a workload is repeated | 2,000 bytes | 26.2.6 |
+# | messages in an idle system, except the log's | 150 per shard group per second | 26.2.7 |
+# | log entries in an idle system | 30 per shard group per second | 26.2.7 |
+# | your own timers in an idle system | 100 per server per second | 26.2.7 |
+# | time to complete a transaction, if no other operation is pending | 5 s | 26.5.3 |
+# | time between completed operations, under contention | 10 s | 26.5.3 |
+# | events (deliveries and timers) in one run | 30,000, plus about 400 per server per second | all |
+# | CPU time of one call of a handler | 2 s | all |
+# | size of your program's files, in total | 200,000 bytes | all |
+# | modules of your own that the program imports | 20 | all |
+
+# %% [markdown]
 # ### 26.1 The controller (15 points)
 #
 # Only `Controller` servers run, so `replicas_of` is empty for every shard group; in later milestones, every group that joins has servers. Up to 13 groups may be members at once. Configuration 0 is `Config()`. Each valid `Join`, `Leave` or `Move` creates exactly one configuration, with the next
@@ -359,8 +413,12 @@ check("26.2")
 # 2. **One owner at a time.** The writes to a shard form a single sequence: no group writes to a copy that lacks an earlier write. Each shard visits its owners in the order of the configurations, but may skip some.
 #    The old owner may keep writing until it exports the copy that it hands over, even if it already knows the new configuration. It may keep that copy outside its store.
 # 3. **Progress.** In a healthy system, each operation completes within the settling time. Migration does not wait for a client to ask for the shard.
-# 4. **Shards really move.** In a settled configuration, each shard is in its owner's store, only the owner executes new commands on it, and requirements 4, 5 and 7 of milestone 2 hold again.
+# 4. **Shards really move.** In a settled configuration, each shard is in its owner's store, and only the owner executes new commands on it.
 #    A group that is not a member of a settled configuration may be shut down permanently; later changes that do not involve it must still settle, as if the system were healthy.
+#    Every settled configuration also has the independence, latency and idle cost of the first one:
+#    - An operation completes within 5 s while the group that owns its key is available, even if that group has restarted and all others are down. That includes the controller, if the client already knows the configuration.
+#    - Without faults, an operation takes at most 100 ms once the client knows the configuration and the leader.
+#    - With all servers running and no operations, each second has at most 150 messages (not counting the log's) and 30 log entries for each shard group, and 100 of your own timers on each server.
 
 # %% check=26.3
 check("26.3")
@@ -374,7 +432,8 @@ check("26.3")
 # ### 26.4 Availability and clean-up (15 points)
 #
 # 1. **Shards that stay are served throughout.** If a shard has had the same owner since the last settled configuration, operations on it complete within 5 s while that group is available, even if the group's other
-#    shards cannot arrive or leave because another group is unavailable. As in 26.2.4, the group may have restarted, and the controller may be down if the client knows the owner. Without faults, the 100 ms limit holds for such shards during a migration.
+#    shards cannot arrive or leave because another group is unavailable. The group may have restarted, and the controller may be down if the client knows the owner.
+#    Without faults, an operation on such a shard takes at most 100 ms even during a migration, once the client knows the owner and its leader.
 # 2. **Moves are independent.** In the first configuration after a settled one, a move needs only the old owner, the new owner and the controller. If those are available, operations on that shard complete
 #    within the settling time, even if other moves of that configuration are stuck. Later configurations may wait for the stuck moves.
 # 3. **Moved shards are deleted.** Once a configuration is settled, no server has the values of a shard that its group does not own: not in its store, its other attributes or its storage. This includes the controller's servers, and holds even if messages were
@@ -403,14 +462,27 @@ check("26.4")
 # 2. **Atomicity, exactly once.** A transaction takes effect in all of its groups or in none, and at most once, however its request is retried and its shards move. Every `ClientReply` for it has the same result, unless it only reads.
 #    No sequence number gets both `Aborted` and a `ClientReply`, and an aborted attempt leaves no visible write.
 # 3. **No deadlock or livelock.** In a healthy system with a settled configuration, a transaction completes within **5 s**, counting all its attempts, if no other operation is pending. With up to 5 clients contending for the same keys, in any order,
-#    *some* pending operation completes at least every **10 s**. This replaces the limits for single operations wherever transactions contend; an individual operation may starve while others complete. After a configuration change, add the settling time.
-# 4. **Nothing blocks forever.** These limits hold again once the system is healthy, whichever servers crashed at whichever step of two-phase commit. They also hold if a transaction's client has stopped, so releasing locks must not depend on its retries.
+#    *some* pending operation completes at least every **10 s**. Wherever transactions contend, this is the only time limit, even for single-key commands: an individual operation may starve while others complete. After a configuration change, add the settling time to both limits.
+# 4. **Nothing blocks forever.** Once the system is healthy again, a transaction that runs alone completes within 5 s, and under contention some operation completes every 10 s (plus the settling time after a configuration change).
+#    This holds whichever servers crashed at whichever step of two-phase commit. It also holds if a transaction's client has stopped, so releasing locks must not depend on its retries.
 # 5. **Migration continues.** In a healthy system, a configuration settles within the settling time even while transactions keep using the shards that move. A move may wait for a transaction that is blocked by an unavailable group, and so may the other moves and later configurations.
-#    Requirement 26.3.4 still holds: once the configuration is settled, no transaction or retry may need a group that has left.
-# 6. **Independence.** In a settled configuration, a transaction needs only the groups that own its keys. While another group or the controller is unavailable, it completes within the limits above, if its client knows the configuration. The exception: a transaction that involves an unavailable
-#    group may block the shards that it uses, even if its client already has the result, and so may any transaction that waits for it, directly or through others. Transactions that completed at least 5 healthy seconds before the fault block nothing.
+#    Once the configuration is settled, a group that has left may be shut down permanently, so no transaction or retry may need it.
+# 6. **Independence.** In a settled configuration, a transaction needs only the groups that own its keys. If they are available and its client knows the configuration, it makes progress even while other groups or the controller are unavailable:
+#    it completes within 5 s if no other operation is pending, and under contention some pending operation completes at least every 10 s.
 #
-# The limits on latency and state (26.2.5 and 26.2.6) and all of milestone 4 apply only to runs without transactions, so records of finished transactions need not be deleted. The idle cost (26.2.7) applies again 5 s after the last transaction.
+#    The one exception is that a transaction may wait for a *blocked* shard. Two kinds of transaction may block all the shards that they use, even those in available groups:
+#    - A transaction that involves an unavailable group. It may do so even if its client already has the result, unless the system was healthy for at least 5 s between its completion and the fault.
+#    - A transaction that is itself waiting for a blocked shard.
+#
+#    For example, g3 fails during a transaction on shards 1 (in g1) and 3 (in g3). A second transaction, on shards 1 and 2, may wait for it, and may block shard 2 meanwhile. A third one, on other shards of g1 and g2, must still complete.
+#
+# In runs with transactions, these earlier requirements do not apply:
+#
+# - the limit of 100 ms on latency;
+# - the limit on the growth of a server's state, so records of finished transactions need not be deleted;
+# - all of milestone 4: serving the shards that stay, independent moves, and deleting moved shards.
+#
+# The limits on an idle system's messages, log entries and timers apply again 5 s after the last transaction.
 
 # %% check=26.5
 check("26.5")
@@ -517,9 +589,44 @@ assert "Violation at step" in output
 # | `replay("26.3")` | repeats that run on your current code, with the output of any `print` calls that you have added |
 #
 # ### Your own tests
-# A **directed schedule** drives a run to a rare state, and then injects the next fault. The checks write theirs with the `Driver` in [`checks/driver.py`](checks/driver.py), and so can you.
-# `drive` also checks every run's history, and that replicas agree and shards have one owner at a time.
-# In this test, g1 executes an append, but the client never hears the reply. Then the shard moves, and the client retries at g2.
+# Random faults rarely produce five unlucky events in the right order. A **directed schedule** arranges them: it uses a **driver** to invoke operations, inject faults and advance virtual time.
+# In this one, a whole group crashes, and only two of its three replicas come back.
+# Save it as `test_sharded_store.py` beside this notebook, and run `pytest` in a terminal in that folder.
+#
+# ```python
+# from labkit import System, drive, load_project, verify
+#
+# SERVERS = {"ctla": "Controller", "g1a": "ShardServer", "g1b": "ShardServer", "g1c": "ShardServer"}
+# SYSTEM = System.of(SERVERS, client="StoreClient", workload={"c1": []})
+#
+#
+# def restart_the_group(driver):
+#     driver.call("join", None, ("g1",))
+#     driver.call("append", "x1", "a")
+#     driver.crash("g1a", "g1b", "g1c")
+#     driver.invoke("c1", "append", "x1", "b")
+#     driver.wait(500)
+#     driver.restart("g1b", "g1c")
+#     driver.finish()
+#     value = driver.call("get", "x1").result
+#     assert value == "ab"
+#
+#
+# def test_appends_survive_a_restart_of_the_group():
+#     verify(lambda program: drive(program, SYSTEM, restart_the_group), load_project())
+# ```
+#
+# The test reads your saved program, and `drive` runs the schedule under ten seeds. It passes once you have finished milestone 2.
+# A failure shows a counterexample, and ends with a line that opens the run in the debugger.
+# After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`, which delivers messages late.
+#
+# **Write a test of your own.** After milestone 3, add a group g2, and let it join while `driver.hold(...)` delays all messages from g1's servers to g2's. Release them much later. Does every key still have its value?
+
+# %% [markdown]
+# ### A test in the notebook
+# A test can also be a cell. This one uses the checks' own driver, from [`checks/driver.py`](checks/driver.py), which adds steps such as `join` and `move`.
+# That module has its own `drive`, which also checks every run's history, and that replicas agree and shards have one owner at a time.
+# Here g1 executes an append, but the client never hears the reply. Then the shard moves, and the client retries at g2.
 
 # %% run
 from checks.driver import drive
@@ -553,7 +660,7 @@ assert "3 of 3 goals reached" in output
 
 # %% [markdown]
 # This test passes once you have finished milestone 3. A run that misses a goal of `reach` ends without a failure, so read the count of goals.
-# To write your own, copy the code into a new cell and change the schedule. `driver.hold(...)` delivers messages late, `driver.depose("g1")` replaces a leader without telling it, and `driver.reboot("g1")` restarts a whole group.
+# To change the schedule, copy the code into a new cell. `driver.depose("g1")` replaces a leader without telling it, and `driver.reboot("g1")` restarts a whole group.
 #
 # Next, a whole group fails. A client puts a value in g1, and all three of g1's replicas crash. The operator removes g1 with a `Leave`, so that g2 owns every shard.
 
@@ -675,7 +782,7 @@ assert verdict(cluster)
 # This is not graded. If you have done project 25, your Raft can replace the given log. [`support/raft_adapter.py`](support/raft_adapter.py) wraps it in a class with the same interface, and its docstring lists the steps.
 # Work on a copy of your program, and hand in the version with `ReplicatedLog`: the checks and the experiment above rely on its reports and messages.
 #
-# Test the result with `drive(..., given_log=False)` and `verify`, as under *Your own tests*. They still check the history, but `driver.leader` and `driver.depose` recognize only the given log, so crash servers by name.
+# Test the result with `drive(..., given_log=False)` and `verify`, as under *A test in the notebook*. They still check the history, but `driver.leader` and `driver.depose` recognize only the given log, so crash servers by name.
 
 # %% [markdown]
 # ## Design document
@@ -703,15 +810,15 @@ assert verdict(cluster)
 
 # %% [markdown]
 # ## Handing in
-# Save the notebook, and `sharded_store.py` if you use it. Then run this in a new cell:
+# Save the notebook and your Python files. Then run this in a new cell:
 #
 # ```python
 # from labkit import hand_in
 # hand_in()
 # ```
 #
-# It checks your program and writes one file, `lab26-hand-in.zip`, with the notebook and your code. Read any line that starts with `!`, and then upload that file.
-# You can hand in an unfinished project.
+# It checks your program and writes one file, `lab26-hand-in.zip`, with the notebook, your program and every module of yours that it imports. Read any line that starts with `!`, and then upload that file.
+# In a terminal, `labkit hand-in 26` does the same. You can hand in an unfinished project.
 
 # %% [markdown]
 # ## Questions
