@@ -122,7 +122,7 @@ def _started() -> Any:
 
     path = os.pathsep.join([str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH", "")])
     return subprocess.Popen(
-        [sys.executable, "-c", PROGRAM],
+        [sys.executable, "-P", "-c", PROGRAM],  # -P: a file in the lab's folder must not replace a module
         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, encoding="utf-8",
         env={**os.environ, "PYTHONPATH": path.strip(os.pathsep)},
     )  # fmt: skip
