@@ -18,6 +18,7 @@ from labkit.notebook.checking.check import check, replay
 from labkit.notebook.course.folder import RECORD
 from labkit.notebook.program.exercise import current_bundle, recorder
 from labkit.notebook.program.imports import MODULES_MAX, PROGRAM_BYTES_MAX
+from labkit.runs.actor import _may_use_random
 from tests.mirror import FILE, REFERENCE, copy_project, line_of
 from tests.mirror_modules import ACCOUNTS, MODULES, NODES, PROGRAM, STYLES, with_addition
 
@@ -216,6 +217,15 @@ def test_an_import_that_cannot_be_handed_in_is_refused(lab, case):
     save(lab, PROGRAM | files | {"accounts.py": ACCOUNTS + statement})
     assert message in failure()
     assert "large" in case or f"accounts.py, line {END}, imports" in failure()
+
+
+@pytest.mark.parametrize(("choice", "is_random"), [("node.random.random()", True), ("4", False)])
+def test_the_model_checker_sees_random_choices_in_a_module(lab, choice, is_random):
+    main = (
+        "import dice\nfrom labkit import Node\nclass Server(Node):\n    def on_start(self): dice.roll(self)"
+    )
+    save(lab, {FILE: main, "dice.py": f"def roll(node): return {choice}"})
+    assert _may_use_random(load_project().Server) == is_random
 
 
 def test_a_module_outside_the_folder_is_refused(lab, tmp_path, monkeypatch):
