@@ -62,7 +62,8 @@ class Driver:
         self.run, self.monitor = run, monitor
         self.servers = list(run.system.node_ids)
         self.random = Stream(run.seed, "scenario")
-        self._delay_ms = run.network.default_link.delay_ms
+        self.healthy_delay_ms = run.network.default_link.delay_ms
+        """The range of message delays that ``repair`` restores."""
         self._rules: list[Rule] = []
         self._started: dict[NodeId, list[int]] = {id: [] for id in run.system.client_ids}
         self._seen = 0
@@ -134,7 +135,7 @@ class Driver:
         """Return the operation that `client` is waiting for, if any."""
         started = self._started_by(client)
         last = self.run.history.operations[started[-1]] if started else None
-        return last if last is not None and last.returned is None else None
+        return last if last is not None and last.returned_us is None else None
 
     def finish(self, *clients: NodeId, within_ms: float | None = None, when: str = "") -> None:
         """Run until these clients, by default all, have no pending operation. Fail if one takes too long.
@@ -198,7 +199,7 @@ class Driver:
 
     def members(self, parties: Parties) -> list[NodeId]:
         """Return the ids that `parties` names: one id, several, or None for all servers and clients."""
-        everyone = [*self.servers, *self._started]
+        everyone = [id for id, _ in self.run.system.members]
         if parties is None:
             return everyone
         ids = [parties] if isinstance(parties, str) else list(parties)
@@ -294,7 +295,7 @@ class Driver:
         while self._rules:
             self._rules.pop().lift()
         run.heal()
-        run.set_link(delay_ms=self._delay_ms, loss=0, duplication=0, tail=0)
+        run.set_link(delay_ms=self.healthy_delay_ms, loss=0, duplication=0, tail=0)
         if run.network.default_link.corruption:
             run.set_link(corruption=0)
         for id in self.servers:

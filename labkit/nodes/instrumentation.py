@@ -9,12 +9,29 @@ from pathlib import Path
 from typing import Any
 
 from labkit.nodes.history import Operation
+from labkit.nodes.node import Effect
 from labkit.nodes.trace import Event
 
 
 def effect_count(node: Any) -> int:
     """Return how many effects, such as sends and saves, the node's running handler has produced."""
     return len(node._effects)
+
+
+def take_effects(node: Any, position: int = 0) -> list[Effect]:
+    """Remove and return the running handler's effects, from `position` (a result of `effect_count`) on."""
+    taken, node._effects[position:] = node._effects[position:], []
+    return list(taken)
+
+
+def add_effects(node: Any, effects: Iterable[Effect]) -> None:
+    """Append effects, such as those from `take_effects`, to those of the node's running handler."""
+    node._effects.extend(effects)
+
+
+def copy_clock(node: Any, embedded: Any) -> None:
+    """Set the clock of a node that is `embedded` in another `node`, before calling one of its handlers."""
+    embedded._now_us = node._now_us
 
 
 def trace_report(node: Any, kind: str, index: int, report: object, *, position: int | None = None) -> None:

@@ -1,6 +1,6 @@
 """Lab 24, shared by all checks: the driver through which a scenario adds load and injects faults.
 
-Every scenario ends with `Driver.finish`, which requires progress and reads every key back.
+Every scenario ends with `Driver.recover_and_audit`, which requires progress and reads every key back.
 """
 
 from __future__ import annotations
@@ -11,13 +11,13 @@ from typing import Any
 
 from given import VIEW_SERVICE, Ping, Reply, ViewReply, roles
 
+import labkit
 from checks.consistency import judge_history
 from checks.monitor import Monitor, described
-from labkit import NodeId, Simulation, System, expect, reach, scenarios
+from labkit import NodeId, Simulation, System, expect, scenarios
 from labkit.judging.goals import GoalMissed
 from labkit.nodes.program import Program
 from labkit.runs.interception import Predicate, Rule
-from labkit.runs.network import Stream
 
 RECOVERY_MS = 1_500
 LATE_MS = 300
@@ -27,17 +27,16 @@ AUDITOR = "c5"
 """The client that reads the keys back. It takes no part in the random load."""
 
 
-class Driver:
-    """Drives one run within the fault model of `milestone`."""
+class Driver(labkit.Driver):
+    """The kit's driver, with views, a random load, and the faults that `milestone` allows."""
 
     def __init__(self, run: Simulation, milestone: int) -> None:
-        self.run, self.milestone = run, milestone
-        self.random = Stream(run.seed, "scenario")
+        super().__init__(run)
+        self.milestone = milestone
         self.keys: dict[str, None] = {}
         self.stable_since_ms = 0.0
         self._monitor = Monitor(run)
-        self.servers = self._monitor.servers
-        self._rules: list[Rule] = []
+        self.servers = list(self._monitor.servers)
         self._is_lossy, self._values = False, 0
         if milestone in (2, 3):
             run.drop(self._monitor.is_from_old_view, "messages from old views (until milestone 4)")
@@ -61,13 +60,13 @@ class Driver:
 
     # -- load -----------------------------------------------------------------------------------
 
-    def invoke(self, client: NodeId, f: str, key: str, value: str | None = None) -> None:
+    def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> Any:
         """Queue an operation. By default, a write gets a new value."""
         if f != "get" and value is None:
             self._values += 1
             value = f"{self._values};"
         self.keys[key] = None
-        self.run.invoke(client, f, key, value)
+        return super().invoke(client, f, key, value)
 
     def load(self, count: int, clients: Iterable[NodeId] = WRITERS) -> None:
         """Queue `count` random operations for each client. No put hides a lost append to key x."""
@@ -95,20 +94,9 @@ class Driver:
         """A predicate that selects the program's own messages."""
         return source in self.servers and destination in self.servers
 
-    def drop(self, selects: Predicate, what: str) -> Rule:
-        """Like `run.drop`, until the next `calm` at the latest."""
-        self._rules.append(self.run.drop(selects, what))
-        return self._rules[-1]
-
-    def hold(self, selects: Predicate, what: str, *, copy: bool = False) -> Rule:
-        """Like `run.hold`. The next `calm` lifts the rule, but does not release its messages."""
-        self._rules.append(self.run.hold(selects, what, copy=copy))
-        return self._rules[-1]
-
     def crash_after_sending(self, id: NodeId, selects: Predicate) -> Rule:
         """Like `run.crash_after_sending`, until the next `calm` at the latest."""
-        self._rules.append(self.run.crash_after_sending(id, selects))
-        return self._rules[-1]
+        return self.track(self.run.crash_after_sending(id, selects))
 
     def replay(self, rule: Rule) -> None:
         """Deliver the messages that `rule` holds. If it has none, the check reports a missed goal."""
@@ -117,29 +105,29 @@ class Driver:
 
     def drop_link(self, source: NodeId, destination: NodeId) -> Rule:
         """Lose the messages on one link."""
-        return self.drop(lambda a, b, _: a == source and b == destination, f"{source} → {destination}")
+        return self.drop(source, destination, what=f"{source} → {destination}")
 
     def drop_some(self, source: NodeId, destination: NodeId) -> Rule:
         """Lose half of the messages on one link, with all their retransmissions, so that gaps persist."""
         is_lost = cache(lambda _: self.random.chance(0.5))
         what = f"some of {source} → {destination}"
-        return self.drop(lambda a, b, m: a == source and b == destination and is_lost(m), what)
+        return self.drop(source, destination, where=lambda _a, _b, message: is_lost(message), what=what)
 
     def mute(self, *clients: NodeId) -> Rule:
         """Lose everything that these clients send."""
-        return self.drop(lambda source, *_: source in clients, f"messages from {', '.join(clients)}")
+        return self.drop(clients)
 
     def drop_pings(self, id: NodeId) -> Rule:
         """Lose a server's pings, so that it is suspected and learns no new view."""
-        return self.drop(lambda a, _, m: a == id and isinstance(m, Ping), f"pings from {id}")
+        return self.drop(id, kinds=Ping, what=f"pings from {id}")
 
     def drop_views(self, *ids: NodeId) -> Rule:
         """Keep these nodes from learning a new view."""
-        return self.drop(lambda _, b, m: b in ids and isinstance(m, ViewReply), f"views to {', '.join(ids)}")
+        return self.drop(to=ids, kinds=ViewReply, what=f"views to {', '.join(ids)}")
 
     def strand(self, client: NodeId) -> None:
         """Execute an append whose reply is lost, and keep the idle `client` from retrying until `calm`."""
-        lost = self.drop(lambda _, b, m: b == client and isinstance(m, Reply), f"replies to {client}")
+        lost = self.drop(to=client, kinds=Reply, what=f"replies to {client}")
         self.invoke(client, "append", "x")
         self.reach("a reply is lost", lambda: lost.messages)
         self.mute(client)
@@ -153,7 +141,10 @@ class Driver:
                 self.run.network.set_link(*ends, loss=0, duplication=0, tail=0)
 
     def calm(self) -> None:
-        """End the network's faults. A stable period starts when the last delayed message has arrived."""
+        """End the network's faults. Unlike `repair`, this restarts no server.
+
+        A stable period starts when the last delayed message has arrived.
+        """
         for rule in self._rules:
             rule.lift()
         if self._is_lossy:
@@ -163,20 +154,17 @@ class Driver:
 
     # -- waiting --------------------------------------------------------------------------------
 
-    def wait(self, least_ms: int, most_ms: int | None = None) -> None:
-        """Advance the run by a random time in this range."""
+    def wait(self, duration_ms: float, most_ms: int | None = None) -> None:
+        """Advance the run by `duration_ms`, or by a random time between that and `most_ms`."""
+        least_ms = round(duration_ms)
         self.run.run(self.run.now_ms + self.random.between(least_ms, most_ms or least_ms))
 
-    def wait_for(self, condition: Callable[[], object], within_ms: float) -> None:
-        """Advance the run until `condition()` holds, but by at most `within_ms`."""
-        self.run.run_until(lambda: bool(condition()), self.run.now_ms + within_ms)
-
     def reach(self, goal: str, condition: Callable[[], object], within_ms: float = 3_000) -> None:
-        """Wait for a goal despite faults. If it is missed, the scenario skips ahead to `finish`."""
+        """Wait for a goal despite faults. If it is missed, the scenario skips to `recover_and_audit`."""
         try:
-            reach(self.run, goal, condition, within_ms=within_ms)
+            super().reach(goal, condition, within_ms)
         except GoalMissed:
-            self.finish()
+            self.recover_and_audit()
             raise
 
     def reach_view(self, after: int) -> None:
@@ -203,7 +191,7 @@ class Driver:
 
     def expect_settled(self) -> None:
         """Property 2.2. The caller has made the system stable."""
-        self.wait_for(
+        self.until(
             lambda: self.state.is_settled() or self.state.is_stuck(),
             max(0, self.stable_since_ms - self.run.now_ms) + RECOVERY_MS,
         )
@@ -259,7 +247,7 @@ class Driver:
             self.expect_settled()
         self.expect_progress()
 
-    def finish(self) -> None:
+    def recover_and_audit(self) -> None:
         """Recover, and read every key back."""
         self.recover()
         if not self.state.is_stuck():
@@ -267,7 +255,7 @@ class Driver:
             self.expect_progress()
 
     def fail_over(self) -> None:
-        """Crash the primary if its backup can take over, so that `finish` reads the backup's state."""
+        """Crash the primary if its backup can take over, so that the audit reads the backup's state."""
         if self.state.can_fail_over():
             self.run.crash(self.primary)
 
@@ -294,4 +282,4 @@ def run_scenario(
 def _play(milestone: int, scenario: Callable[..., None], arguments: tuple[Any, ...], run: Simulation) -> None:
     driver = Driver(run, milestone)
     scenario(driver, *arguments)
-    driver.finish()
+    driver.recover_and_audit()

@@ -115,8 +115,8 @@ def idle_figures(driver: Driver) -> Figures:
 def memory_figures(driver: Driver) -> Figures:
     """Run 1,200 operations on four small keys. Measure the largest server before and after duplicates."""
     copies = driver.hold(
-        lambda a, b, _: a != VIEW_SERVICE and b in driver.servers and driver.random.chance(0.2),
-        "some messages to servers",
+        where=lambda a, b, _: a != VIEW_SERVICE and b in driver.servers and driver.random.chance(0.2),
+        what="some messages to servers",
         copy=True,
     )
     for number in range(1_200):

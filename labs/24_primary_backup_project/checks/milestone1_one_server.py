@@ -33,7 +33,7 @@ def every_command(driver: Driver) -> None:
 
 
 def lost_replies(driver: Driver) -> None:
-    lost = driver.drop(lambda _, b, m: b == "c1" and isinstance(m, Reply), "replies to c1")
+    lost = driver.drop(where=lambda _, b, m: b == "c1" and isinstance(m, Reply), what="replies to c1")
     driver.invoke("c1", driver.random.choice(("append", "put")), "x")
     driver.reach("a reply is lost", lambda: lost.messages)
     driver.load(3, WRITERS[1:])
@@ -43,7 +43,9 @@ def lost_replies(driver: Driver) -> None:
 def late_requests(driver: Driver, others: int, idle_ms: int) -> None:
     """Deliver copies of some requests after their clients have moved on, and after `others` of c4's."""
     copies = driver.hold(
-        lambda _a, _b, m: isinstance(m, Request) and driver.random.chance(0.5), "some requests", copy=True
+        where=lambda _a, _b, m: isinstance(m, Request) and driver.random.chance(0.5),
+        what="some requests",
+        copy=True,
     )
     driver.load(12)
     driver.expect_progress()
@@ -65,7 +67,7 @@ def abandoned_request(driver: Driver) -> None:
     """A client gives up on an operation, whose request arrives after the next operation, or never."""
     driver.load(1)
     driver.recover()
-    held = driver.hold(lambda a, _, m: a == "c1" and isinstance(m, Request), "requests from c1")
+    held = driver.hold(where=lambda a, _, m: a == "c1" and isinstance(m, Request), what="requests from c1")
     driver.invoke("c1", "append", "x")
     driver.wait(1_020)
     driver.calm()

@@ -39,7 +39,7 @@ def crash_under_load(driver: Driver, role: str) -> None:
     victim = getattr(driver, role)
     if driver.random.chance(0.5):
         driver.crash_after_sending(victim, lambda *_: driver.random.chance(0.5))
-        driver.wait_for(lambda: not driver.run.is_up(victim), 200)
+        driver.until(lambda: not driver.run.is_up(victim), 200)
     driver.run.crash(victim)
 
 
@@ -62,7 +62,9 @@ def unreachable_backup(driver: Driver, outage_ms: int) -> None:
     """The backup stops receiving, while its messages and copies of earlier ones still reach the primary."""
     warm_up(driver)
     primary, backup = driver.primary, driver.backup
-    copies = driver.hold(lambda a, b, _: (a, b) == (backup, primary), f"{backup} → {primary}", copy=True)
+    copies = driver.hold(
+        where=lambda a, b, _: (a, b) == (backup, primary), what=f"{backup} → {primary}", copy=True
+    )
     driver.load(4, WRITERS[1:])
     driver.wait(10, 60)
     driver.drop_link(primary, backup)
@@ -92,7 +94,7 @@ def backup_with_gaps(driver: Driver) -> None:
 def retry_after_crash(driver: Driver, role: str) -> None:
     """Replies are lost, a server crashes, and the clients retry at the survivor."""
     warm_up(driver)
-    copies = driver.hold(lambda _a, _b, m: isinstance(m, Request), "requests", copy=True)
+    copies = driver.hold(where=lambda _a, _b, m: isinstance(m, Request), what="requests", copy=True)
     driver.load(2)
     driver.strand("c1")
     driver.wait(0, driver.random.choice((30, 300)))
@@ -145,12 +147,12 @@ def abandoned_operations(driver: Driver) -> None:
 def abandoned_request_overtaken(driver: Driver) -> None:
     """An abandoned request arrives while its client's next one is in progress. That one is then retried."""
     warm_up(driver)
-    held = driver.hold(lambda a, _, m: a == "c1" and isinstance(m, Request), "requests from c1")
+    held = driver.hold(where=lambda a, _, m: a == "c1" and isinstance(m, Request), what="requests from c1")
     driver.invoke("c1", "append", "x")
     driver.wait(1_020)
     held.lift()
     lost = driver.drop_link(driver.primary, driver.backup)
-    driver.drop(lambda _, b, m: b == "c1" and isinstance(m, Reply), "replies to c1")
+    driver.drop(where=lambda _, b, m: b == "c1" and isinstance(m, Reply), what="replies to c1")
     driver.invoke("c1", "append", "x")
     driver.wait(30)
     driver.replay(held)
@@ -162,8 +164,8 @@ def abandoned_request_overtaken(driver: Driver) -> None:
 def replayed_messages(driver: Driver) -> None:
     """Deliver copies of early messages of this view after later operations."""
     copies = driver.hold(
-        lambda *sent: driver.between_replicas(*sent) and driver.random.chance(0.7),
-        "some messages between replicas",
+        where=lambda *sent: driver.between_replicas(*sent) and driver.random.chance(0.7),
+        what="some messages between replicas",
         copy=True,
     )
     driver.reach_settled()
@@ -185,10 +187,10 @@ def late_operation(driver: Driver, distance: int, fault: str) -> None:
     """
     warm_up(driver)
     link = driver.primary, driver.backup
-    late = driver.hold(lambda a, b, _: (a, b) == link, " → ".join(link), copy=fault != "delay")
+    late = driver.hold(where=lambda a, b, _: (a, b) == link, what=" → ".join(link), copy=fault != "delay")
     driver.invoke("c2" if fault == "delay" else "c1", driver.random.choice(("append", "put")), "x")
     if fault == "delay":
-        driver.wait_for(lambda: late.messages, LATE_MS)
+        driver.until(lambda: late.messages, LATE_MS)
     else:
         driver.expect_progress()
     driver.calm()
@@ -210,14 +212,16 @@ def stale_confirmation(driver: Driver, is_repaired: bool) -> None:
     """
     warm_up(driver)
     primary, backup = driver.primary, driver.backup
-    copies = driver.hold(lambda a, b, _: (a, b) == (backup, primary), f"{backup} → {primary}", copy=True)
+    copies = driver.hold(
+        where=lambda a, b, _: (a, b) == (backup, primary), what=f"{backup} → {primary}", copy=True
+    )
     driver.invoke("c1", "append", "x")
     driver.expect_progress()
     driver.wait(100)
     lost = driver.drop_link(primary, backup)
     driver.invoke("c2", "append", "x")
     driver.wait(15)
-    driver.wait_for(lambda: lost.messages, LATE_MS)
+    driver.until(lambda: lost.messages, LATE_MS)
     driver.replay(copies)
     driver.wait(15, 60)
     if is_repaired:

@@ -98,8 +98,10 @@ def silence_after_acknowledgement(driver: Driver, cause: str) -> None:
     driver.calm()
     primary, backup, number = driver.primary, driver.backup, driver.state.view.number
     driver.drop(
-        lambda a, b, _: (a, b) == (primary, backup) and driver.state.acknowledgements[primary] == number,
-        f"{primary} → {backup}, once view {number} is acknowledged",
+        where=lambda a, b, _: (
+            (a, b) == (primary, backup) and driver.state.acknowledgements[primary] == number
+        ),
+        what=f"{primary} → {backup}, once view {number} is acknowledged",
     )
     driver.reach_settled()
     driver.wait(0, 150)
@@ -115,10 +117,10 @@ def lossy_transfer(driver: Driver, cause: str) -> None:
     driver.load(4)
     driver.wait(0, 40)
     replace_server(driver, cause)
-    copies = driver.hold(driver.between_replicas, "messages between replicas", copy=True)
+    copies = driver.hold(where=driver.between_replicas, what="messages between replicas", copy=True)
     driver.degrade(0.25)
     driver.load(2)
-    driver.wait_for(lambda: driver.state.is_settled(), 1_000)
+    driver.until(lambda: driver.state.is_settled(), 1_000)
     driver.recover()
     driver.load(2)
     driver.expect_progress()
@@ -132,7 +134,7 @@ def duplicate_transfer(driver: Driver, cause: str) -> None:
     """Deliver only the first messages of a view again, after later operations."""
     warm_up(driver)
     replace_server(driver, cause)
-    copies = driver.hold(driver.between_replicas, "messages between replicas", copy=True)
+    copies = driver.hold(where=driver.between_replicas, what="messages between replicas", copy=True)
     driver.reach_settled()
     driver.recover()
     driver.load(2)
@@ -208,7 +210,7 @@ def random_crashes(driver: Driver, rounds: int, loss: float) -> None:
         for id in driver.servers:
             if driver.random.chance(0.8):
                 driver.run.restart(id)
-        driver.wait_for(lambda: driver.state.is_settled(), driver.random.choice((150, 1_000, 1_000)))
+        driver.until(lambda: driver.state.is_settled(), driver.random.choice((150, 1_000, 1_000)))
     driver.recover()
     driver.fail_over()
 

@@ -49,7 +49,10 @@ def deposed_primary(driver: Driver, isolation: str, is_quiet: bool) -> None:
     if is_quiet:
         driver.drop_link("c4", old)
     if isolation in ("all servers", "slow clock", "fast clock"):
-        driver.drop(lambda *sent: driver.between_replicas(*sent) and old in sent[:2], f"{old}'s replication")
+        driver.drop(
+            where=lambda *sent: driver.between_replicas(*sent) and old in sent[:2],
+            what=f"{old}'s replication",
+        )
     if isolation == "pause":
         run.pause(old)
     elif "clock" in isolation:
@@ -80,7 +83,7 @@ def late_confirmation(driver: Driver) -> None:
     """A deposed primary gets new reads, and then the backup's answers to what it sent before them."""
     warm_up(driver)
     old, successor = driver.primary, driver.backup
-    late = driver.hold(lambda a, b, _: (a, b) == (successor, old), f"{successor} → {old}")
+    late = driver.hold(where=lambda a, b, _: (a, b) == (successor, old), what=f"{successor} → {old}")
     driver.drop_views(old, *BELIEVERS)
     driver.drop_link("c4", old)
     driver.invoke("c1", driver.random.choice(("get", "append")), "x")
@@ -98,7 +101,7 @@ def stale_views(driver: Driver) -> None:
     """A view without a backup reaches its primary again, after that primary has been replaced."""
     first, second = driver.servers[:2]
     driver.run.crash_within(second, 0)
-    copies = driver.hold(is_view_without_backup, "views without a backup", copy=True)
+    copies = driver.hold(where=is_view_without_backup, what="views without a backup", copy=True)
     driver.reach_settled()
     warm_up(driver)
     driver.run.restart(second)
@@ -165,7 +168,9 @@ def same_pair_again(driver: Driver, moment: str, replayed: str) -> None:
     """The backup is removed and returns. At some `moment`, messages from the first view arrive."""
     recordings = {
         id: driver.hold(
-            lambda *m, id=id: driver.between_replicas(*m) and m[0] == id, f"{id}'s messages", copy=True
+            where=lambda *m, id=id: driver.between_replicas(*m) and m[0] == id,
+            what=f"{id}'s messages",
+            copy=True,
         )
         for id in driver.servers
     }
@@ -174,7 +179,7 @@ def same_pair_again(driver: Driver, moment: str, replayed: str) -> None:
     driver.expect_progress()
     driver.calm()
     primary, backup = driver.primary, driver.backup
-    held = driver.hold(driver.between_replicas, "messages between replicas")
+    held = driver.hold(where=driver.between_replicas, what="messages between replicas")
     recording = {"primary": recordings[primary], "backup": recordings[backup], "undelivered": held}[replayed]
     driver.invoke("c1", "append", "x")
     driver.wait(40)
@@ -194,7 +199,7 @@ def same_pair_again(driver: Driver, moment: str, replayed: str) -> None:
 
 def previous_view(driver: Driver, moment: str, cause: str) -> None:
     """A server is replaced. At some `moment` of the very next view, the old pair's messages arrive again."""
-    recording = driver.hold(driver.between_replicas, "messages between replicas", copy=True)
+    recording = driver.hold(where=driver.between_replicas, what="messages between replicas", copy=True)
     driver.reach_settled()
     driver.load(driver.random.between(1, 2))
     driver.expect_progress()

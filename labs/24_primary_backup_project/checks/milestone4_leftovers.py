@@ -19,7 +19,7 @@ def leave_gap(driver: Driver, source: NodeId, destination: NodeId) -> None:
     driver.invoke("c1", "append", "x")
     driver.wait(22, 30)
     lost.lift()
-    driver.drop(lambda *sent: sent in lost.messages, "retransmissions of the lost messages")
+    driver.drop(where=lambda *sent: sent in lost.messages, what="retransmissions of the lost messages")
     for client in WRITERS[1:]:
         driver.invoke(client, "append", "x")
     driver.wait(22, 30)
@@ -31,7 +31,7 @@ def append_until_early_reply(driver: Driver, count: int) -> None:
     link = driver.primary, driver.backup
 
     def hold_briefly() -> Rule:
-        held = driver.hold(lambda a, b, _: (a, b) == link, " → ".join(link))
+        held = driver.hold(where=lambda a, b, _: (a, b) == link, what=" → ".join(link))
         driver.wait(25)
         held.lift()
         return held

@@ -107,7 +107,7 @@ def rejoin_while_busy(driver: Driver) -> None:
     """A deposed primary accepts requests just before it learns that it is backup, so timers are pending."""
     warm_up(driver)
     old, successor = driver.primary, driver.backup
-    views = driver.hold(lambda a, b, _: (a, b) == (VIEW_SERVICE, old), f"views to {old}")
+    views = driver.hold(where=lambda a, b, _: (a, b) == (VIEW_SERVICE, old), what=f"views to {old}")
     lost = driver.drop_link(successor, old)
     driver.drop_link("c4", old)
     lost_pings = suspect(driver, old)
@@ -116,7 +116,7 @@ def rejoin_while_busy(driver: Driver) -> None:
     lost_pings.lift()
     driver.reach("the server is made backup", lambda: driver.state.view.backup is not None)
     driver.wait(15)
-    requests = driver.hold(lambda a, b, _: a in BELIEVERS and b == old, f"requests to {old}")
+    requests = driver.hold(where=lambda a, b, _: a in BELIEVERS and b == old, what=f"requests to {old}")
     driver.invoke("c1", "append", "x")
     driver.invoke("c2", "get", "x")
     driver.wait(15)
@@ -133,7 +133,9 @@ def record_some(driver: Driver) -> Rule:
     """Copy all or half of the messages to servers. A complete replay could repair the damage that it does."""
     share = driver.random.choice((0.5, 1))
     return driver.hold(
-        lambda _, b, _m: b in driver.servers and driver.random.chance(share), "messages to servers", copy=True
+        where=lambda _, b, _m: b in driver.servers and driver.random.chance(share),
+        what="messages to servers",
+        copy=True,
     )
 
 
@@ -184,10 +186,12 @@ def random_fault(driver: Driver) -> Callable[[], None]:
         return partial(run.restart, id)
 
     def partition() -> Callable[[], None]:
-        return driver.drop(lambda a, b, _: (a in side) != (b in side), f"all links of {'+'.join(side)}").lift
+        return driver.drop(
+            where=lambda a, b, _: (a in side) != (b in side), what=f"all links of {'+'.join(side)}"
+        ).lift
 
     def delay(what: str, ends: Callable[[NodeId, NodeId], bool]) -> Callable[[], None]:
-        return driver.hold(lambda a, b, _: ends(a, b), what, copy=random.chance(0.5)).release
+        return driver.hold(where=lambda a, b, _: ends(a, b), what=what, copy=random.chance(0.5)).release
 
     faults: list[Callable[[], Callable[[], None]]] = [
         pause,

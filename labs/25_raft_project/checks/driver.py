@@ -6,31 +6,23 @@ a failure if a design avoids that state.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Any
-from weakref import WeakKeyDictionary
 
 from given import ClientReply, RequestVote, RequestVoteReply
 
+import labkit
 from checks.election_invariants import ElectionMonitor
 from checks.limits import PROGRESS_MS, KeyValueModel
 from checks.service_invariants import MachineMonitor, SessionMonitor
 from checks.uptime import Uptime
-from labkit import (
-    Link,
-    NodeId,
-    Operation,
-    Simulation,
-    System,
-    Violation,
-    expect,
-    linearizable,
-    reach,
-    scenarios,
-)
+from labkit import Link, NodeId, Operation, Simulation, System, expect, linearizable, reach
+from labkit.judging.driver import Condition
 from labkit.judging.verdict import NotExercised
 from labkit.nodes.program import Program
-from labkit.runs.network import Stream
+from labkit.runs.interception import Predicate
 
 MONITORS = {1: ElectionMonitor, 2: MachineMonitor, 3: MachineMonitor, 4: SessionMonitor, 5: SessionMonitor}
 """The invariants that apply in each milestone."""
@@ -39,42 +31,26 @@ CLIENTS = {"c": "KVClient", "p": "PinnedClient", "o": "OneShotClient"}
 
 LEADER_CHANGES_MAX = 10
 
-Condition = Callable[[], object]
-Selector = Callable[[NodeId, NodeId, Any], bool]
-"""Selects messages by their source, destination and content."""
 
+class Driver(labkit.Driver):
+    """The kit's driver, with elections, clocks and the specification's limit on progress.
 
-class Driver:
-    """One run of a scenario. Time advances only through this class, so the monitor sees every event.
-
+    Time advances only through this class, so the monitor sees every event.
     `restarts` says whether the milestone's fault model allows a crashed server to restart.
     """
 
     def __init__(self, run: Simulation, monitor: Any, *, restarts: bool = False) -> None:
-        self.run, self.monitor, self._restarts = run, monitor, restarts
-        self.servers = list(run.system.node_ids)
-        self.random = Stream(run.seed, "scenario")
-        self._invoked = dict.fromkeys(run.system.client_ids, 0)
-        self._operations: dict[NodeId, list[int]] = {id: [] for id in self._invoked}
-        self._seen = 0
+        super().__init__(run, monitor)
+        self._restarts = restarts
+        self._invoked = Counter[NodeId]()
         self._clocks = dict.fromkeys(self.servers, (0.0, 1.0))
 
     # -- time ------------------------------------------------------------------------------------
 
-    def until(self, condition: Condition, within_ms: float) -> bool:
-        """Run until `condition()` is true, for at most `within_ms`. Return whether it is true."""
-        run = self.run
-        run.run_until(lambda: self._is_violated() or bool(condition()), run.now_ms + within_ms)
-        expect(not self._is_violated(), "an invariant is violated")  # the report shows the violation itself
-        return bool(condition())
-
-    def wait(self, duration_ms: float) -> None:
-        self.until(bool, duration_ms)
-
-    def reach(self, goal: str, condition: Condition, within_ms: float = 3_000) -> None:
-        """Run until `condition()` is true, or else end this run without a failure."""
-        self.until(condition, within_ms)
-        reach(self.run, goal, condition, within_ms=0)
+    @property
+    def progress_ms(self) -> float:
+        """The specification's limit for one operation."""
+        return PROGRESS_MS
 
     def within_limit(
         self,
@@ -129,11 +105,6 @@ class Driver:
             if self._restarts:
                 run.restart(id)
 
-    def _is_violated(self) -> bool:
-        if self.run.violation is None:
-            self.run.violation = self.monitor.scan()
-        return self.run.violation is not None
-
     # -- faults ----------------------------------------------------------------------------------
 
     def others(self, *ids: NodeId) -> list[NodeId]:
@@ -148,16 +119,6 @@ class Driver:
         if len(groups) + len(alone) > 1:
             self.run.partition(*groups, *alone)
 
-    def drop(self, kinds: Any, source: NodeId | None = None, to: NodeId | None = None) -> Any:
-        """Drop the messages of these classes, or only those from `source` or for `to`."""
-        return self.run.drop(*_selection(kinds, source, to))
-
-    def hold(
-        self, kinds: Any, source: NodeId | None = None, to: NodeId | None = None, copy: bool = False
-    ) -> Any:
-        """Like `drop`, but keep the messages until `release`. With `copy`, also deliver them now."""
-        return self.run.hold(*_selection(kinds, source, to), copy=copy)
-
     def set_clock_rate(self, id: NodeId, rate: float) -> None:
         """Make a server's clock run at `rate` times the true rate, without a jump.
 
@@ -169,13 +130,6 @@ class Driver:
             skew_ms += self.run.now_ms * (old_rate - rate) + 0.002  # rounding must not move it backwards
             self._clocks[id] = skew_ms, rate
             self.run.set_clock(id, skew_ms=skew_ms, drift_ppm=round((rate - 1) * 1_000_000))
-
-    def reboot(self, *ids: NodeId) -> None:
-        """Crash these servers, if they are up, and restart them."""
-        for id in ids:
-            self.run.crash(id)
-        for id in ids:
-            self.run.restart(id)
 
     # -- leaders ---------------------------------------------------------------------------------
 
@@ -232,14 +186,14 @@ class Driver:
 
     # -- clients ---------------------------------------------------------------------------------
 
-    def invoke(self, client: NodeId, f: str, key: str = "x", value: str | None = None) -> None:
+    def invoke(self, client: NodeId, f: str, key: Any = "x", value: Any = None) -> Any:
         """Queue an operation. A write gets a unique value by default."""
         self._invoked[client] += 1
         if value is None and not f.startswith("get"):
             value = f"{client}.{self._invoked[client]} "
-        self.run.invoke(client, f, key, value)
+        return super().invoke(client, f, key, value)
 
-    def next_reply(self, client: NodeId) -> Selector:
+    def next_reply(self, client: NodeId) -> Predicate:
         """Select the replies to the next operation that is queued for `client`.
 
         Any server may repeat the reply to an earlier command, so the class of a message is not enough.
@@ -249,40 +203,26 @@ class Driver:
             to == client and isinstance(message, ClientReply) and message.sequence == sequence
         )
 
-    def operations(self, client: NodeId) -> list[int]:
-        """Return the history's ids of the operations that `client` has started."""
-        for operation in self.run.history.operations[self._seen :]:
-            self._operations[operation.client].append(operation.id)
-        self._seen = len(self.run.history)
-        return self._operations[client]
+    def call(self, f: str = "put", key: Any = "x", value: Any = None, **options: Any) -> Operation:
+        """Require that a client completes one operation, by default a put to x by c1, and return it."""
+        return super().call(f, key, value, **options)
 
-    def pending(self, client: NodeId) -> int:
-        """Count the operations of `client` that are queued or in flight."""
-        started = self.operations(client)
-        in_flight = bool(started) and self.run.history.operations[started[-1]].returned_us is None
-        return self._invoked[client] - len(started) + in_flight
+    def _ends_operation(self, client: NodeId, start_ms: float, limit_ms: float) -> bool:
+        """The specification's limit applies only while a majority is healthy."""
+        if limit_ms != PROGRESS_MS:
+            return super()._ends_operation(client, start_ms, limit_ms)
+        left = self.pending(client)
+        return self.within_limit(lambda: self.pending(client) < left, clients=[client])
 
-    def finish(self, *clients: NodeId, when: str = "") -> None:
-        """Require that each queued operation of these clients completes in time."""
-        for client in clients:
-            while left := self.pending(client):
-                if not self.within_limit(lambda: self.pending(client) < left, clients=[client]):  # noqa: B023
-                    stuck = [self.run.history.operations[id] for id in self.operations(client)[-1:]]
-                    expect(
-                        False,
-                        f"{client}'s {stuck[0].f if stuck else 'command'} did "
-                        f"not complete within {PROGRESS_MS:,} ms, "
-                        f"although a majority was connected{when and ' ' + when}",
-                        "whether a leader exists, replicates the command, "
-                        "commits it and replies, also to a retry",
-                        about=stuck,
-                    )
-
-    def call(self, f: str = "put", key: str = "x", value: str | None = None, when: str = "") -> Operation:
-        """Require that c1 completes one operation, and return it."""
-        self.invoke("c1", f, key, value)
-        self.finish("c1", when=when)
-        return self.run.history.operations[self.operations("c1")[-1]]
+    def _fail_stuck(self, client: NodeId, limit_ms: float, when: str) -> None:
+        stuck = self.operations(client)[-1:]
+        expect(
+            False,
+            f"{client}'s {stuck[0].f if stuck else 'command'} did not complete within {limit_ms:,.0f} ms, "
+            f"although a majority was connected{when and ' ' + when}",
+            "whether a leader exists, replicates the command, commits it and replies, also to a retry",
+            about=stuck,
+        )
 
     def flood(self, server: NodeId, count: int) -> None:
         """Send `count` puts to one server, one per millisecond, without waiting for replies."""
@@ -304,7 +244,7 @@ class Driver:
         """
         group, monitor = sorted(group or self.servers), self.monitor
         applied = monitor.last_applied
-        self.finish(*(id for id in self._invoked if id[0] == "c"), when=when)
+        self.finish(*(id for id in self.run.system.client_ids if id[0] == "c"), when=when)
         for _ in range(LEADER_CHANGES_MAX):
             self.call("put", "z", when=when)
             index, term = max(monitor.first_report, default=0), monitor.committed.term
@@ -328,16 +268,6 @@ class Driver:
             )
 
 
-def _selection(kinds: Any, source: NodeId | None, to: NodeId | None) -> tuple[Selector, str]:
-    names = " and ".join(kind.__name__ for kind in (kinds if isinstance(kinds, tuple) else (kinds,)))
-    what = ("all messages" if kinds is object else names) + (f" from {source}" if source else "")
-
-    def selects(sender: NodeId, receiver: NodeId, message: Any) -> bool:
-        return isinstance(message, kinds) and source in (None, sender) and to in (None, receiver)
-
-    return selects, what + (f" to {to}" if to else "")
-
-
 def drive(
     program: Program,
     milestone: int,
@@ -349,25 +279,17 @@ def drive(
     link: Link | None = None,
 ) -> None:
     """Run `scenario` `runs` times for each cluster size, under the invariants of `milestone`."""
-    monitors: WeakKeyDictionary[Any, Any] = WeakKeyDictionary()
-    is_linearizable = linearizable(KeyValueModel(), "the history is linearizable")
-
-    def monitor_of(run: Any) -> Any:
-        if run not in monitors:
-            monitors[run] = MONITORS[milestone](run)
-        return monitors[run]
-
-    def judge(run: Any) -> Violation | None:
-        return monitor_of(run).scan() or (is_linearizable(run) if milestone >= 4 else None)
-
+    judge = linearizable(KeyValueModel(), "the history is linearizable") if milestone >= 4 else None
     for count in servers:
-        scenarios(
+        labkit.drive(
             program,
             system_of(count, clients.split() if milestone > 1 else []),
-            lambda run: scenario(Driver(run, monitor_of(run), restarts=milestone >= 3)),
+            scenario,
             runs=runs,
             link=link,
             judge=judge,
+            monitor=MONITORS[milestone],
+            driver=partial(Driver, restarts=milestone >= 3),
         )
 
 

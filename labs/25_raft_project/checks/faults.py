@@ -107,7 +107,7 @@ class Faults:
     def delay(self) -> None:
         receiver = self.random.choice((None, self.leader(), self.anyone()))
         kinds = self.random.choice(SELECTIONS)
-        self.keep(self.driver.hold(kinds, to=receiver or (self.anyone() if kinds is object else None)))
+        self.keep(self.driver.hold(to=receiver or (self.anyone() if kinds is object else None), kinds=kinds))
 
     def pause(self) -> None:
         self.run.pause(self.leader())
@@ -157,7 +157,7 @@ def random_faults(driver: Driver, rounds: int, *, restarts: bool, operations: Se
     if clients:
         driver.call()
     faults = Faults(driver, restarts=restarts)
-    late = driver.hold(ClientRequest, copy=True)
+    late = driver.hold(kinds=ClientRequest, copy=True)
     faults.keep(late)
     faults.play(rounds, load)
     faults.end()

@@ -28,7 +28,7 @@ def late_pre_votes(driver: Driver) -> None:
     """A follower hears from its leader again, just before the answers to its pre-vote arrive."""
     leader, monitor = driver.require_leader(), driver.monitor
     follower, term = driver.others(leader)[0], monitor.term[leader]
-    heartbeats = driver.hold(FROM_LEADER, leader)
+    heartbeats = driver.hold(leader, kinds=FROM_LEADER)
     driver.until(lambda: any(to == follower for _, to, _ in heartbeats.messages), 100)
     driver.set_clock_rate(leader, 0.1)
     answers = driver.run.hold(
@@ -61,7 +61,7 @@ def only_the_deposed_can_win(driver: Driver, *, by_reply: bool) -> None:
     others, term = driver.others(old), monitor.term[old]
     driver.connect(others)
     driver.flood(old, 2)
-    silence = driver.drop(FROM_LEADER)
+    silence = driver.drop(kinds=FROM_LEADER)
     driver.reach("a new leader is elected but not heard", lambda: max(monitor.leaders) > term)
     new = monitor.leaders[max(monitor.leaders)]
     driver.run.crash(new)
@@ -90,11 +90,11 @@ def overtaken_write(driver: Driver, *, failover: bool) -> None:
     driver.require_progress()
     leader = driver.require_leader()
     heir = driver.others(leader)[0] if failover else leader
-    late = driver.hold(ClientRequest, "o1")
+    late = driver.hold("o1", kinds=ClientRequest)
     driver.invoke("o1", f"append@{heir}")
     driver.wait(15)
     late.lift()
-    acknowledgements = driver.hold(TO_LEADER)
+    acknowledgements = driver.hold(kinds=TO_LEADER)
     driver.invoke("o1", f"append@{leader}")
     driver.wait(90)
     if failover:
@@ -133,7 +133,7 @@ def read_in_a_second_term(driver: Driver) -> None:
     driver.wait(22)
     driver.set_clock_rate(leader, 0.1)
     driver.connect(others)
-    elsewhere = driver.drop(ClientRequest, "c1", leader)
+    elsewhere = driver.drop("c1", leader, kinds=ClientRequest)
     driver.call("append", when="on the other side of a partition")
     elsewhere.lift()
     driver.invoke("p1", f"get@{leader}")

@@ -151,7 +151,7 @@ def deaf_old_leader(driver: Driver) -> None:
 
 def slow_election(driver: Driver) -> None:
     """Votes are granted, but the winner is never heard, so each voter must wait for its own timeout."""
-    silence = driver.drop(FROM_LEADER)
+    silence = driver.drop(kinds=FROM_LEADER)
     driver.wait(2_000)
     silence.lift()
     driver.require_leader(after="heartbeats were let through")

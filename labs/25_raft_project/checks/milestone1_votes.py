@@ -20,9 +20,9 @@ def late_votes(driver: Driver) -> None:
     candidate, *voters = driver.others()
     for id in voters:
         driver.set_clock_rate(id, 0.25)
-    late = driver.hold(RequestVoteReply, to=candidate)
+    late = driver.hold(to=candidate, kinds=RequestVoteReply)
     driver.reach("a candidate starts a second election", lambda: campaigns(driver, candidate) >= 2)
-    unheard = driver.drop(RequestVote)
+    unheard = driver.drop(kinds=RequestVote)
     late.release()
     driver.wait(20)
     unheard.lift()
@@ -31,7 +31,7 @@ def late_votes(driver: Driver) -> None:
             lambda _, to, message: isinstance(message, RequestVote) and to != voter,  # noqa: B023
             f"RequestVote to all but {voter}",
         )
-        copies = driver.hold(RequestVoteReply, copy=True)
+        copies = driver.hold(kinds=RequestVoteReply, copy=True)
         driver.reach("a single voter replies", lambda: copies.messages)  # noqa: B023
         copies.release()
         driver.wait(20)
@@ -50,7 +50,7 @@ def rival_candidates(driver: Driver) -> None:
     for id in voters[:2]:
         driver.set_clock_rate(id, 0.2)
     if len(voters) > 2:
-        earlier, missed = voters.pop(), [driver.drop(FROM_LEADER, to=id) for id in voters[:2]]
+        earlier, missed = voters.pop(), [driver.drop(to=id, kinds=FROM_LEADER) for id in voters[:2]]
         driver.elect(earlier)
         driver.wait(12)
         driver.run.crash(earlier)
@@ -58,8 +58,8 @@ def rival_candidates(driver: Driver) -> None:
         for rule in missed:
             rule.lift()
     driver.run.partition([first], [second])
-    replies = driver.drop(TO_LEADER)
-    requests = [driver.hold(RequestVote, source=id) for id in (first, second)]
+    replies = driver.drop(kinds=TO_LEADER)
+    requests = [driver.hold(source=id, kinds=RequestVote) for id in (first, second)]
     driver.reach("two servers are candidates in the same term", lambda: all(one.messages for one in requests))
     for rule in requests:
         rule.release()
@@ -82,7 +82,7 @@ def outdated_requests(driver: Driver) -> None:
         "most RequestVotes",
     )
     for _ in range(4):
-        late = driver.hold(RequestVote, candidate)
+        late = driver.hold(candidate, kinds=RequestVote)
         driver.wait(500)
         late.release()
         driver.wait(1)
@@ -97,11 +97,11 @@ def term_in_replies_only(driver: Driver) -> None:
     others = driver.others(old)
     driver.connect(others)
     new = driver.require_leader(others, after="the leader was cut off")
-    requests = driver.drop((*FROM_LEADER, RequestVote), to=old)
+    requests = driver.drop(to=old, kinds=(*FROM_LEADER, RequestVote))
     driver.run.heal()
     driver.wait(200)
     driver.connect(others)
-    unheard = driver.drop(FROM_LEADER)
+    unheard = driver.drop(kinds=FROM_LEADER)
     driver.set_clock_rate(old, 0.5)
     for id in others:
         driver.set_clock_rate(id, 3)

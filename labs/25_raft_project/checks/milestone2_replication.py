@@ -142,7 +142,7 @@ def repair_steps(
         driver.flood(old, shared)
         driver.require_progress()
     else:  # the old leader never learns that the shared entries are committed
-        lost = driver.drop(AppendEntriesReply, to=old)
+        lost = driver.drop(to=old, kinds=AppendEntriesReply)
         driver.flood(old, shared)
         driver.wait(80)
         lost.lift()
@@ -181,7 +181,7 @@ def batch_ends_at_divergence(driver: Driver, *, shared: int) -> None:
 
     The first leader gets no acknowledgement. If it sends fewer entries, the logs diverge after its own cap.
     """
-    unheard, leaders = driver.drop(TO_LEADER), driver.monitor.leaders
+    unheard, leaders = driver.drop(kinds=TO_LEADER), driver.monitor.leaders
     driver.reach("a leader is elected but gets no replies", lambda: leaders)
     old = leaders[max(leaders)]
     others = driver.others(old)

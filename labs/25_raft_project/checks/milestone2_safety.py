@@ -26,8 +26,8 @@ def replayed_requests(driver: Driver, *, committed: bool) -> None:
     follower, behind = driver.others(leader)
     driver.connect([leader, follower])
     if not committed:
-        driver.drop(TO_LEADER, follower, leader)
-    copies = driver.hold(AppendEntries, to=follower, copy=True)
+        driver.drop(follower, leader, kinds=TO_LEADER)
+    copies = driver.hold(to=follower, kinds=AppendEntries, copy=True)
     driver.flood(leader, driver.random.choice((0, 1, 1)))
     driver.until(lambda: copies.messages, 80)
     copies.lift()
@@ -47,7 +47,7 @@ def replayed_replies(driver: Driver, *, late: bool) -> None:
     leader = driver.require_leader()
     absent, *rest = driver.others(leader)
     driver.connect([leader, absent], rest)
-    replies = driver.hold(TO_LEADER, source=absent, copy=True)
+    replies = driver.hold(source=absent, kinds=TO_LEADER, copy=True)
     driver.flood(leader, 12)
     driver.wait(60)
     replies.lift()
@@ -57,7 +57,7 @@ def replayed_replies(driver: Driver, *, late: bool) -> None:
     second = driver.require_leader([leader, *rest])
     voters = [id for id in rest if id != second][:2]
     driver.connect([leader, *voters])
-    unreachable = [driver.drop(FROM_LEADER, leader, id) for id in (voters[1], absent)]
+    unreachable = [driver.drop(leader, id, kinds=FROM_LEADER) for id in (voters[1], absent)]
     driver.elect(leader)
     driver.flood(leader, 12 if driver.random.chance(0.5) else 2)
     if late:
@@ -83,7 +83,7 @@ def overwritten_commands(driver: Driver) -> None:
     for _ in range(2):
         driver.invoke("p3", f"append@{new}", "y")
     driver.until(lambda: not driver.pending("p3"), 200)
-    unanswered = driver.drop(ClientRequest, to=old)
+    unanswered = driver.drop(to=old, kinds=ClientRequest)
     driver.run.heal()
     driver.set_clock_rate(old, 1)
     driver.wait(150)
@@ -128,7 +128,7 @@ def figure_8(driver: Driver, *, entries: int, crashes: bool = False) -> None:
     driver.flood(s1, entries)
     driver.wait(30)
     depose(s1, [s3, s4, s5])  # (b) S5 wins, and keeps its entry to itself
-    silence = driver.drop(FROM_LEADER, s5)
+    silence = driver.drop(s5, kinds=FROM_LEADER)
     driver.elect(s5)
     driver.flood(s5, 1)
     depose(s5, [s1, s2, s3, s4])  # (c) S1 wins again, and replicates only its old entries

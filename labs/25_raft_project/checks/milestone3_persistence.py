@@ -199,7 +199,7 @@ def new_term_then_crash(driver: Driver) -> None:
     term = driver.monitor.term[old]
     driver.connect([old, follower], rest)
     driver.require_leader(rest, after="the leader was cut off")
-    late = driver.hold(AppendEntries, old, follower, copy=True)
+    late = driver.hold(old, follower, kinds=AppendEntries, copy=True)
     driver.wait(80)
     late.lift()
     driver.run.heal()
@@ -268,7 +268,7 @@ def overwrite_then_crash(driver: Driver, *, extra: int) -> None:
     others = driver.others(old)
     driver.connect(others)
     driver.flood(old, 3 + extra)
-    unasked = driver.drop(ClientRequest, to=old)
+    unasked = driver.drop(to=old, kinds=ClientRequest)
     new = driver.require_leader(others, after="the leader was cut off")
     driver.call()
     if driver.monitor.committed.place < shared + 2:
@@ -294,7 +294,7 @@ def short_overwrite_then_crash(driver: Driver, *, stale: int, fresh: int) -> Non
     driver.connect(others)
     driver.flood(old, stale)
     driver.set_clock_rate(old, 0.1)
-    silence = driver.drop(FROM_LEADER)
+    silence = driver.drop(kinds=FROM_LEADER)
     driver.reach("a new leader is elected but not heard", lambda: max(monitor.leaders) > known)
     term = max(monitor.leaders)
     new = monitor.leaders[term]

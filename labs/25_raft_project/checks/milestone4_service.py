@@ -36,7 +36,7 @@ def lost_reply(driver: Driver, *, then: str) -> None:
         replies = driver.run.drop(driver.next_reply("c1"), "ClientReply to c1")
         driver.invoke("c1", f)
         driver.reach("a reply is lost", lambda: replies.messages)  # noqa: B023
-        retries = driver.drop(ClientRequest, "c1")
+        retries = driver.drop("c1", kinds=ClientRequest)
         driver.invoke("c2", "append")
         driver.finish("c2")
         driver.wait(90)  # the followers apply both commands
@@ -62,7 +62,7 @@ def duplicate_in_the_log(driver: Driver) -> None:
     driver.invoke("c1", "append")
     driver.wait(80)
     driver.run.crash(leader)
-    acknowledgements = driver.hold(TO_LEADER)
+    acknowledgements = driver.hold(kinds=TO_LEADER)
     driver.require_leader(others, after="the leader failed")
     driver.wait(140)
     acknowledgements.release()
@@ -77,11 +77,11 @@ def old_requests(driver: Driver) -> None:
     """Requests arrive again after later ones, and a client leaves gaps in its sequence numbers."""
     driver.call()
     leader = driver.require_leader()
-    copies = driver.hold(ClientRequest, copy=True)
+    copies = driver.hold(kinds=ClientRequest, copy=True)
     for f in "append", "get", "put", "append":
         driver.call(f)
     driver.flood(leader, 1)
-    late = driver.hold(ClientRequest, "o1")
+    late = driver.hold("o1", kinds=ClientRequest)
     driver.invoke("o1", f"append@{leader}")
     driver.wait(15)
     late.lift()
@@ -133,7 +133,7 @@ def read_at_deposed_leader(driver: Driver) -> None:
         rule.lift()
     driver.set_clock_rate(old, 0.1)
     driver.connect([old, *minority], majority)
-    elsewhere = driver.drop(ClientRequest, "c1", old)
+    elsewhere = driver.drop("c1", old, kinds=ClientRequest)
     driver.call("append", when="on the other side of a partition")
     elsewhere.lift()
     for id in old, *minority:
@@ -168,7 +168,7 @@ def read_between_heartbeats(driver: Driver, *, late_replies: bool) -> None:
     driver.wait(110)
     replies.lift()
     driver.connect(others)
-    elsewhere = driver.drop(ClientRequest, "c1", old)
+    elsewhere = driver.drop("c1", old, kinds=ClientRequest)
     driver.call("append", when="on the other side of a partition")
     elsewhere.lift()
     for id in others:

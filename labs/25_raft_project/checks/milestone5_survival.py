@@ -48,7 +48,7 @@ def retry_after_snapshot(driver: Driver, *, installed: bool, restarted: bool) ->
     replies = driver.run.drop(driver.next_reply("c2"), "ClientReply to c2")
     driver.invoke("c2", "append")
     driver.reach("a reply is lost", lambda: replies.messages)
-    retries = driver.drop(ClientRequest, "c2")
+    retries = driver.drop("c2", kinds=ClientRequest)
     driver.call("append")
     outgrow_log(driver, 2)
     driver.run.heal()
@@ -114,7 +114,7 @@ def crash_while_replacing_a_log(driver: Driver, *, saves: int, acknowledges: boo
     driver.flood(behind, 20)
     outgrow_log(driver, 2)
     set_threshold(driver, 100)  # no later snapshot repairs a mistake
-    lost = driver.drop(InstallSnapshot)
+    lost = driver.drop(kinds=InstallSnapshot)
     driver.run.heal()
     driver.until(lambda: lost.messages, 1_000)
     lost.lift()
@@ -124,7 +124,7 @@ def crash_while_replacing_a_log(driver: Driver, *, saves: int, acknowledges: boo
     driver.reboot(behind)
     if acknowledges:
         driver.until(lambda: monitor.holds[behind] > held, 1_000)
-    silence = driver.drop(FROM_LEADER, to=behind)
+    silence = driver.drop(to=behind, kinds=FROM_LEADER)
     driver.wait(TIMEOUT_MS[1] + 50)
     silence.lift()
     driver.require_progress(when=f"after {behind} restarted")

@@ -46,14 +46,14 @@ def interrupted_transfer(driver: Driver, *, delivered: int, then: str) -> None:
     driver.finish("c2")
     behind = leave_behind(driver, 2)
     leader = driver.require_leader(driver.others(behind))
-    arrived = driver.hold(InstallSnapshot, to=behind, copy=True)
+    arrived = driver.hold(to=behind, kinds=InstallSnapshot, copy=True)
     driver.set_clock_rate(behind, 0.1)  # it must not start an election while it hears nothing
     driver.run.restart(behind)
     driver.reach("a snapshot transfer starts", lambda: arrived.messages)
     driver.until(lambda: len(arrived.messages) >= delivered, 30)
     arrived.lift()
-    stalled = [driver.drop(object, behind), driver.drop(object, to=behind)]
-    retry = driver.hold(ClientRequest, "c2", copy=True)
+    stalled = [driver.drop(behind), driver.drop(to=behind)]
+    retry = driver.hold("c2", kinds=ClientRequest, copy=True)
     driver.invoke("c2", "append")
     driver.finish("c2")
     retry.lift()
@@ -87,13 +87,13 @@ def unreliable_transfer(driver: Driver) -> None:
 def older_snapshot_after_restart(driver: Driver) -> None:
     """A follower installs a snapshot and restarts at once. The next messages that it gets are older ones."""
     behind = leave_behind(driver, 2)
-    late = driver.hold(InstallSnapshot, to=behind)
+    late = driver.hold(to=behind, kinds=InstallSnapshot)
     driver.set_clock_rate(behind, 0.1)
     driver.run.restart(behind)
     driver.reach("a snapshot transfer starts", lambda: late.messages)
     outgrow_log(driver, 2)
     late.lift()
-    in_flight = driver.drop(FROM_LEADER, to=behind)
+    in_flight = driver.drop(to=behind, kinds=FROM_LEADER)
     driver.wait(12)
     in_flight.lift()
     driver.set_clock_rate(behind, 1)

@@ -19,70 +19,62 @@ The monitor's invariants and the judge of the store's history apply to every run
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Any
-from weakref import WeakKeyDictionary
 
 from given import CONTROLLER, Config, GroupId, group_of, is_log_message
 
+import labkit
 from checks.histories import judge_store
 from checks.limits import ADMIN_OPERATIONS, HEALTHY, PROGRESS_MS, SETTLING_MS_PER_CONFIG, kind_of, text_of
 from checks.monitor import Monitor, mentions
-from labkit import Link, NodeId, Operation, Simulation, System, Violation, expect, reach, scenarios
+from labkit import Link, NodeId, Simulation, System, expect
+from labkit.judging.driver import Condition, Parties
 from labkit.nodes.program import Program
-from labkit.runs.interception import Predicate, Rule
-from labkit.runs.network import Stream
+from labkit.runs.interception import Predicate
 
 ADMIN = "a1"
 """The client that `Driver.admin` uses. Every system has it."""
 EVENTS_PER_SERVER_MS = 0.4
 """The simulator's limit on events grows at this rate, which covers a design at the limits of idle cost."""
 
-Condition = Callable[[], object]
-Parties = str | Sequence[str] | None
-"""Servers, clients or groups: one id, several, or None for all."""
 
+class Driver(labkit.Driver):
+    """The kit's driver, with groups, configurations and transactions. A group's id stands for its servers.
 
-class Driver:
-    """One run of a scenario. Time advances only through this class, so the monitor sees every event."""
+    Time advances only through this class, so the monitor sees every event. A client that crashes must never
+    be restarted.
+    """
+
+    monitor: Monitor
 
     def __init__(self, run: Simulation, monitor: Monitor) -> None:
-        self.run, self.monitor = run, monitor
-        self.servers = list(run.system.node_ids)
+        super().__init__(run, monitor)
+        self.healthy_delay_ms = HEALTHY.delay_ms
         self.groups = [group for group in dict.fromkeys(map(group_of, self.servers)) if group != CONTROLLER]
         self.clients = [id for id in run.system.client_ids if id != ADMIN]
-        self.random = Stream(run.seed, "scenario")
         self.keys: dict[str, None] = {}
         """The keys that operations have used so far."""
-        self._settled = 0
-        self._invoked = Counter[NodeId]()
-        self._started: dict[NodeId, list[int]] = {id: [] for id in run.system.client_ids}
-        self._seen = self._tokens = 0
-        self._rules: list[Rule] = []
+        self._settled = self._tokens = 0
 
     # -- time --------------------------------------------------------------------------------------
 
     def until(self, condition: Condition, within_ms: float) -> bool:
         """Run until `condition()` is true, for at most `within_ms`. Return whether it is true."""
-        run, end_ms = self.run, self.run.now_ms + within_ms
-        run._events_max = 30_000 + round(end_ms * EVENTS_PER_SERVER_MS * len(self.servers))
-        run.run_until(lambda: self._is_violated() or bool(condition()), end_ms)
-        expect(not self._is_violated(), "an invariant is violated")  # the report shows the violation itself
-        return bool(condition())
-
-    def wait(self, duration_ms: float) -> None:
-        self.until(bool, duration_ms)
-
-    def reach(self, goal: str, condition: Condition, within_ms: float = 3_000) -> None:
-        """Run until `condition()` is true, or else end this run without a failure."""
-        self.until(condition, within_ms)
-        reach(self.run, goal, condition, within_ms=0)
+        end_ms = self.run.now_ms + within_ms
+        self.run.events_max = 30_000 + round(end_ms * EVENTS_PER_SERVER_MS * len(self.servers))
+        return super().until(condition, within_ms)
 
     @property
     def settling_ms(self) -> int:
         """The settling time, given the configurations since the last call of `settle`."""
         return PROGRESS_MS + SETTLING_MS_PER_CONFIG * (self.config.number - self._settled)
+
+    @property
+    def progress_ms(self) -> float:
+        """The default limit for one operation is the settling time."""
+        return self.settling_ms
 
     def settle(self) -> None:
         """Wait until the latest configuration is settled. The system must be healthy."""
@@ -90,20 +82,17 @@ class Driver:
         self.wait(self.settling_ms)
         self._settled = self.config.number
 
-    def _is_violated(self) -> bool:
-        if self.run.violation is None:
-            self.run.violation = self.monitor.scan()
-        return self.run.violation is not None
-
     # -- groups and configurations -----------------------------------------------------------------
 
     def members(self, parties: Parties) -> list[NodeId]:
         """Return the servers and clients that these ids name."""
-        everyone = [*self.servers, *self.run.system.client_ids]
+        everyone = super().members(None)
         if parties is None:
             return everyone
         names = [parties] if isinstance(parties, str) else parties
-        return [id for id in everyone if id in names or (id in self.servers and group_of(id) in names)]
+        groups = CONTROLLER, *self.groups
+        ids = super().members([name for name in names if name not in groups])
+        return [id for id in everyone if id in ids or (id in self.servers and group_of(id) in names)]
 
     def leader(self, group: GroupId) -> NodeId:
         """Return the last replica that acted as the group's primary. It may be down or deposed."""
@@ -150,64 +139,26 @@ class Driver:
             value = tuple((step[0], step[1], self._value(*step)) for step in value)
         elif kind_of(f) not in ADMIN_OPERATIONS:
             value = self._value(kind_of(f), key, value)
-        self._invoked[client] += 1
-        self.run.invoke(client, f, key, value)
-        return value
+        return super().invoke(client, f, key, value)
 
     def _value(self, f: str, key: str, value: Any = None) -> Any:
         self.keys.update(dict.fromkeys((key, value[0]) if f == "transfer" else (key,)))
         return self.token() if value is None and f != "get" else value
-
-    def operations(self, client: NodeId) -> list[Operation]:
-        """Return the operations that `client` has started."""
-        return [self.run.history.operations[id] for id in self._ids(client)]
-
-    def _ids(self, client: NodeId) -> list[int]:
-        operations = self.run.history.operations
-        while self._seen < len(operations):
-            self._started[operations[self._seen].client].append(self._seen)
-            self._seen += 1
-        return self._started[client]
-
-    def pending(self, *clients: NodeId) -> int:
-        """Count the operations of these clients that are queued or in flight."""
-        count = 0
-        for client in clients:
-            started = self._ids(client)
-            in_flight = bool(started) and self.run.history.operations[started[-1]].returned is None
-            count += self._invoked[client] - len(started) + in_flight
-        return count
-
-    def finish(self, *clients: NodeId, within_ms: float | None = None, when: str = "") -> None:
-        """Require that *each* queued operation of these clients completes in time. Default: all clients.
-
-        The limit is the settling time by default. It counts from now, or from the operation's invocation.
-        """
-        clients, start_ms = clients or (ADMIN, *self.clients), self.run.now_ms
-        for client in clients:
-            while left := self.pending(client):
-                limit_ms = within_ms or self.settling_ms
-                self.until(lambda: self._in_flight(client), 10)  # noqa: B023
-                invoked_ms = max(
-                    [start_ms, *((one.invoked_us or 0) / 1000 for one in self._in_flight(client))]
-                )
-                time_left_ms = max(0, invoked_ms + limit_ms - self.run.now_ms)
-                if not self.until(lambda: self.pending(client) < left, time_left_ms):  # noqa: B023
-                    self._fail_stuck([client], f"did not complete within {limit_ms:,.0f} ms", when)
 
     def finish_contended(self, *clients: NodeId, within_ms: float, when: str = "") -> None:
         """Like `finish`, but require only that *some* operation completes every `within_ms`."""
         clients = clients or tuple(self.clients)
         while left := self.pending(*clients):
             if not self.until(lambda: self.pending(*clients) < left, within_ms):
-                self._fail_stuck(clients, f"waited for {within_ms:,.0f} ms, and no operation completed", when)
+                self._fail_progress(
+                    clients, f"waited for {within_ms:,.0f} ms, and no operation completed", when
+                )
 
-    def _in_flight(self, client: NodeId) -> list[Operation]:
-        last = [self.run.history.operations[id] for id in self._ids(client)[-1:]]
-        return [operation for operation in last if operation.returned is None]
+    def _fail_stuck(self, client: NodeId, limit_ms: float, when: str) -> None:
+        self._fail_progress([client], f"did not complete within {limit_ms:,.0f} ms", when)
 
-    def _fail_stuck(self, clients: Iterable[NodeId], what: str, when: str) -> None:
-        stuck = [operation for client in clients for operation in self._in_flight(client)]
+    def _fail_progress(self, clients: Iterable[NodeId], what: str, when: str) -> None:
+        stuck = [operation for client in clients if (operation := self.in_flight(client))]
         names = " and ".join(str(operation).removesuffix(" (unknown)") for operation in stuck[:3])
         expect(
             False,
@@ -215,21 +166,6 @@ class Driver:
             "what the servers are waiting for, and who sends it again after a loss, a crash or a new leader",
             about=stuck[:3],
         )
-
-    def call(
-        self,
-        f: str,
-        key: Any = None,
-        value: Any = None,
-        *,
-        client: NodeId = "c1",
-        within_ms: float | None = None,
-        when: str = "",
-    ) -> Operation:
-        """Require that a client completes one operation, and return it."""
-        self.invoke(client, f, key, value)
-        self.finish(client, within_ms=within_ms, when=when)
-        return self.operations(client)[-1]
 
     def read_back(self, client: NodeId = "c1", when: str = "") -> None:
         """Require a get of every key used so far, so that the history shows lost and repeated writes."""
@@ -239,24 +175,10 @@ class Driver:
 
     # -- faults ------------------------------------------------------------------------------------
 
-    def crash(self, *parties: str) -> None:
-        """Crash these servers or whole groups. A client that crashes must never be restarted."""
-        for id in self.members(parties):
-            self.run.crash(id)
+    disconnect = labkit.Driver.partition  # released name
 
-    def restart(self, *parties: str) -> None:
-        for id in self.members(parties):
-            self.run.restart(id)
-
-    def reboot(self, *parties: str) -> None:
-        self.crash(*parties)
-        self.restart(*parties)
-
-    def disconnect(self, side: Parties, other: Parties = None) -> None:
-        """Cut the links between two sides in both directions, by default from `side` to everyone else."""
-        inside = self.members(side)
-        if outside := [id for id in self.members(other) if id not in inside]:
-            self.run.partition(inside, outside)
+    def _await_start(self) -> None:
+        """Keep the released runs: here, a crash has no effect until the scenario has waited once."""
 
     def depose(self, group: GroupId) -> NodeId:
         """Cut a leader off from its group only, and wait for its successor. Return the old leader.
@@ -265,7 +187,7 @@ class Driver:
         400 ms. Clients and other groups can still reach it.
         """
         old = self.leader(group)
-        self.disconnect(old, group)
+        self.partition(old, group)
         self.until(lambda: self.leader(group) != old, 3_000)
         expect(
             group in self.monitor.leaders,
@@ -276,48 +198,17 @@ class Driver:
         return old
 
     def selection(
-        self, source: Parties = None, to: Parties = None, kinds: Any = object, marker: str = ""
+        self, source: Parties = None, to: Parties = None, *, marker: str = "", **filters: Any
     ) -> tuple[Predicate, str]:
-        """Return a predicate for the simulator's rules, and its description. It skips the log's messages."""
-        senders, receivers = frozenset(self.members(source)), frozenset(self.members(to))
+        """Like the kit's selection, but skip the log's messages, and those without a given `marker`."""
+        is_selected, what = super().selection(source, to, **filters)
 
-        def selects(sender: NodeId, receiver: NodeId, message: Any) -> bool:
-            is_match = sender in senders and receiver in receivers and isinstance(message, kinds)
-            return is_match and not is_log_message(message) and (not marker or mentions(message, marker))
+        def selects(sender: NodeId, receiver: NodeId, message: Any) -> object:
+            if is_log_message(message) or not is_selected(sender, receiver, message):
+                return False
+            return not marker or mentions(message, marker)
 
-        names = " and ".join(kind.__name__ for kind in (kinds if isinstance(kinds, tuple) else (kinds,)))
-        parts = ["messages" if kinds is object else names, f"with {marker!r}" if marker else ""]
-        for word, parties in ("from", source), ("to", to):
-            if parties is not None:
-                parts.append(f"{word} {parties if isinstance(parties, str) else ', '.join(parties)}")
-        return selects, " ".join(filter(None, parts))
-
-    def drop(self, source: Parties = None, to: Parties = None, **filters: Any) -> Rule:
-        """Drop the messages of a `selection` until the rule's `lift`, or `repair`."""
-        return self.track(self.run.drop(*self.selection(source, to, **filters)))
-
-    def hold(self, source: Parties = None, to: Parties = None, *, copy: bool = False, **filters: Any) -> Rule:
-        """Like `drop`, but keep the messages until `release`. With `copy`, also deliver them now."""
-        return self.track(self.run.hold(*self.selection(source, to, **filters), copy=copy))
-
-    def track(self, rule: Rule) -> Rule:
-        """Make `repair` lift a rule that the scenario created with `self.run`."""
-        self._rules.append(rule)
-        return rule
-
-    def repair(self) -> None:
-        """Make the system healthy: lift all rules, restore all links, and resume or restart all servers.
-
-        Held messages stay held until their rule's `release`.
-        """
-        while self._rules:
-            self._rules.pop().lift()
-        self.run.heal()
-        self.run.set_link(delay_ms=HEALTHY.delay_ms, loss=0, duplication=0, tail=0)
-        for id in self.servers:
-            self.run.crash_within(id, None)
-            self.run.resume(id)
-            self.run.restart(id)
+        return selects, f"{what} with {marker!r}" if marker else what
 
     # -- state -------------------------------------------------------------------------------------
 
@@ -353,17 +244,7 @@ def drive(
 
     Pass `given_log=False` for a program with a log of its own, which sends the monitor no reports.
     """
-    monitors: WeakKeyDictionary[Any, Monitor] = WeakKeyDictionary()
-
-    def monitor_of(run: Any) -> Monitor:
-        if run not in monitors:
-            monitors[run] = Monitor(run, given_log)
-        return monitors[run]
-
-    def judge(run: Any) -> Violation | None:
-        return monitor_of(run).scan() or judge_store(run)
-
-    system = system_of(groups, controller, clients.split())
-    scenarios(
-        program, system, lambda run: scenario(Driver(run, monitor_of(run))), runs=runs, link=link, judge=judge
+    system, monitor = system_of(groups, controller, clients.split()), partial(Monitor, given_log=given_log)
+    labkit.drive(
+        program, system, scenario, runs=runs, link=link, judge=judge_store, monitor=monitor, driver=Driver
     )

@@ -35,9 +35,9 @@ def random_fault(driver: Driver) -> None:
         case 2:
             run.crash_within(random.choice((leader, server)), random.below(5))
         case 3:
-            driver.disconnect(leader, group)
+            driver.partition(leader, group)
         case 4:
-            driver.disconnect(random.choice((group, server)))
+            driver.partition(random.choice((group, server)))
         case 5:
             driver.drop(group, random.choice([*groups, *driver.clients, ADMIN]))
         case 6:

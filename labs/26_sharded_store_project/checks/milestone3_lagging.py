@@ -35,7 +35,7 @@ def detour(driver: Driver, cut: tuple[GroupId, GroupId], route: Sequence[GroupId
     key = f"x{shard}"
     driver.invoke(ADMIN, "move", shard, NEW)
     driver.reach("a shard arrives", lambda: shard in driver.monitor.holdings[NEW], driver.settling_ms)
-    driver.disconnect(*cut)
+    driver.partition(*cut)
     probe(driver, key, driver.leader(NEW))
     for group in route:
         driver.move(shard, group)
@@ -55,7 +55,7 @@ def backlog(driver: Driver, route: Sequence[GroupId], retired: GroupId) -> None:
     One that does shows when a group of the route is shut down, and the shard visits the others again.
     """
     shard = _begin(driver)
-    driver.disconnect(OLD, [CONTROLLER, *driver.groups])
+    driver.partition(OLD, [CONTROLLER, *driver.groups])
     for group in route:
         driver.move(shard, group)
     driver.wait(ROUND_MS)

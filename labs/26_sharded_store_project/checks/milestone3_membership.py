@@ -184,7 +184,7 @@ def missed_changes(driver: Driver, absent: GroupId, how: str) -> None:
         if how == "is down":
             driver.crash(absent)
         else:
-            driver.disconnect(absent, CONTROLLER)
+            driver.partition(absent, CONTROLLER)
     driver.move(shard, "g2")
     driver.join("g3")
     for group in "g1", "g3", "g2", "g1", "g2":
@@ -267,7 +267,7 @@ def bare_majorities(driver: Driver, letters: str = "abc") -> None:
             if turn % 2:
                 driver.crash(f"{group}{letter}")
             else:
-                driver.disconnect(f"{group}{letter}", group)
+                driver.partition(f"{group}{letter}", group)
         when = f"while replica {letter} of every group was {'down' if turn % 2 else 'cut off from its group'}"
         driver.admin("move", shard, "g1" if turn % 2 else "g2", when)
         write_at_owner(driver, f"x{shard}", when=when)

@@ -89,7 +89,7 @@ def sweep_steps(handover: Handover, group: GroupId, fault: Fault, *, lags: bool 
         handover.archive = Archive(driver)
     for step in range(STEPS_MAX + 1):
         if fault is restore_and_lead:
-            driver.disconnect(successor(driver, group), group)
+            driver.partition(successor(driver, group), group)
             handover.is_faulty = True
         if not (moment := run_to_step(handover, group, step, last_to_learn)):
             handover.complete("after a move")

@@ -105,7 +105,7 @@ def absent_replica(driver: Driver) -> None:
     driver.wait(SNAPSHOT_WAIT_MS)
     for leaving in OLD, NEW:
         driver.crash(f"{OLD}c")
-        driver.disconnect(f"{NEW}c", NEW)
+        driver.partition(f"{NEW}c", NEW)
         driver.leave(leaving)
         require_arrival(driver)
         driver.wait(2 * SNAPSHOT_WAIT_MS)

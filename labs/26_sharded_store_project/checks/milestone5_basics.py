@@ -132,7 +132,7 @@ def simultaneous_command(driver: Driver, *, f: str, command_first: bool) -> None
     for held in sweep_messages(
         driver, partial(transact, driver, "c1", each("append", keys)), stops="message"
     ):
-        requests = driver.hold(RIVALS, driver.groups)
+        requests = driver.hold(RIVALS[: len(keys)], driver.groups)
         for client, key in zip(RIVALS, keys, strict=False):
             driver.invoke(client, f, key)
         driver.wait(6)

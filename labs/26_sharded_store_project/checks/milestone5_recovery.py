@@ -77,7 +77,7 @@ def lagging_successor(driver: Driver, *, group: GroupId) -> None:
     for k in sweep_entries(driver, partial(transact, driver, "c1", each("append", keys))):
         leader = driver.leader(group)
         successor = replicas[(replicas.index(leader) + 1) % len(replicas)]
-        driver.disconnect(successor)
+        driver.partition(successor)
         complete(driver)
         driver.wait(2 * HOP_MS)
         transact(driver, "c1", each("append", later))
@@ -143,7 +143,7 @@ def new_leader_at_each_entry(driver: Driver, *, groups: tuple[GroupId, ...], fau
                 if fault.endswith("crash"):
                     driver.crash(leader)
                 else:
-                    driver.disconnect(leader, group)
+                    driver.partition(leader, group)
                 if fault == "deafen":
                     driver.drop(to=leader)
             for leader, group in old.items():
@@ -185,7 +185,7 @@ def messages_await_successor(driver: Driver, *, group: GroupId) -> None:
         leader = driver.leader(group)
         with stopped(driver):
             delayed = driver.hold([other for other in driver.groups if other != group], group)
-            driver.disconnect(leader, group)
+            driver.partition(leader, group)
             driver.crash(leader)
             await_successor(driver, group, leader)
             driver.wait(HOP_MS)
@@ -207,7 +207,7 @@ def former_leader_resumes(driver: Driver, *, group: GroupId) -> None:
     def begin() -> None:
         paused.append(driver.leader(group))
         driver.run.pause(paused[-1])
-        driver.disconnect(paused[-1], group)
+        driver.partition(paused[-1], group)
         await_successor(driver, group, paused[-1])
         driver.wait(HOP_MS)
         driver.invoke("c1", f"txn@{driver.leader('g1')}", None, each("append", keys))

@@ -34,10 +34,10 @@ def half_finished_move(driver: Driver, *, moved: int) -> None:
     shard, owner, stale = shard_of(keys[moved]), driver.groups[moved], driver.groups[1 - moved]
     begin = partial(transact, driver, "c1", each("append", keys))
     for stuck in sweep_messages(driver, begin, stops="link", groups=("g1", "g2")):
-        driver.disconnect(stale, CONTROLLER)
+        driver.partition(stale, CONTROLLER)
         driver.move(shard, "g3")
         driver.until(lambda: shard in driver.monitor.holdings["g3"], 2 * QUIET_MS)
-        driver.disconnect(owner, ("g3", CONTROLLER))
+        driver.partition(owner, ("g3", CONTROLLER))
         stuck.lift()
         driver.wait(2 * QUIET_MS)
         driver.repair()

@@ -105,7 +105,7 @@ def transact_during_a_move(driver: Driver, *, stale: GroupId) -> None:
     neighbor = keys_of(driver, "y", 1)[1]
 
     def begin() -> None:
-        driver.disconnect(stale, CONTROLLER)
+        driver.partition(stale, CONTROLLER)
         driver.move(shard_of(y), "g3")
 
     def finish() -> None:

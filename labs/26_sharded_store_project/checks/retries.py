@@ -24,7 +24,7 @@ def retry_after(
     replicas, leader = driver.members(group), driver.leader(group)
     successor = replicas[(replicas.index(leader) + 1) % len(replicas)]
     if event == "state transfer":
-        driver.disconnect(successor)
+        driver.partition(successor)
 
     def answers_to_c1() -> list[Any]:
         answers = driver.monitor.answers

@@ -16,6 +16,7 @@ from typing import Any
 from given import ClientRequest, Command, group_of, replicas_of
 
 from labkit import Node, NodeId, message
+from labkit.nodes.instrumentation import add_effects, copy_clock, effect_count, take_effects
 from labkit.nodes.message import canonical, classes_of, decode, encode
 from labkit.nodes.node import make_node
 
@@ -132,19 +133,18 @@ class RaftLog:
     def _run(self, handler: Any, *arguments: Any) -> None:
         """Run one of Raft's handlers, and perform its effects on the outer node."""
         node, raft = self._node, self._raft
-        raft._now_us = node._now_us
-        first = len(node._effects)
+        copy_clock(node, raft)
+        first = effect_count(node)
         handler(*arguments)
-        of_machine, node._effects[first:] = node._effects[first:], []
+        of_machine = take_effects(node, first)
         stored = dict(node.storage.get("raft", ()))
-        for kind, *details in raft._effects:
+        for kind, *details in take_effects(raft):
             if kind == "save":
                 stored.update(details[0])
                 node.storage.save(raft=tuple(stored.items()))
             elif kind in ("set_timer", "cancel_timer"):
-                node._effects.append((kind, ("raft", details[0]), *details[1:]))
+                add_effects(node, [(kind, ("raft", details[0]), *details[1:])])
             elif kind == "send" and details[0] in self._replicas:
                 self._observe(node.id, details[1])
                 node.send(details[0], RaftMessage(details[1]))
-        raft._effects.clear()
-        node._effects += of_machine  # after Raft's saves, on which they may depend
+        add_effects(node, of_machine)  # after Raft's saves, on which they may depend

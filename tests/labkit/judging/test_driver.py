@@ -73,6 +73,17 @@ def test_the_limit_of_finish_counts_from_each_invocation():
     assert driver.operations("c1")[-1].result == 3
 
 
+def test_an_abandoned_operation_is_not_pending():
+    class Quitter(Client):
+        def on_invoke(self, operation):
+            self.give_up(operation)
+
+    system = System.of(1, "Counter", client="Quitter", workload={"c1": ["add"] * 2})
+    driver = Driver(Simulation(LocalProgram.of(Counter, Quitter), system))
+    driver.finish()
+    assert (driver.pending(), driver.in_flight("c1"), driver.run.now_ms) == (0, None, system.gap_ms)
+
+
 def test_finish_names_the_operation_that_is_stuck(driver):
     driver.drop(to="c1")
     with pytest.raises(
