@@ -6,16 +6,15 @@ import re
 from collections.abc import Iterable
 
 from grading.classroom.leaks import WithheldVerdict
-from grading.untrusted.limits import ENDED, NOT_LOADED, TIME_LIMIT
+from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Verdict
-from labkit.loading.cell_loading import OMISSION
-from labkit.nodes.blocking import BLOCKED_CALL
+from labkit.nodes.legacy_text import BLOCKED_CALL
 
 REVIEW = ("not exercised", "unknown")
 """Statuses that are neither a pass nor a proven failure."""
 
 CAUSES = (
-    (f"({OMISSION})", "{}"),
+    Cause.OMISSION,
     (
         r"No module named '([\w.]+)'",
         "imports {}, which the grader does not have; only code in the notebook is graded",
@@ -25,12 +24,16 @@ CAUSES = (
         "uses {}, which no code cell defines; was its cell deleted, or changed to Markdown?",
     ),
     (BLOCKED_CALL, "calls {}, which blocks"),
-    (rf"({TIME_LIMIT}: [^\n;]*)", "{}"),
+    Cause.TIME_LIMIT,
     (r"\b(MemoryError)\b", "exceeded the memory limit ({})"),
-    (f"({ENDED})", "{}"),
-    (rf"({NOT_LOADED}[^\n]*)", "{}"),
+    Cause.PROCESS_ENDED,
+    Cause.NOT_LOADED,
 )
-"""(regex, flag template) pairs for failures that may indicate a saving or execution problem, not a bug."""
+"""The failures that may indicate a saving or execution problem rather than a bug, in order of priority.
+
+Each is a key of ``Verdict.causes``, or (regex, flag template) for an exception in the student's code.
+"""
+FLAG_CHARS_MAX = 400
 
 
 def flags_for(verdicts: Iterable[Verdict]) -> list[str]:
@@ -45,7 +48,10 @@ def flags_for(verdicts: Iterable[Verdict]) -> list[str]:
 def _cause(verdict: Verdict) -> str:
     if isinstance(verdict, WithheldVerdict):
         return verdict.what
-    for pattern, text in () if verdict.passed else CAUSES:
-        if found := re.search(pattern, verdict.what):
-            return text.format(found[1][:400])
+    for cause in () if verdict.passed else CAUSES:
+        if isinstance(cause, Cause):
+            if cause in verdict.causes:
+                return verdict.causes[cause].partition("\n")[0][:FLAG_CHARS_MAX]
+        elif found := re.search(cause[0], verdict.what):
+            return cause[1].format(found[1][:FLAG_CHARS_MAX])
     return f"{verdict.check.title}: {verdict.what}" if verdict.status in REVIEW else ""

@@ -12,14 +12,16 @@ from dataclasses import replace
 from typing import Any, Protocol
 
 from grading.content.course import CourseLab
-from grading.untrusted.channel import Template
-from grading.untrusted.limits import TIME_LIMIT, Limits, Meter
+from grading.untrusted.channel import ProcessGone, Template
+from grading.untrusted.limits import ENDED, TIME_LIMIT, Limits, Meter
 from grading.untrusted.programs import TrustedProgram, remote_program
 from grading.untrusted.pruning import pruned
 from grading.untrusted.remote import RemoteProgram
 from grading.untrusted.sandbox import require
+from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Check, Verdict, run_check
 from labkit.loading.bundle import Bundle, is_in_file
+from labkit.loading.cell_loading import Omission
 from labkit.nodes.program import Program, ProgramError
 
 HOSTS = ("sandbox", "process", "local")
@@ -60,7 +62,7 @@ class LabJudge:
         try:
             remote = remote_program(self._host, pruned(bundle), self._lab.given, self._meter)
         except ProgramError as error:
-            return [Verdict(check, "failed", str(error)) for check in checks]
+            return [Verdict(check, "failed", str(error), causes=self._load_causes(error)) for check in checks]
         with closing(remote):
             return [_with_problems(self._verdict(remote, c, seed(c), budget), remote) for c in checks]
 
@@ -75,8 +77,8 @@ class LabJudge:
         self._meter.start_check()
         verdict = _run(program, check, seed, budget, records_state=False)
         if self._meter.exceeded:  # a timeout fails the check even if the check caught LimitExceeded
-            return Verdict(check, "failed", self._meter.exceeded)
-        if verdict.counterexample and verdict.counterexample.setup.get("kind") == "by hand":
+            return Verdict(check, "failed", self._meter.exceeded, causes=self._time_limit())
+        if verdict.counterexample and verdict.counterexample.is_unit_test:
             detailed = _run(program, check, seed, budget, records_state=True)
             return detailed if detailed.what == verdict.what else verdict
         return verdict
@@ -84,7 +86,17 @@ class LabJudge:
     def _not_graded(self, check: Check) -> Verdict:
         limit_s = self._meter.limits.submission_s
         what = f"{TIME_LIMIT}: not graded, the submission used up its {limit_s:g} s"
-        return Verdict(check, "unknown", what)
+        return Verdict(check, "unknown", what, causes={Cause.TIME_LIMIT: what})
+
+    def _time_limit(self) -> dict[Cause, str]:
+        """Return the limit that the current check exceeded, if any, without the advice to the student."""
+        return {Cause.TIME_LIMIT: self._meter.exceeded.partition(";")[0]} if self._meter.exceeded else {}
+
+    def _load_causes(self, error: ProgramError) -> dict[Cause, str]:
+        causes = {Cause.NOT_LOADED: str(error), **self._time_limit()}
+        if error.__cause__ and isinstance(error.__cause__.__cause__, ProcessGone):
+            causes[Cause.PROCESS_ENDED] = ENDED
+        return causes
 
 
 Seed = Callable[[Check], str]
@@ -111,16 +123,21 @@ def _named(checks: Iterable[Check], names: Collection[str]) -> list[Check]:
 
 
 def _run(program: RemoteProgram, check: Check, seed: str, budget: str, *, records_state: bool) -> Verdict:
-    program.records_state = records_state
+    program.records_state, program.has_ended_process = records_state, False
     try:
-        return run_check(check, program, seed=seed, budget=budget)
+        verdict = run_check(check, program, seed=seed, budget=budget)
+        if program.has_ended_process and not verdict.passed:
+            return replace(verdict, causes={**verdict.causes, Cause.PROCESS_ENDED: ENDED})
+        return verdict
     finally:
         program.reset()
 
 
 def _with_problems(verdict: Verdict, program: Judged) -> Verdict:
     """Unless the check passed, append the program's first load error to the verdict as a possible cause."""
-    if program.problems and not verdict.passed:
-        place = "the file" if is_in_file(program.problems[0]) else "a cell"
-        return replace(verdict, what=f"{verdict.what}; {place} did not load: {program.problems[0]}")
-    return verdict
+    if not program.problems or verdict.passed:
+        return verdict
+    problem = program.problems[0]
+    place = "the file" if is_in_file(problem) else "a cell"
+    causes = {**verdict.causes, Cause.OMISSION: problem} if isinstance(problem, Omission) else verdict.causes
+    return replace(verdict, what=f"{verdict.what}; {place} did not load: {problem}", causes=causes)

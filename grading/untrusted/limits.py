@@ -21,7 +21,7 @@ BLOCKED_S = 2.0
 ASLEEP = "STt"
 """Process states in proc(5): sleeping, stopped, and stopped by a tracer."""
 TIME_LIMIT, NOT_LOADED, ENDED = "time limit", "the program cannot be loaded", "ended its process"
-"""Phrases in failure messages. The grader also uses them to flag a submission for the instructor."""
+"""Phrases that several failure messages share."""
 
 
 @dataclass(frozen=True, slots=True)

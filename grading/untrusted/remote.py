@@ -20,6 +20,7 @@ from grading.untrusted.channel import HostFailed, Pipe, ProcessGone, Template, Z
 from grading.untrusted.codec import CACHE_BYTES_MAX, Codec
 from grading.untrusted.limits import ENDED, NOT_LOADED, LimitExceeded, Meter
 from labkit.loading.bundle import Bundle
+from labkit.loading.cell_loading import Omission
 from labkit.nodes.handle import hashed
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -53,12 +54,14 @@ class RemoteProgram:
         self._functions: RemoteNode | None = None
         self._replies: dict[frozenset[str], dict[bytes, Any]] = {}
         self._lost = self._cached_bytes = 0
+        self.has_ended_process = False  # whether a node's process has exited instead of replying
         self.codec = Codec({})
         try:
             first = self.node("")
             contents = wire.from_line(first.read(first.ask(["contents"], None), "contents", "loading"))
             classes = wire.read_classes(contents.get("classes"), given)
-            self.problems = wire.read_texts(contents.get("problems"))
+            omissions = map(Omission, wire.read_texts(contents.get("omissions", [])))
+            self.problems = [*omissions, *wire.read_texts(contents.get("problems"))]
         except (NodeFailed, ProgramError, ValueError, AttributeError) as error:
             self.close()
             reason = str(error) if isinstance(error, ProgramError) else f"it {error}"
@@ -191,6 +194,7 @@ class RemoteNode:
             self._fail("was killed")
             raise
         except ProcessGone as gone:
+            program.has_ended_process = True
             raise self._fail(f"{ENDED}, so it cannot reply") from gone
         except ValueError as error:
             raise self._fail(f"sent an unreadable reply: {error}") from error

@@ -19,6 +19,7 @@ from grading.untrusted import wire
 from grading.untrusted.codec import Codec
 from grading.untrusted.leftover_state import LeftoverState
 from labkit.loading.bundle import Loaded, Section
+from labkit.loading.cell_loading import Omission
 from labkit.nodes import blocking
 from labkit.nodes.handle import LocalHandle, explain, view
 from labkit.nodes.history import Operation
@@ -83,7 +84,11 @@ class ServedNode:
         return self.codec.pack([kind, wire.encodable(text)])
 
     def _contents(self, _: None) -> list[Any]:
-        contents = {"problems": self.problems, "classes": wire.write_classes(self.program.classes)}
+        contents = {
+            "omissions": [str(text) for text in self.problems if isinstance(text, Omission)],
+            "problems": [text for text in self.problems if not isinstance(text, Omission)],
+            "classes": wire.write_classes(self.program.classes),
+        }
         return ["contents", wire.to_line(contents)]
 
     def _start(self, now_us: int | None, is_reused: bool, node: Any, storage: Any, life: int) -> list[Any]:

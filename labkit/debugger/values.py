@@ -11,6 +11,7 @@ from random import Random
 from typing import Any, NamedTuple
 
 from labkit.nodes.formatting import cut
+from labkit.nodes.handle import view
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Node, Storage
 from labkit.nodes.plain import is_message, words
@@ -153,7 +154,7 @@ def text(value: Any, limit: int = 200) -> str:
     if isinstance(value, tuple):
         return f"({_listed(value, limit)}{',' * (len(value) == 1)})"
     if isinstance(value, Operation):
-        return cut(str(value).removesuffix(" (unknown)"), limit)
+        return cut(view(value), limit)  # does not call an operation in flight "unknown"
     if isinstance(value, int) and value.bit_length() > 10_000:  # repr has a limit on digits
         return cut(hex(value), limit)
     return cut(_words(value), limit)

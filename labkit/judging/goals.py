@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
+from labkit.judging.evidence import Evidence, Outcome
 from labkit.runs.simulation import Simulation
 
 MISSED = "some goals not exercised"
@@ -40,4 +41,4 @@ def goals_line(goals: Mapping[tuple[str, bool], int]) -> str:
     reached = sum(count for (_, is_reached), count in goals.items() if is_reached)
     never = [goal for goal, _ in goals if (goal, True) not in goals]
     line = f"{reached} of {sum(goals.values())} goals reached"
-    return f"{line}; {MISSED}: {', '.join(never)}" if never else line
+    return Evidence(f"{line}; {MISSED}: {', '.join(never)}", Outcome.GOALS_MISSED) if never else line

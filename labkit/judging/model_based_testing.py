@@ -13,7 +13,6 @@ from typing import Any
 
 from labkit.judging.verdict import CheckViolation, seeded_random, trial
 from labkit.nodes.program import Program, Unwritten
-from labkit.nodes.stops import exercise_in
 
 Story = Sequence[tuple[str, int]]
 """A sequence of actions, each as (method name, seed for its random number generator)."""
@@ -49,7 +48,7 @@ def model_based_test(
             found.append(wrong)
             return max(applied, 1)
         except Unwritten as missing:
-            if not _comes_later(str(missing), current.check.exercise):
+            if not _comes_later(missing.exercise, current.check.exercise):
                 raise
         return 0
 
@@ -74,8 +73,8 @@ def _shortest(actions: Story, first_failure: Callable[[Story], int]) -> Story:
 
 
 def _comes_later(missing: str, exercise: str) -> bool:
-    """Whether `missing`, such as "Exercise 5.8: not written yet", names an exercise after `exercise`."""
-    awaited, own = exercise_in(missing).rpartition(".")[2], exercise.rpartition(".")[2]
+    """Whether the exercise id `missing`, which may be empty, comes after `exercise`."""
+    awaited, own = missing.rpartition(".")[2], exercise.rpartition(".")[2]
     return awaited.isdigit() and own.isdigit() and int(awaited) > int(own)
 
 

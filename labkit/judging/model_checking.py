@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
+from labkit.judging.evidence import NO_LONGER_FAILS, search_skipped, searched
 from labkit.judging.replayed import Replayed
-from labkit.judging.verdict import NO_LONGER_FAILS, CheckViolation, trial
+from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.counterexample import Counterexample, Step
 from labkit.nodes.facts import Violation
-from labkit.nodes.phrases import SEARCH_SKIPPED
 from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.nodes.system import System
 from labkit.runs.duplicates import saved_duplicates
@@ -54,14 +54,14 @@ def model_check(
     try:
         found = search(experiment, bounds, stages)
     except NotComparable as reason:
-        current.evidence.append(f"{SEARCH_SKIPPED}: {reason}")
+        current.evidence.append(search_skipped(reason))
         return
     except LookupError as reason:
         if unreached is None:
             raise CheckViolation(f"the scenario cannot make progress: {reason}") from reason
-        current.evidence.append(unreached or f"{SEARCH_SKIPPED}: {reason}")
+        current.evidence.append(unreached or search_skipped(reason))
         return
-    current.evidence.append(f"{about}: {found}")
+    current.evidence.append(searched(found, about))
     if found.violation:
         _fail(experiment, found.schedule, found.violation)
 

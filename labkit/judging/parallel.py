@@ -14,6 +14,7 @@ from contextvars import copy_context
 from dataclasses import replace
 from typing import Any
 
+from labkit.judging.evidence import Cause, Outcome
 from labkit.judging.randomized_testing import Share, share
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.counterexample import Counterexample
@@ -78,6 +79,8 @@ def encoded(verdict: Verdict) -> dict[str, Any]:
         "step_prints": verdict.counterexample and [told.printed for told in verdict.counterexample.steps],
         "sample": verdict.printed,
         "awaits": verdict.awaits,
+        "causes": {cause.value: text for cause, text in verdict.causes.items()},
+        "outcomes": sorted(outcome.value for outcome in verdict.outcomes),
     }
 
 
@@ -91,7 +94,9 @@ def decoded(check: Check, told: Mapping[str, Any], classes: Mapping[str, type]) 
     printed = tuple((step, tuple(lines)) for step, lines in told.get("sample", ()))
     check = replace(check, look_at=told.get("look_at", check.look_at))
     verdict = Verdict(check, told["status"], told["what"], told["evidence"], found)
-    return replace(verdict, printed=printed, awaits=told.get("awaits", ""))
+    causes = {Cause(cause): text for cause, text in told.get("causes", {}).items()}
+    outcomes = frozenset(map(Outcome, told.get("outcomes", ())))
+    return replace(verdict, printed=printed, awaits=told.get("awaits", ""), causes=causes, outcomes=outcomes)
 
 
 def _merged(check: Check, told: list[dict[str, Any]], classes: Mapping[str, type]) -> Verdict:

@@ -14,14 +14,13 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from functools import partial
 
+from labkit.judging.evidence import search_skipped, searched
 from labkit.judging.replayed import Replayed
 from labkit.judging.timed import Play, fail, play_one
 from labkit.judging.verdict import NoLongerFails, NotExercised, Trial, expect, trial
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
-from labkit.nodes.node import NO_TIME
-from labkit.nodes.phrases import SEARCH_SKIPPED
 from labkit.nodes.plain import counted
 from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import System
@@ -230,11 +229,11 @@ def _search(current: Trial, experiment: Experiment, small: Small, states: int) -
         try:
             found = search(experiment, bounded, stages)
         except (NotComparable, LookupError) as reason:
-            current.evidence.append(f"{SEARCH_SKIPPED}: {reason}")
+            current.evidence.append(search_skipped(reason))
             continue
         if found.violation:
             fail(current, experiment, found.violation, found.schedule)
-        current.evidence.append(str(found))
+        current.evidence.append(searched(found))
 
 
 def _timed_runs(current: Trial, experiment: Experiment, play: Play, name: str, events: int) -> None:
@@ -292,7 +291,7 @@ def _holds_with_time(violation: Violation, saved: Counterexample, world: World, 
     A violation that differs from the saved one may be the same bug with a different error message. It may
     also be a false positive: the replay has no clock and ends early, but `judge` expects a complete run.
     """
-    if NO_TIME in violation.what:
+    if violation.reads_clock:
         return False
     if violation.is_unwritten or violation.rule == saved.rule or violation.what == saved.what:
         return True

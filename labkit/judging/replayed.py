@@ -37,7 +37,7 @@ def base_seed_of(example: Counterexample | None) -> str:
     """Return the base seed of the check that found `example`. The seed determines all random inputs."""
     if example is None:
         return "public"
-    if example.setup.get("kind") == "by hand":
+    if example.is_unit_test:
         return example.seed
     found = re.fullmatch(r"(.+)/\d+/\d+", example.seed)
     return found[1] if found else "public"

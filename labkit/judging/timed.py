@@ -24,7 +24,8 @@ from labkit.nodes import printing, stops
 from labkit.nodes.counterexample import Counterexample, Step
 from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.garbage_collection import without_collection
-from labkit.nodes.handle import explain, origin, traceback_files
+from labkit.nodes.handle import explain, origin
+from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.plain import NotPlainData, counted
 from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.runs.duplicates import duplicates_of
@@ -125,7 +126,7 @@ class _Scenario:
 def assertion_text(error: AssertionError) -> str:
     """Return the message of a failed assertion, followed by its traceback without the kit's frames."""
     frames = explain(error).removeprefix(f"{type(error).__name__}: {error}")
-    for file in traceback_files(frames):
+    for file, _ in read_exception(frames).frames:
         frames = frames.replace(file, PurePath(file).name)
     return (str(error) or "an assertion failed") + frames
 

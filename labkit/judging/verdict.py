@@ -9,23 +9,24 @@ from __future__ import annotations
 
 import random
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
 from labkit.judging.cases import Taken, last_case
-from labkit.judging.error_attribution import ODD_FORM, odd_form, own_fault
+from labkit.judging.error_attribution import odd_form, own_fault
+from labkit.judging.evidence import NO_LONGER_FAILS, Cause, Evidence, Outcome
 from labkit.judging.goals import goals_line
 from labkit.judging.replayed import Replayed, base_seed_of
 from labkit.judging.shared import nothing_shared
 from labkit.judging.watchdog import watched
-from labkit.nodes import printing, stops
-from labkit.nodes.counterexample import Counterexample
+from labkit.nodes import printing
+from labkit.nodes.counterexample import NODE_HARNESS, Counterexample
 from labkit.nodes.counterexample_summary import condensed
 from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
-from labkit.nodes.program import Program, ProgramError, Unwritten
+from labkit.nodes.program import MissingFunction, Program, ProgramError, Unwritten
 
 Status = Literal["passed", "failed", "unwritten", "waits", "not exercised", "unknown"]
 
@@ -36,8 +37,6 @@ BUDGETS = {"soak": 0.02, "small": 0.25, "public": 1.0, "hidden": 0.5}
 processes, where a step costs twenty times as much; grading also uses secret seeds and additional checks.
 """
 
-
-NO_LONGER_FAILS = "this counterexample no longer fails"
 
 EVIDENCE_MAX = 6
 """The maximum number of items in ``Verdict.evidence``. It is enough for one call of ``portfolio``."""
@@ -73,7 +72,7 @@ class Check:
     """A test of one property of an exercise ("9.1") or exercise group ("9.E"), created by ``checks``.
 
     With ``runtime="cluster"``, the function gets the program's source code and runs it in real processes
-    (``cluster.played``). The grader skips such checks, because its verdicts must not depend on timing.
+    (``cluster.cluster_check``). The grader skips such checks, because its verdicts must not depend on timing.
     """
 
     exercise: str
@@ -109,6 +108,10 @@ class Verdict:
     """The first few steps in which a handler printed output, each paired with the printed lines."""
     awaits: str = field(default="", compare=False)
     """The unwritten exercise that the check depends on, if the status is "waits"."""
+    causes: Mapping[Cause, str] = field(default_factory=dict, compare=False)
+    """The known causes of a failure, each with the part of ``what`` that describes it."""
+    outcomes: frozenset[Outcome] = field(default=frozenset(), compare=False)
+    """The outcomes of the tests that ``evidence`` lists."""
 
     @property
     def passed(self) -> bool:
@@ -118,7 +121,7 @@ class Verdict:
     @property
     def rejects(self) -> bool:
         """Whether the check found a violation, as opposed to a result that it could not interpret."""
-        return self.status == "failed" and not self.what.startswith(ODD_FORM)
+        return self.status == "failed" and Cause.MALFORMED_RESULT not in self.causes
 
 
 @dataclass
@@ -244,25 +247,44 @@ def _verdict(trial: Trial, program: Program) -> Verdict:
             led = replace(check, look_at=broken.look_at or check.look_at)
             return Verdict(led, "failed", broken.what, counterexample=_counterexample(trial, broken))
         except Unwritten as unwritten:
-            return _unwritten(check, str(unwritten))
+            return _unwritten(check, unwritten.exercise)
+        except MissingFunction as error:
+            return _failed(trial, str(error), Cause.MISSING_FUNCTION)
         except ProgramError as error:
-            return Verdict(
-                check, "failed", str(error), counterexample=_counterexample(trial, CheckViolation(str(error)))
-            )
+            return _failed(trial, str(error))
         except NotExercised as missing:
             return Verdict(check, "not exercised", str(missing))
         except (Undecided, OSError) as undecided:  # OSError: real processes failed or timed out
             return Verdict(check, "unknown", str(undecided))
         except NoLongerFails:
-            return Verdict(check, "passed", evidence=NO_LONGER_FAILS)
+            return Verdict(
+                check, "passed", evidence=str(NO_LONGER_FAILS), outcomes=frozenset([NO_LONGER_FAILS.outcome])
+            )
         except Exception as error:
-            if broke := own_fault(error):
-                return Verdict(check, "unknown", broke)
-            what = odd_form(error)  # a result of an unexpected form also fails the check
-            return Verdict(check, "failed", what, counterexample=_counterexample(trial, CheckViolation(what)))
-    evidence = [text if n == 1 else f"{text} (in {n} setups)" for text, n in Counter(trial.evidence).items()]
-    evidence[EVIDENCE_MAX:] = [goals_line(trial.goals)] if trial.goals else []
-    return Verdict(check, "passed", evidence="; ".join(evidence), drawn=trial.drawn and not check.fixed_seed)
+            if crash := own_fault(error):
+                return Verdict(check, "unknown", crash, causes={Cause.CHECK_CRASHED: crash})
+            return _failed(trial, odd_form(error), Cause.MALFORMED_RESULT)
+    return _passed(trial)
+
+
+def _failed(trial: Trial, what: str, cause: Cause | None = None) -> Verdict:
+    """Return the verdict for a failure that was not raised by the check itself."""
+    example = _counterexample(trial, CheckViolation(what))
+    return Verdict(trial.check, "failed", what, counterexample=example, causes={cause: what} if cause else {})
+
+
+def _passed(trial: Trial) -> Verdict:
+    """Return the verdict for a pass, with the first few distinct items of evidence."""
+    counts = list(Counter(trial.evidence).items())[:EVIDENCE_MAX]
+    if trial.goals:
+        counts.append((goals_line(trial.goals), 1))
+    return Verdict(
+        trial.check,
+        "passed",
+        evidence="; ".join(text if count == 1 else f"{text} (in {count} setups)" for text, count in counts),
+        drawn=trial.drawn and not trial.check.fixed_seed,
+        outcomes=frozenset(item.outcome for item, _ in counts if isinstance(item, Evidence)),
+    )
 
 
 @contextmanager
@@ -291,12 +313,11 @@ def _counterexample(trial: Trial, broken: CheckViolation) -> Counterexample | No
         steps=condensed(steps, broken.what),
         events=len(steps),
         seed=trial.base_seed,
-        setup={"kind": "by hand", "name": trial.check.name},
+        setup={"kind": NODE_HARNESS, "name": trial.check.name},
     )
 
 
-def _unwritten(check: Check, text: str) -> Verdict:
-    awaited = stops.exercise_in(text)
+def _unwritten(check: Check, awaited: str) -> Verdict:
     if awaited and awaited != check.exercise:
         return Verdict(check, "waits", f"{WAITS_FOR} {awaited}", awaits=awaited)
     return Verdict(check, "unwritten", NOT_WRITTEN)

@@ -19,15 +19,9 @@ from labkit.loading.cell_text import lines_of
 from labkit.loading.mutations import effects_of
 from labkit.loading.selection import COPY_THE_RESULT, SPLIT, Choice
 from labkit.loading.statements import IMPORTS, Uses, first_line, missing_input, parsed
+from labkit.nodes.legacy_text import OMISSION as OMISSION  # a released name
 from labkit.nodes.loading_guard import StartedExperiment, is_optional
-from labkit.nodes.phrases import pattern_of
 
-LEFT_OUT = "is left out of the program"
-_SECTION = r"(?:setup|cell \d+|exercise [\d.]+|a \w+ cell|\w+\.py)[\w ,]*"
-_QUOTE = "{cell}, line {line}: `{code}`"
-_OMISSION = "{quote} " + LEFT_OUT + ": {reason}"
-OMISSION = pattern_of(_OMISSION, quote=pattern_of(_QUOTE, cell=_SECTION, line=r"\d+", code=".*"), reason=".*")
-"""A regular expression that finds a ``left_out`` message in a verdict from another process."""
 QUOTE_CHARS_MAX = 60
 CPU_S = 2.0
 """The CPU time limit for one statement, in seconds. The grader applies it to the entire program load."""
@@ -37,16 +31,20 @@ class OutOfTime(BaseException):
     """Raised when a statement exceeds its CPU time limit."""
 
 
-def left_out(cell: str, source: str, line: int, reason: str) -> str:
+class Omission(str):
+    """A warning that a statement which an answer needs was skipped."""
+
+
+def left_out(cell: str, source: str, line: int, reason: str) -> Omission:
     """Format the message for a skipped statement that an answer needs."""
-    return _OMISSION.format(quote=quoted(cell, source, line), reason=f"{reason}.")
+    return Omission(f"{quoted(cell, source, line)} is left out of the program: {reason}.")
 
 
 def quoted(cell: str, source: str, line: int) -> str:
     """Format a cell's source line and its location for use in an error message."""
     text = lines_of(source)[line - 1].strip()
     quote = text if len(text) <= QUOTE_CHARS_MAX else text[: QUOTE_CHARS_MAX - 3] + "..."
-    return _QUOTE.format(cell=cell, line=line, code=quote)
+    return f"{cell}, line {line}: `{quote}`"
 
 
 def run_statements(

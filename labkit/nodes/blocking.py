@@ -14,18 +14,13 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
-from labkit.nodes.phrases import pattern_of
+from labkit.nodes.legacy_text import BLOCKED_CALL as BLOCKED_CALL  # a released name
 
 _is_forbidden: ContextVar[bool] = ContextVar("is_forbidden", default=False)
 
 
 class BlockingCall(RuntimeError):
     """Raised when the program calls a blocking function."""
-
-
-_MESSAGE = "{call} blocks, but a handler must return at once. {advice}"
-BLOCKED_CALL = f"{BlockingCall.__name__}: " + pattern_of(_MESSAGE, call=r"(\w+\(\))", advice=".*")
-"""A regular expression that matches a BlockingCall in another process's verdict and captures the call."""
 
 
 @contextmanager
@@ -42,7 +37,7 @@ def _guarded(function: Callable[..., Any], advice: str) -> Callable[..., Any]:
     @functools.wraps(function)
     def guard(*arguments: Any) -> Any:
         if _is_forbidden.get():
-            raise BlockingCall(_MESSAGE.format(call=f"{function.__name__}()", advice=advice))
+            raise BlockingCall(f"{function.__name__}() blocks, but a handler must return at once. {advice}")
         return function(*arguments)
 
     return guard

@@ -22,6 +22,7 @@ from labkit.nodes.fast_init import fast_init
 from labkit.nodes.formatting import (
     VALUE_MAX,
     Change,
+    Sending,
     as_words,
     brief,
     cut,
@@ -29,12 +30,16 @@ from labkit.nodes.formatting import (
     is_long,
     short_form_of,
 )
+from labkit.nodes.legacy_text import read_result
 from labkit.nodes.message import NodeId, canonical, decode, encode
-from labkit.nodes.phrases import FAULTS, FINAL_STATE, LAST_PROGRESS, MINIMIZED
 from labkit.nodes.plain import counted
 
 LINE_MAX, DETAILS_MAX = 100, 3
 """The maximum line width, and the maximum number of lines for the results of one step."""
+MINIMIZED, FAULTS, LAST_PROGRESS, FINAL_STATE = "minimized", "faults", "last progress", "final state"
+"""The labels of the rows in a counterexample's summary."""
+NODE_HARNESS = "by hand"
+"""The ``kind`` in the setup of a counterexample that comes from a single-node unit test."""
 
 
 @fast_init
@@ -97,6 +102,11 @@ class FormattedStep:
         return "" if self.at_ms is None else f", at {self.at_ms:g} ms{position}"
 
     @property
+    def sendings(self) -> list[Sending]:
+        """The items of ``sent`` that describe messages. In a timed run, it also lists other effects."""
+        return [one for one in self.sent if isinstance(one, Sending)]
+
+    @property
     def news(self) -> list[Change]:
         """The state changes, except those that repeat a message or operation already shown for this step."""
         shown = " ".join([str(self.step), *self.sent])
@@ -108,6 +118,27 @@ class FormattedStep:
         results, note = [*map(as_words, self.news), *self.sent], [self.note] if self.note else []
         # In a timed run, the note describes faults. Put it first, because long text is truncated at the end.
         return results + note if self.number is None else note + results
+
+    def encoded(self) -> list[Any]:
+        """Serialize the step to JSON values. The time and the number are left out if they are unknown."""
+        step = self.step
+        call = [step.kind, step.node, step.source, encode(step.data), step.cut]
+        results = [[list(change) for change in self.changes], list(map(str, self.sent)), self.note]
+        position = [value for value in (self.at_ms, self.number) if value is not None]
+        return call + results + position
+
+    @classmethod
+    def from_encoded(cls, raw: Any, classes: Mapping[str, type]) -> FormattedStep:
+        """Rebuild a step from the output of ``encoded``."""
+        kind, node, source, data, effects, changes, sent, note, *position = raw
+        return cls(
+            Step(kind, node, source, decode(data, classes), effects),
+            changes=tuple((name, before, after) for name, before, after in changes),
+            sent=tuple(map(read_result, sent)),
+            note=note,
+            at_ms=position[0] if position else None,
+            number=position[1] if len(position) > 1 else None,
+        )
 
 
 def _is_repeated(value: str, shown: str) -> bool:
@@ -138,18 +169,18 @@ class Counterexample:
         return tuple(told.step for told in self.steps)
 
     @property
+    def is_unit_test(self) -> bool:
+        """Whether the steps are calls of one node in a ``node_harness``, rather than a run of a system."""
+        return self.setup.get("kind") == NODE_HARNESS
+
+    @property
     def name(self) -> str:
         """The first 8 hex digits of the counterexample's hash. Pass this name to ``replay``."""
         return hashlib.sha256(canonical(self.encoded()).encode()).hexdigest()[:8]
 
     def encoded(self) -> dict[str, Any]:
         """Serialize the counterexample to JSON values."""
-        steps = [
-            [t.step.kind, t.step.node, t.step.source, encode(t.step.data), t.step.cut,
-             [list(change) for change in t.changes], list(t.sent), t.note,
-             *([] if t.at_ms is None else [t.at_ms]), *([] if t.number is None else [t.number])]
-            for t in self.steps
-        ]  # fmt: skip
+        steps = [step.encoded() for step in self.steps]
         return {
             "check": self.check, "rule": self.rule, "what": self.what, "events": self.events,
             "seed": self.seed, "setup": dict(self.setup), "steps": steps,
@@ -159,12 +190,7 @@ class Counterexample:
     def from_encoded(cls, raw: Any, classes: Mapping[str, type]) -> Counterexample:
         """Rebuild a counterexample from the output of ``encoded``. Raise ValueError if `raw` is malformed."""
         try:
-            steps = tuple(
-                FormattedStep(Step(kind, node, source, decode(data, classes), effects),
-                     tuple((a, b, c) for a, b, c in changes), tuple(sent), note,
-                     when[0] if when else None, number=when[1] if len(when) > 1 else None)
-                for kind, node, source, data, effects, changes, sent, note, *when in raw["steps"]
-            )  # fmt: skip
+            steps = tuple(FormattedStep.from_encoded(step, classes) for step in raw["steps"])
             rest = {name: raw[name] for name in ("check", "rule", "what", "events", "seed", "setup")}
         except (KeyError, TypeError, ValueError) as error:
             raise ValueError(f"this is not a counterexample for this lab: {error}") from error

@@ -9,9 +9,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
+from labkit.nodes.legacy_text import read_exception, read_stub
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import words
-from labkit.nodes.stops import exercise_in
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +38,12 @@ class Violation:
     @property
     def exercise(self) -> str:
         """The unwritten exercise at which the run stopped, such as "5.1"; "" if there is none."""
-        return exercise_in(self.what) if self.is_unwritten else ""
+        return read_stub(self.what) if self.is_unwritten else ""
+
+    @property
+    def reads_clock(self) -> bool:
+        """Whether the run ended because a handler read ``now_ms``, which an untimed run does not have."""
+        return read_exception(self.what).reads_clock
 
 
 UNWRITTEN = "unwritten"

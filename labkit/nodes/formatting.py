@@ -12,7 +12,6 @@ from dataclasses import fields
 from typing import Any
 
 from labkit.nodes.message import NodeId, is_message
-from labkit.nodes.phrases import SENDS
 from labkit.nodes.plain import words
 
 Change = tuple[str, str, str]
@@ -140,12 +139,25 @@ def as_words(change: Change) -> str:
     return f"{name} {before}→{after}" if is_short else f"{name} = {after}"
 
 
-def sendings(sent: Iterable[tuple[NodeId, Any]]) -> tuple[str, ...]:
+class Sending(str):
+    """The description of a sent message, with fields for its recipients and the formatted message."""
+
+    peers: tuple[NodeId, ...]
+    message: str
+
+    def __new__(cls, text: str, peers: tuple[NodeId, ...] = (), message: str = "") -> Sending:
+        sending = super().__new__(cls, text)
+        sending.peers, sending.message = peers, message
+        return sending
+
+
+def sendings(sent: Iterable[tuple[NodeId, Any]]) -> tuple[Sending, ...]:
     """Describe sent messages, grouping equal messages, as in "sends n1, n3 RequestVote(1, 'n2')"."""
     groups: dict[Any, list[NodeId]] = {}
     for peer, message in sent:
         groups.setdefault(message, []).append(peer)
-    return tuple(f"{SENDS} {', '.join(peers)} {brief(message)}" for message, peers in groups.items())
+    briefs = ((tuple(peers), brief(message)) for message, peers in groups.items())
+    return tuple(Sending(f"sends {', '.join(peers)} {message}", peers, message) for peers, message in briefs)
 
 
 def _differences(name: str, before: Any, after: Any, limit: int) -> Iterator[Change]:

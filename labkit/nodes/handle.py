@@ -26,9 +26,9 @@ from typing import Any, Protocol
 
 from labkit.nodes import printing
 from labkit.nodes.history import Operation, call_text
+from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.message import NodeId, canonical, encode, is_message
 from labkit.nodes.node import Client, Effect, Node, Storage, make_node, newly_stated
-from labkit.nodes.phrases import FRAME, pattern_of
 from labkit.nodes.plain import words
 
 _LEAVES = frozenset({type(None), bool, int, float, str, bytes})
@@ -41,7 +41,6 @@ NOT_THEIRS = (*KIT, *_PYTHON, "<string>", "<frozen")
 GIVEN = "given.py"
 """The file name that tracebacks show for a lab's provided code. Further files are named ``given_*.py``."""
 LINES_MAX = 3
-_FRAME = "(?m)^" + pattern_of(FRAME, file="(?P<file>.+)", line=r"(?P<line>\d+)", function="[^:]*")
 _OWN_MODULE = re.compile(r"\blabkit_program_(\w+)_\d+")
 """Matches the unique name under which a learner's module is loaded. Captures its real name."""
 _ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=>)")
@@ -177,11 +176,12 @@ def explain(error: BaseException) -> str:
     """Format an exception in a learner's code, with a short traceback.
 
     Frames in Python, libraries and labkit are omitted. Frames in the code that the lab provides are shown
-    only if the traceback contains no frames from the learner's code.
+    only if the traceback contains no frames from the learner's code. The result is a data format, which
+    ``legacy_text.read_exception`` parses.
     """
     frames = [f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(NOT_THEIRS)]
     own = [f for f in frames if not is_given(f.filename.partition(".py")[0])] or frames
-    lines = (f"{FRAME.format(file=f.filename, line=f.lineno, function=f.name)}: {f.line}" for f in own)
+    lines = (f"  {f.filename}, line {f.lineno}, in {f.name}: {f.line}" for f in own)
     what = _OWN_MODULE.sub(r"\1", f"{type(error).__name__}: {error}")
     return "\n".join([what, *list(dict.fromkeys(lines))[-LINES_MAX:]])
 
@@ -192,22 +192,12 @@ def is_given(name: str) -> bool:
 
 
 def origin(text: str) -> str:
-    """Identify an exception by its type and innermost line, or return "" if `text` has no traceback.
-
-    `text` is a message that includes the output of ``explain``. It has to be parsed, because exceptions
-    come from other processes and from saved counterexamples only as text.
-    """
-    frames = list(re.finditer(_FRAME, text))
-    if not frames:
+    """Identify the exception in a failure message by its type and innermost line, or return ""."""
+    raised = read_exception(text)
+    if not raised.frames:
         return ""
-    # Match "Type: message". A type name contains a capital letter, unlike a prefix such as "cell 3:".
-    raised = re.search(r"\b(?=\w*[A-Z])\w+(?=: )", text[: frames[0].start()])
-    return f"{raised[0] if raised else 'error'} in {frames[-1]['file']}, line {frames[-1]['line']}"
-
-
-def traceback_files(text: str) -> list[str]:
-    """Return the file or cell name of each traceback line that ``explain`` wrote into `text`."""
-    return [frame["file"] for frame in re.finditer(_FRAME, text)]
+    file, line = raised.frames[-1]
+    return f"{raised.type or 'error'} in {file}, line {line}"
 
 
 def view(value: Any, opened: set[int] | None = None) -> Any:

@@ -1,15 +1,73 @@
 """LEGACY PARSERS: recover fields from the text in released data formats.
 
-The patterns are frozen, because they describe data that already exists. Do not add a parser for a new
-message: give the message a type or a field instead.
+Notebooks, counterexamples, recordings and grades hold some information only as text. This is the only module
+that may match that text. Its patterns are frozen, because they describe data that already exists. Do not add
+a parser for a new message: give the message a type or a field instead.
+
+An exception in a learner's code is stored as the text of ``handle.explain``. It crosses process boundaries in
+the same form, so ``read_exception`` also parses the exceptions of a running check.
 """
 
 from __future__ import annotations
 
 import re
+from typing import NamedTuple
 
 from labkit.nodes import network_change
+from labkit.nodes.formatting import Sending
 from labkit.nodes.network_change import NetworkChange
+
+_FRAME = re.compile(r"(?m)^  (?P<file>.+), line (?P<line>\d+), in [^:]*")
+_NO_CLOCK = "this check explores schedules without a clock"
+BLOCKED_CALL = r"BlockingCall: (\w+\(\)) "
+"""Matches the exception for a blocking call, and captures the call."""
+OMISSION = (
+    r"(?:setup|cell \d+|exercise [\d.]+|a \w+ cell|\w+\.py)[\w ,]*, line \d+: `.*`"
+    r" is left out of the program: .*"
+)
+"""Matches the message about a skipped statement in a saved grade. A released name, unused by the kit."""
+
+
+class Raised(NamedTuple):
+    """An exception in a learner's code. ``frames`` holds (file or cell, line number), outermost first."""
+
+    type: str
+    frames: tuple[tuple[str, int], ...]
+    reads_clock: bool
+    """Whether the exception was raised because a handler read ``now_ms`` in an untimed run."""
+
+
+def read_exception(text: str) -> Raised:
+    r"""Parse a failure message that may contain an exception. Without a traceback, the type is "".
+
+    >>> read_exception("n1 raised KeyError: 'x'\n  cell 3, line 2, in on_start: table['x']")
+    Raised(type='KeyError', frames=(('cell 3', 2),), reads_clock=False)
+    """
+    frames = list(_FRAME.finditer(text))
+    # Match "Type: message". A type name contains a capital letter, unlike a prefix such as "cell 3:".
+    name = re.search(r"\b(?=\w*[A-Z])\w+(?=: )", text[: frames[0].start()]) if frames else None
+    places = tuple((frame["file"], int(frame["line"])) for frame in frames)
+    return Raised(name[0] if name else "", places, _NO_CLOCK in text)
+
+
+def read_stub(message: str) -> str:
+    """Return the exercise id in the NotImplementedError of a notebook's stub, or "" if there is none.
+
+    >>> read_stub("Exercise 5.10: write it here"), read_stub("abstract method")
+    ('5.10', '')
+    """
+    found = re.search(r"\bexercise (\d{1,2}\.\d{1,2})\b", message, re.IGNORECASE)
+    return found[1] if found else ""
+
+
+def read_result(text: str) -> str:
+    """Parse one result of a step in a saved counterexample. Return a ``Sending`` if it is a sent message.
+
+    >>> read_result("sends n1, n3 Vote(1, 'n2')").peers
+    ('n1', 'n3')
+    """
+    found = re.fullmatch(r"sends (?!\d+ other messages?$)((?:\S+, )*\S+) (.*)", text, re.DOTALL)
+    return Sending(text, tuple(found[1].split(", ")), found[2]) if found else text
 
 
 def read_network_change(text: str) -> NetworkChange:

@@ -33,7 +33,6 @@ Effect = tuple[Any, ...]
 
 LOG_MIN = 8
 TIMER_MS_MAX = 10_000_000
-NO_TIME = "this check explores schedules without a clock"
 
 
 class NodeRandom(random.Random):
@@ -194,7 +193,10 @@ class Node:
     def now_ms(self) -> float:
         """This node's local clock in milliseconds. It may be skewed and may drift."""
         if self._now_us is None:
-            raise RuntimeError(f"{self.id} read now_ms, but {NO_TIME}. Use messages and timers instead.")
+            raise RuntimeError(  # saved counterexamples contain this message: see legacy_text
+                f"{self.id} read now_ms, but this check explores schedules without a clock. "
+                "Use messages and timers instead."
+            )
         return self._now_us / 1000
 
 

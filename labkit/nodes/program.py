@@ -13,11 +13,11 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Protocol
 
 from labkit.nodes.handle import Handle, LocalHandle, explain, is_given, view
+from labkit.nodes.legacy_text import read_stub
 from labkit.nodes.lint import Finding, findings_in
 from labkit.nodes.message import NodeId, classes_of
 from labkit.nodes.namespaces import namespaces_of
 from labkit.nodes.node import Node
-from labkit.nodes.phrases import NO_FUNCTION
 
 
 class ProgramError(Exception):
@@ -26,6 +26,15 @@ class ProgramError(Exception):
 
 class Unwritten(ProgramError):
     """Raised when the called function is an exercise that the learner has not implemented yet."""
+
+    @property
+    def exercise(self) -> str:
+        """The id of the exercise, such as "5.1", or "" if the stub does not name one."""
+        return read_stub(str(self))
+
+
+class MissingFunction(ProgramError):
+    """Raised when the program does not define the called function."""
 
 
 class Program(Protocol):
@@ -73,7 +82,7 @@ class LocalProgram:
     def call(self, function: str, *given: Any) -> Any:
         found = self.namespace.get(function) or self._stub(function)
         if not callable(found):
-            raise ProgramError(f"{NO_FUNCTION} {function!r}; define it in its exercise's cell")
+            raise MissingFunction(f"there is no function {function!r}; define it in its exercise's cell")
         try:
             return view(found(*given))
         except NotImplementedError as error:

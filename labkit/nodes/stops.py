@@ -2,26 +2,17 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from contextlib import contextmanager
+
+from labkit.nodes.legacy_text import read_stub
 
 _exercises: dict[str, None] = {}
 
 
-def exercise_in(message: str) -> str:
-    """Return the exercise id in a stub's error message, or "" if there is none.
-
-    >>> exercise_in("Exercise 5.10: write it here"), exercise_in("abstract method")
-    ('5.10', '')
-    """
-    found = re.search(r"\bexercise (\d{1,2}\.\d{1,2})\b", message, re.IGNORECASE)
-    return found[1] if found else ""
-
-
 def report(message: str) -> None:
     """Record that a run stopped at a stub. `message` is the text of the stub's NotImplementedError."""
-    if exercise := exercise_in(message):
+    if exercise := read_stub(message):
         _exercises[exercise] = None
 
 

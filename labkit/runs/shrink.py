@@ -20,7 +20,6 @@ from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.formatting import changes, sendings
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import Handle, origin
-from labkit.nodes.node import NO_TIME
 from labkit.nodes.printing import bounded
 from labkit.runs.duplicates import duplicates_of
 from labkit.runs.explorer import Experiment
@@ -54,7 +53,7 @@ class _Goal:
     def attempt(self, schedule: Sequence[Step]) -> list[Step] | None:
         """Replay `schedule`. Return the steps taken if the failure is reproduced, otherwise None."""
         world, taken, violation = self.experiment.replay(schedule)
-        if violation is None or violation.rule != self.rule or NO_TIME in violation.what:
+        if violation is None or violation.rule != self.rule or violation.reads_clock:
             return None
         if self.cause not in (None, origin(violation.what)):
             return None

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from labkit.nodes.counterexample import FormattedStep, Step
-from labkit.nodes.formatting import as_map, brief, changes, cut, sendings
+from labkit.nodes.formatting import Sending, as_map, brief, changes, cut, sendings
 from labkit.nodes.handle import view
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
@@ -61,7 +61,7 @@ def _fault_notes(step: RunStep) -> Iterator[str]:
 
 def _results(step: RunStep) -> Iterator[str]:
     sent = sendings((one.peer or "", one.data) for one in step.effects if one.kind == "send")
-    yield from (cut(text, 100) for text in sent[:SENDS_SHOWN])
+    yield from (Sending(cut(one, 100), one.peers, one.message) for one in sent[:SENDS_SHOWN])
     if sent[SENDS_SHOWN:]:
         yield f"sends {counted(len(sent) - SENDS_SHOWN, 'other message')}"
     if saved := _saved([one.data for one in step.effects if one.kind == "save"]):

@@ -14,7 +14,8 @@ from pathlib import Path
 from typing import Any
 
 from labkit.judging import model_checking
-from labkit.judging.verdict import NO_LONGER_FAILS, Check, Verdict, run_check
+from labkit.judging.evidence import Outcome
+from labkit.judging.verdict import Check, Verdict, run_check
 from labkit.loading.bundle import Loaded
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram
@@ -109,7 +110,7 @@ def _find_check(checks: list[Check], program: LocalProgram, example: Counterexam
         verdict = run_check(one, program, budget="small", replaying=example)
         if verdict.counterexample and verdict.counterexample.seed == model_checking.SEED:
             return one.name
-        passing = passing or (one.name if NO_LONGER_FAILS in verdict.evidence else "")
+        passing = passing or (one.name if Outcome.NO_LONGER_FAILS in verdict.outcomes else "")
     return passing
 
 

@@ -7,13 +7,11 @@ from functools import wraps
 from types import ModuleType, TracebackType
 from warnings import warn
 
-from labkit.judging.error_attribution import ODD_FORM, own_fault
-from labkit.judging.goals import MISSED
+from labkit.judging.evidence import Cause, Evidence, Outcome
 from labkit.judging.timed import assertion_text
 from labkit.judging.verdict import Check, CheckViolation, NotExercised, Undecided, Verdict, run_check, trial
 from labkit.nodes.handle import KIT, NOT_THEIRS
 from labkit.nodes.node import Node
-from labkit.nodes.phrases import SEARCH_SKIPPED
 from labkit.nodes.program import Program, Unwritten
 from labkit.notebook.checking import saved_tests
 from labkit.notebook.checking.project_module import is_in_notebook
@@ -58,10 +56,12 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
     own = Check("", getattr(check, "__name__", "check").replace("<lambda>", "check"), run)
     verdict = run_check(own, saved_tests.program_of(classes), seed=str(seed))
     if verdict.passed:
-        if MISSED in verdict.evidence and not is_in_notebook():  # pytest does not show the returned summary
+        if (
+            Outcome.GOALS_MISSED in verdict.outcomes and not is_in_notebook()
+        ):  # pytest does not show the returned summary
             warn(f"the test stopped early in every run: {verdict.evidence}", stacklevel=2)
         return verdict.evidence
-    if raised and (verdict.what.startswith(ODD_FORM) or verdict.what == own_fault(raised[0])):
+    if raised and verdict.causes.keys() & {Cause.MALFORMED_RESULT, Cause.CHECK_CRASHED}:
         raise _without_kit_frames(raised[0])  # a bug in the test: its traceback is more useful than a report
     if raised and isinstance(raised[0], Unwritten):
         raise _NotWritten(f"the test needs code that is not written yet ({raised[0]})")
@@ -107,7 +107,7 @@ def _require_exploration() -> None:
     """
     current = trial()
     for evidence in current.evidence:
-        if evidence.startswith(SEARCH_SKIPPED):
+        if isinstance(evidence, Evidence) and evidence.outcome is Outcome.SEARCH_SKIPPED:
             raise Undecided(evidence)
     # A check that only calls ``questions()`` records no evidence or steps, but it uses the seed (`drawn`).
     if not (current.evidence or current.taken or current.drawn):

@@ -6,18 +6,26 @@ in the learner's code is reported only once, even if it stops several checks.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
+from labkit.judging.evidence import Outcome
 from labkit.judging.goals import MISSED
 from labkit.judging.verdict import Verdict
-from labkit.loading.cell_loading import LEFT_OUT
-from labkit.nodes.counterexample import DETAILS_MAX
+from labkit.loading.cell_loading import Omission
+from labkit.nodes.counterexample import (
+    DETAILS_MAX,
+    FAULTS,
+    FINAL_STATE,
+    LAST_PROGRESS,
+    MINIMIZED,
+    Counterexample,
+)
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.formatting import cut, without_fields
-from labkit.nodes.handle import origin, traceback_files
-from labkit.nodes.phrases import FAULTS, FINAL_STATE, LAST_PROGRESS, MINIMIZED
+from labkit.nodes.handle import origin
+from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.plain import counted
 from labkit.nodes.printing import SAMPLE_STEPS_MAX
 from labkit.notebook.display.layout import Field, Folded, Line, Row, Steps, as_html
@@ -25,6 +33,14 @@ from labkit.runs.search import COMPLETE, INCOMPLETE
 
 MARKS = {"passed": "✓", "failed": "✗", "unwritten": "○", "waits": "○", "not exercised": "?", "unknown": "?"}
 BEFORE_STEPS, AFTER_STEPS = (MINIMIZED, FAULTS), (LAST_PROGRESS, FINAL_STATE)
+COVERAGE = {
+    Outcome.SEARCH_COMPLETE: COMPLETE,
+    Outcome.SEARCH_INCOMPLETE: INCOMPLETE,
+    Outcome.GOALS_MISSED: MISSED,
+}
+"""The outcomes that a passing check always shows, even if its evidence is collapsed."""
+NOT_STARTED = ("unwritten", "waits")
+"""The statuses of a check that is blocked by an unwritten exercise."""
 WHAT_MAX = 600
 """The maximum length of a failure message, which can be very long if it compares two node states."""
 PRINTING_STEPS = 5
@@ -65,7 +81,7 @@ class Report:
     @property
     def has_failed(self) -> bool:
         """Whether any check failed or was inconclusive. Checks blocked by unwritten code do not count."""
-        return any(verdict.status not in ("passed", "unwritten", "waits") for verdict in self.verdicts)
+        return any(verdict.status not in ("passed", *NOT_STARTED) for verdict in self.verdicts)
 
     @property
     def summary(self) -> str:
@@ -73,18 +89,19 @@ class Report:
         first = next((verdict for verdict in self.verdicts if not verdict.passed), None)
         if first is None:
             return f"✓ {self.exercise}"
-        reason = first.what if first.status in ("unwritten", "waits") else first.check.title
+        reason = first.what if first.status in NOT_STARTED else first.check.title
         return f"{MARKS[first.status]} {self.exercise}: {reason}"
 
     def __str__(self) -> str:
-        rows = [row for half in self._halves() for row in half]
-        first = None if self.whole else SHOWN
-        sizes = [(first, details) for details in range(DETAILS_MAX, 0, -1)]
-        for last, details in [*sizes, *((fewer, 1) for fewer in range(SHOWN - 1, 2, -1))]:
-            rows = [
-                replace(row, last=last, details=details) if isinstance(row, Steps) else row for row in rows
-            ]
-            text = "\n".join(map(str, rows))
+        """Format the report as text. If it is too long, drop the details of steps, and then whole steps."""
+        above, below = self._halves()
+        fewer_details = [(self._last, details) for details in range(DETAILS_MAX, 0, -1)]
+        fewer_steps = [(last, 1) for last in range(SHOWN - 1, 2, -1)]
+        for last, details in [*fewer_details, *fewer_steps]:
+            text = "\n".join(
+                str(replace(row, last=last, details=details) if isinstance(row, Steps) else row)
+                for row in (*above, *below)
+            )
             if self.whole or text.count("\n") < LINES_MAX:
                 break
         return text
@@ -99,38 +116,46 @@ class Report:
         """The verdict whose steps are shown: the first one with a counterexample."""
         return next((verdict for verdict in self.verdicts if verdict.counterexample is not None), None)
 
+    @property
+    def _counterexample(self) -> Counterexample | None:
+        return self._drawn.counterexample if self._drawn else None
+
+    @property
+    def _last(self) -> int | None:
+        """How many of the counterexample's last steps are shown, or None for all."""
+        return None if self.whole else SHOWN
+
     def _halves(self) -> tuple[list[Row], list[Row]]:
         """Return the rows above the diagram and the rows below it."""
-        waiting = [v for v in self.verdicts if v.status in ("unwritten", "waits")]
-        if len(waiting) == len(self.verdicts):
-            omissions = [Line(f"! {warning}") for warning in self.warnings if LEFT_OUT in warning]
-            return [Line(f"○ {name_of(self.exercise)}: {waiting[0].what}")], [*omissions]
-        above, below, told = list[Row](), list[Row](), set[str]()
-        lines, unjudged = above, 0
-        for verdict in self.verdicts:
-            cause = origin(verdict.what) or (verdict.status == "failed" and verdict.what)
-            if cause in told:
-                unjudged += verdict.what != cause
-                lines += [Line(f"{_title(verdict)}: same failure as above")] if verdict.what == cause else []
-                continue
-            told |= {cause} if cause else set()
-            is_first = verdict is self._drawn
-            lines += (
-                [_passed(verdict)] if verdict.passed and not self.whole else _head(verdict, is_first=is_first)
-            )
-            if verdict is self._drawn:
-                lines += _summary(verdict, BEFORE_STEPS)
-                lines = below
-                lines += _steps(verdict, None if self.whole else SHOWN)
-                lines += _summary(verdict, AFTER_STEPS)
-            lines += _advice(verdict, is_first=is_first or self._drawn is None)
-        lines += [*self._rest(unjudged), *self._printed()]
-        return above, below
+        if all(verdict.status in NOT_STARTED for verdict in self.verdicts):
+            omissions = [Line(f"! {warning}") for warning in self.warnings if isinstance(warning, Omission)]
+            return [Line(f"○ {name_of(self.exercise)}: {self.verdicts[0].what}")], [*omissions]
+        rows: list[Row] = []
+        diagram_at, stopped = None, 0
+        for verdict, is_repeat in _with_repeats(self.verdicts):
+            if is_repeat and origin(verdict.what):
+                stopped += 1
+            elif is_repeat:
+                rows.append(Line(f"{_title(verdict)}: same failure as above"))
+            elif verdict is self._drawn:
+                rows += [*self._heading(verdict), *_summary(verdict, BEFORE_STEPS)]
+                diagram_at = len(rows)
+                rows += [*_steps(verdict, self._last), *_summary(verdict, AFTER_STEPS), *_advice(verdict)]
+            else:
+                rows += [*self._heading(verdict), *_advice(verdict, is_first=self._drawn is None)]
+        rows += [*self._rest(stopped), *self._printed()]
+        return (rows, []) if diagram_at is None else (rows[:diagram_at], rows[diagram_at:])
+
+    def _heading(self, verdict: Verdict) -> Iterable[Row]:
+        """Return a verdict's title, with the failure message or with the evidence for a pass."""
+        if verdict.passed and not self.whole:
+            return [_passed(verdict)]
+        return _head(verdict, is_first=verdict is self._drawn)
 
     def _printed(self) -> Iterator[Row]:
         """Yield the first lines that handlers printed, unless the displayed steps already include output."""
-        found = self._drawn.counterexample if self._drawn else None
-        if found and any(told.printed for _, told in found.numbered(None if self.whole else SHOWN)):
+        found = self._counterexample
+        if found and any(told.printed for _, told in found.numbered(self._last)):
             return
         failed_first = sorted(self.verdicts, key=lambda verdict: verdict.passed)
         if verdict := next((verdict for verdict in failed_first if verdict.printed), None):
@@ -140,10 +165,10 @@ class Report:
             for step, lines in verdict.printed[:limit]:
                 yield from (Line(step, 2), *(Line(f"printed: {line}", 4) for line in lines))
 
-    def _rest(self, unjudged: int) -> Iterator[Row]:
-        """Yield the footer. `unjudged` is the number of checks stopped by an already reported exception."""
-        if unjudged:
-            yield Line(f"{counted(unjudged, 'more check')} stopped at the same exception", 2)
+    def _rest(self, stopped: int) -> Iterator[Row]:
+        """Yield the footer. `stopped` is the number of checks stopped by an already reported exception."""
+        if stopped:
+            yield Line(f"{counted(stopped, 'more check')} stopped at the same exception", 2)
         if self.left:
             has_failed = any(verdict.status == "failed" for verdict in self.verdicts)
             end = "skipped: fix this failure first" if has_failed else "to run"
@@ -152,18 +177,18 @@ class Report:
 
     def _folded(self) -> str:
         """Return a collapsed HTML section with all steps, if the report shows only the last ones."""
-        found = self._drawn.counterexample if self._drawn else None
+        found = self._counterexample
         if found is None or self.whole or len(found.steps) <= SHOWN:
             return ""
         return f"<details><summary>All {len(found.steps)} steps</summary>{as_html([Steps(found)])}</details>"
 
     def _picture(self) -> str:
-        found = self._drawn.counterexample if self._drawn else None
+        found = self._counterexample
         if found is None or (origin(found.what) and len(found.steps) == 1):
             return ""  # there is nothing to draw if the first step raised an exception
         from labkit.figures import spacetime  # imported late: most reports have no diagram
 
-        figure = spacetime(found, last=None if self.whole else SHOWN)
+        figure = spacetime(found, last=self._last)
         return str(figure._repr_mimebundle_().get("text/html", ""))
 
 
@@ -178,6 +203,15 @@ def say(verdict: Verdict) -> str:
     return "\n".join(map(str, [*_head(verdict), *steps, *_advice(verdict)]))
 
 
+def _with_repeats(verdicts: Iterable[Verdict]) -> Iterator[tuple[Verdict, bool]]:
+    """Yield each verdict, and whether an earlier one has the same exception or the same failure message."""
+    seen: set[str] = set()
+    for verdict in verdicts:
+        failure = origin(verdict.what) or (verdict.what if verdict.status == "failed" else "")
+        yield verdict, bool(failure) and failure in seen
+        seen.add(failure)
+
+
 def _title(verdict: Verdict) -> str:
     return f"{MARKS[verdict.status]} {name_of(verdict.check.exercise)}: {verdict.check.title}"
 
@@ -187,8 +221,8 @@ def _passed(verdict: Verdict) -> Row:
     title, evidence, not_shown = _title(verdict), verdict.evidence, verdict.check.not_shown
     if evidence and len(title) + len(evidence) + 3 <= PASSED_MAX:
         title, evidence = f"{title} · {evidence}", ""
-    elif outcomes := [outcome for outcome in (COMPLETE, INCOMPLETE, MISSED) if outcome in evidence]:
-        title = f"{title} · {'; '.join(outcomes)}"  # always show whether the coverage was complete
+    elif outcomes := [text for outcome, text in COVERAGE.items() if outcome in verdict.outcomes]:
+        title = f"{title} · {'; '.join(outcomes)}"
     details = tuple(filter(None, [evidence, not_shown and f"This check does not show: {not_shown}"]))
     return Folded(title, details) if details else Line(title)
 
@@ -200,7 +234,7 @@ def _summary(verdict: Verdict, labels: tuple[str, ...]) -> Iterator[Row]:
 
 def _head(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
     check = verdict.check
-    if verdict.status in ("unwritten", "waits"):
+    if verdict.status in NOT_STARTED:
         yield Line(f"{_title(verdict)}: {verdict.what}")
         return
     yield Line(_title(verdict))
@@ -225,13 +259,20 @@ def _advice(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
     The advice is omitted if a traceback already points to the exercise. It is also omitted after the first
     failure, because later failures usually have the same cause.
     """
-    check, what = verdict.check, verdict.what
-    places = [name.partition(",")[0] for name in traceback_files(what)]  # e.g. "exercise 1.2, cell 7"
-    names_it = not check.exercise[-1].isdigit() or f"exercise {check.exercise}" in places
-    is_said = verdict.status in ("passed", "unwritten", "waits") or (origin(what) and names_it)
-    if check.look_at and is_first and not is_said:
+    check = verdict.check
+    needs_advice = verdict.status not in ("passed", *NOT_STARTED) and not _traceback_suffices(verdict)
+    if check.look_at and is_first and needs_advice:
         yield Field("look at", check.look_at)
     if verdict.counterexample is not None:
         yield Field("replay", f'replay("{check.exercise}", "{verdict.counterexample.name}")')
         if is_first and check.runtime == "simulation":
             yield Field("debug", f'debug("{check.exercise}", "{verdict.counterexample.name}")')
+
+
+def _traceback_suffices(verdict: Verdict) -> bool:
+    """Whether the failure has a traceback into the checked exercise. For a part, any traceback counts."""
+    exercise = verdict.check.exercise
+    # A frame is in a section such as "exercise 1.2, cell 7".
+    sections = [file.partition(",")[0] for file, _ in read_exception(verdict.what).frames]
+    is_part = not exercise[-1].isdigit()
+    return bool(sections) and (is_part or f"exercise {exercise}" in sections)

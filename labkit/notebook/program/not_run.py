@@ -11,9 +11,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 
+from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Verdict
 from labkit.loading.bundle import Bundle, Section
-from labkit.nodes.phrases import NO_FUNCTION
 from labkit.notebook.course.cells import answered_in, read_notebook
 from labkit.notebook.course.lab import Lab
 from labkit.notebook.display.report import Report
@@ -22,7 +22,6 @@ from labkit.notebook.program import answers
 
 NOT_RUN = "not run yet"
 NOT_RUN_ADVICE = f"{NOT_RUN}. Run the cell with your answer, then run this cell again."
-UNDEFINED = re.compile(rf"{re.escape(NO_FUNCTION)} |\bNameError: ")
 STUB = re.compile(r"""^\s*raise NotImplementedError\(\s*["']Exercise (\d+\.\d+)\b""", re.MULTILINE)
 
 
@@ -55,9 +54,13 @@ def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:
     )
     warnings = report.warnings
     # An undefined name may come from one of the cells that have not been run.
-    if pending and any(UNDEFINED.search(v.what) for v in verdicts):
+    if pending and any(map(_lacks_definition, verdicts)):
         warnings += (f"Written but {NOT_RUN}: {', '.join(pending)}. Run those cells first.",)
     return replace(report, verdicts=verdicts, warnings=warnings)
+
+
+def _lacks_definition(verdict: Verdict) -> bool:
+    return Cause.MISSING_FUNCTION in verdict.causes or "NameError: " in verdict.what  # Python's format
 
 
 def _written(sources: Iterable[str]) -> list[str]:

@@ -54,17 +54,17 @@ def test_keys_without_a_usable_repr_neither_raise_nor_prevent_branches():
     class Plain:
         pass
 
-    class CheckViolation:
+    class NoRepr:
         def __repr__(self):
             raise RuntimeError
 
     class Keyed(Voter):
         def on_start(self):
             super().on_start()
-            self.odd = {Plain(): 1, CheckViolation(): {Plain(), CheckViolation()}}
+            self.odd = {Plain(): 1, NoRepr(): {Plain(), NoRepr()}}
 
     debugger = debug(election(Keyed, crash=False))
-    assert "{<Plain>: 1, <CheckViolation: repr raised RuntimeError>: " in repr(debugger)
+    assert "{<Plain>: 1, <NoRepr: repr raised RuntimeError>: " in repr(debugger)
     assert debugger.goto(6).crash("n3").restart("n3").run().violation
 
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from labkit import Node, expect, message, node_harness
-from labkit.judging.verdict import Check, Verdict, run_check
+from labkit.judging.evidence import searched
+from labkit.judging.verdict import Check, Verdict, run_check, trial
 from labkit.nodes.counterexample import Step
 from labkit.nodes.formatting import brief
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.display.report import Report
+from labkit.runs.search import Found
 
 
 @message
@@ -72,8 +74,10 @@ def test_a_passing_check_takes_one_line_and_folds_the_rest():
 
 
 def test_a_passing_line_says_whether_the_search_was_complete():
-    for outcome in "search complete within the bounds", "search incomplete":
-        verdict = Verdict(Check("1.1", "title", print), "passed", evidence="3 runs; " * 30 + outcome)
+    for is_complete, outcome in (True, "search complete within the bounds"), (False, "search incomplete"):
+        evidence = searched(Found(None, (), 1, 1, is_complete), "3 runs; " * 30)
+        check = Check("1.1", "title", lambda program, evidence=evidence: trial().evidence.append(evidence))
+        verdict = run_check(check, LocalProgram({}))
         assert str(Report("1.1", (verdict,))) == f"✓ Exercise 1.1: title · {outcome}"
 
 

@@ -1,4 +1,4 @@
-"""Code that recognizes one of the kit's messages agrees with the code that writes it."""
+"""The legacy parsers agree with the code that still writes their formats."""
 
 import re
 
@@ -7,7 +7,12 @@ import pytest
 from labkit.loading.bundle import run_text
 from labkit.loading.cell_loading import OMISSION, left_out
 from labkit.nodes import blocking
-from labkit.nodes.handle import explain, origin, traceback_files
+from labkit.nodes.formatting import Sending, sendings
+from labkit.nodes.handle import explain, origin
+from labkit.nodes.legacy_text import read_exception, read_result
+from labkit.nodes.node import Node
+from labkit.nodes.system import System
+from labkit.runs.world import World
 
 
 @pytest.mark.parametrize("prefix", ["", "n1 raised ", "n1 failed: ", "cell 3: "])
@@ -16,7 +21,7 @@ def test_the_origin_of_an_exception_ignores_the_words_before_it(prefix: str) -> 
         run_text("table = {}\ntable['x']", "exercise 1.2", {})
     text = prefix + explain(raised.value)
     assert origin(text) == "KeyError in exercise 1.2, line 2"
-    assert traceback_files(text)[-1] == "exercise 1.2"
+    assert read_exception(text).frames[-1] == ("exercise 1.2", 2)
 
 
 def test_a_message_without_a_traceback_has_no_origin() -> None:
@@ -38,3 +43,19 @@ def test_an_exception_type_may_start_in_lower_case() -> None:
     with pytest.raises(ValueError, match="Term") as raised:
         run_text("class notLeader(ValueError): pass\nraise notLeader('Term: 3')", "exercise 1.2", {})
     assert origin(explain(raised.value)) == "notLeader in exercise 1.2, line 2"
+
+
+class ReadsClock(Node):
+    def on_start(self) -> None:
+        self.started = self.now_ms
+
+
+def test_a_clock_read_in_an_untimed_run_is_recognized() -> None:
+    assert World(ReadsClock, System.of(1, "ReadsClock")).violation.reads_clock
+    assert not read_exception("RuntimeError: something else").reads_clock
+
+
+def test_a_saved_step_recovers_its_sent_messages() -> None:
+    (sent,) = sendings([("n1", ("a, b", 1)), ("c10", ("a, b", 1))])
+    assert vars(read_result(str(sent))) == vars(sent) == {"peers": ("n1", "c10"), "message": "('a, b', 1)"}
+    assert not any(isinstance(read_result(text), Sending) for text in ("sends 2 other messages", "saves x"))

@@ -1,0 +1,58 @@
+"""The typed parts of a verdict: the causes of a failure, and the outcomes of the tests that ran."""
+
+from __future__ import annotations
+
+from enum import StrEnum, auto
+
+from labkit.runs.search import Found
+
+
+class Cause(StrEnum):
+    """A reason, other than a violated property, why a check did not pass."""
+
+    MALFORMED_RESULT = auto()  # the check cannot interpret a value from the program
+    MISSING_FUNCTION = auto()
+    CHECK_CRASHED = auto()
+    # Only the grader reports the following.
+    OMISSION = auto()  # a statement that an answer needs was skipped
+    TIME_LIMIT = auto()
+    PROCESS_ENDED = auto()
+    NOT_LOADED = auto()
+
+
+class Outcome(StrEnum):
+    """How one of a passing check's tests ended."""
+
+    SEARCH_COMPLETE = auto()
+    SEARCH_INCOMPLETE = auto()
+    SEARCH_SKIPPED = auto()
+    GOALS_MISSED = auto()
+    NO_LONGER_FAILS = auto()  # a replayed counterexample now passes
+
+
+class Evidence(str):
+    """An item of ``Trial.evidence`` that has an ``outcome``. The other items are plain strings."""
+
+    outcome: Outcome
+
+    def __new__(cls, text: str, outcome: Outcome) -> Evidence:
+        evidence = super().__new__(cls, text)
+        evidence.outcome = outcome
+        return evidence
+
+    def __reduce__(self) -> tuple[type[Evidence], tuple[str, Outcome]]:
+        return Evidence, (str(self), self.outcome)
+
+
+NO_LONGER_FAILS = Evidence("this counterexample no longer fails", Outcome.NO_LONGER_FAILS)
+
+
+def searched(found: Found, about: str = "") -> Evidence:
+    """Return the evidence for a model checker's result. `about` describes the scenario."""
+    outcome = Outcome.SEARCH_COMPLETE if found.is_complete else Outcome.SEARCH_INCOMPLETE
+    return Evidence(f"{about}: {found}" if about else str(found), outcome)
+
+
+def search_skipped(reason: Exception) -> Evidence:
+    """Return the evidence for model checking that could not be done."""
+    return Evidence(f"model checking skipped: {reason}", Outcome.SEARCH_SKIPPED)

@@ -1,0 +1,51 @@
+"""Verdicts carry their causes and outcomes as fields, so the wording of a message decides nothing."""
+
+import json
+
+from grading.classroom.flags import flags_for
+from labkit.judging.error_attribution import ODD_FORM
+from labkit.judging.evidence import Cause, Evidence, Outcome
+from labkit.judging.parallel import decoded, encoded
+from labkit.judging.verdict import Check, expect, run_check, trial
+from labkit.loading.cell_loading import Omission
+from labkit.nodes.program import LocalProgram
+from labkit.notebook.display.report import Report
+
+
+def verdict_of(function):
+    """Run a check, and send its verdict through the encoding that worker processes use."""
+    check = Check("1.1", "title", function)
+    return decoded(check, json.loads(json.dumps(encoded(run_check(check, LocalProgram({}))))), {})
+
+
+def test_only_a_real_malformed_result_is_not_a_rejection():
+    assert not verdict_of(lambda program: len(None)).rejects
+    assert verdict_of(lambda program: expect(False, ODD_FORM)).rejects
+
+
+def test_a_missing_function_is_a_cause():
+    assert [*verdict_of(lambda program: program.call("absent")).causes] == [Cause.MISSING_FUNCTION]
+
+
+def test_a_message_that_resembles_a_grader_limit_raises_no_flag():
+    what = "time limit: the lease ended its process"
+    assert flags_for([verdict_of(lambda program: expect(False, what))]) == []
+
+
+def test_a_report_shows_coverage_by_outcome_and_not_by_wording():
+    def title(evidence):
+        verdict = verdict_of(lambda program: trial().evidence.extend([evidence, "x" * 200]))
+        return str(Report("1.1", (verdict,))).splitlines()[0]
+
+    assert title(Evidence("reworded", Outcome.SEARCH_INCOMPLETE)).endswith("title · search incomplete")
+    assert title("search incomplete").endswith("title")
+
+
+def test_an_unwritten_exercise_shows_only_warnings_about_omissions():
+    def unwritten():
+        raise NotImplementedError
+
+    check = Check("1.1", "title", lambda program: program.call("f"))
+    verdict = run_check(check, LocalProgram({"f": unwritten}))
+    report = Report("1.1", (verdict,), (Omission("reworded"), "is left out of the program"))
+    assert str(report).splitlines()[1:] == ["! reworded"]
