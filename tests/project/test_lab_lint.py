@@ -72,3 +72,13 @@ def test_type_checkers_see_the_same_names_as_programs():
     (block,) = [statement for statement in tree.body if isinstance(statement, ast.If)]
     imported = {alias.name: statement.module for statement in block.body for alias in statement.names}
     assert imported == {name: f"labkit.{home}" for name, home in labkit._HOME.items()}
+
+
+@pytest.mark.slow
+def test_the_packages_of_a_lab_are_type_checked(tmp_path):
+    files = {f"labs/14_new/{package}/__init__.py": "" for package in ("checks", "support")}
+    files |= {"labs/14_new/given.py": GIVEN, "labs/14_new/checks/driver.py": HIDDEN}
+    files["labs/14_new/support/chart.py"] = "from checks.driver import FIRST\n\nLABEL: str = FIRST.number\n"
+    done = run(tmp_path, files, str(ROOT / ".ci" / "lint_labs.py"))
+    assert "labs/14_new/support/chart.py:3: error: Incompatible types" in done.stdout
+    assert "Found 1 error" in done.stdout
