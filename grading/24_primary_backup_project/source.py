@@ -407,7 +407,7 @@ assert requests[-1].sequence in lost
 
 # %% [markdown]
 # ### Reading a failure
-# `verify` runs a test of your own, and reports a failure in the same form as `check`.
+# `verify` runs a test of your own, and reports a failure in the same form as `check`. The cell leaves out the last line, which says where the run was saved.
 
 # %% run
 def lossy_appends(program):
@@ -419,7 +419,7 @@ def lossy_appends(program):
 try:
     verify(lossy_appends, Forgetful, StoreClient)
 except AssertionError as failure:
-    print(failure)
+    print(str(failure).partition("\nTo open this run")[0])
 
 # %% claim
 assert output.startswith("there is one result: failed")

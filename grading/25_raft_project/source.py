@@ -476,7 +476,7 @@ assert all(len(run.trace.of_kind("timer")) >= 2 for run in failed)
 # The checks also evaluate the `facts` of your `Raft` class, so state only what is always true.
 #
 # ### Reading a failure
-# `verify` runs a test of your own, and reports a failure in the same form as `check`.
+# `verify` runs a test of your own, and reports a failure in the same form as `check`. The cell leaves out the last line, which says where the run was saved.
 
 # %% run
 def one_second(program):
@@ -486,7 +486,7 @@ def one_second(program):
 try:
     verify(one_second, GenerousVoter)
 except AssertionError as failure:
-    print(failure)
+    print(str(failure).partition("\nTo open this run")[0])
 
 # %% claim
 import re

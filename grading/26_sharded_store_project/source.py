@@ -547,7 +547,7 @@ assert all(run.observe("g1a")["decision"] == "commit" for run in failed)
 # So `apply` must not read the clock. To act on a timeout, let the leader submit an entry that says so.
 #
 # ### Reading a failure
-# `verify` runs a test of your own, and reports a failure in the same form as `check`.
+# `verify` runs a test of your own, and reports a failure in the same form as `check`. The cell leaves out the last line, which says where the run was saved.
 
 # %% run
 def half_a_second(program):
@@ -557,7 +557,7 @@ def half_a_second(program):
 try:
     verify(half_a_second, Deadline)
 except AssertionError as failure:
-    print(failure)
+    print(str(failure).partition("\nTo open this run")[0])
 
 # %% claim
 assert output.startswith("there is one decision: failed")
