@@ -177,9 +177,6 @@ class Driver(labkit.Driver):
 
     disconnect = labkit.Driver.partition  # released name
 
-    def _await_start(self) -> None:
-        """Keep the released runs: here, a crash has no effect until the scenario has waited once."""
-
     def depose(self, group: GroupId) -> NodeId:
         """Cut a leader off from its group only, and wait for its successor. Return the old leader.
 
