@@ -32,7 +32,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Node
 from labkit.nodes.system import System, sides_of
-from labkit.nodes.trace import Event, Trace
+from labkit.nodes.trace import KIND, Event, Trace
 from labkit.runs.network import Link
 from labkit.runs.runtime import Derive
 
@@ -108,8 +108,10 @@ class Cluster:
     def finished(self) -> bool:
         """Whether every client has finished its workload, not counting operations added by ``invoke``."""
         self._watch.pull()
-        said = {id: self._fleet.members[id].rows for id in self.system.client_ids}
-        return all(sum(r[1] in ENDS for r in said[id]) >= len(self.system.calls(id)) for id in said)
+        return all(
+            sum(row[KIND] in ENDS for row in self._fleet.members[id].rows) >= len(self.system.calls(id))
+            for id in self.system.client_ids
+        )
 
     @property
     def lag_ms(self) -> float:

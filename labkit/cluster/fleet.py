@@ -28,6 +28,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram, ProgramError
 from labkit.nodes.system import Members, System
+from labkit.nodes.trace import KIND
 from labkit.runs.network import Link, Network
 
 BOOT_S = 60
@@ -110,7 +111,7 @@ class Fleet:
             epoch_us, self.skew_us = offset_us, max(self.skew_us, error_us)
         life = {
             **self._life, "id": member.id, "number": member.life, "epoch_us": epoch_us,
-            "clock": member.clock, "sent": sum(row[1] == "send" for row in member.rows),
+            "clock": member.clock, "sent": sum(row[KIND] == "send" for row in member.rows),
             "folder": str(Path(member.log).parent),
         }  # fmt: skip
         return {**self._program, "changes": self._changes, "life": life}

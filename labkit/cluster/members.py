@@ -5,10 +5,11 @@ from __future__ import annotations
 from concurrent.futures import Future
 from typing import Any
 
-from labkit.cluster.host.record import EFFECTS, READ_BYTES, Row, pack, parse
+from labkit.cluster.host.record import EFFECT_COUNT, EFFECTS, READ_BYTES, Row, pack, parse
 from labkit.cluster.process import Process
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
+from labkit.nodes.trace import KIND, TIME
 
 
 class LiveMember:
@@ -41,7 +42,7 @@ class LiveMember:
             self._unparsed.append(data[:size])
             # Stop at a short read. Waiting for an empty one could take forever if the node is busy.
             has_more = size > 0 and len(data) == READ_BYTES
-        self.up = self.up and all(row[1] != "crash" for row in found)
+        self.up = self.up and all(row[KIND] != "crash" for row in found)
         return found
 
     @property
@@ -58,7 +59,7 @@ class LiveMember:
         found = self.read()
         if self.up:
             within, done = self._interrupted()
-            last_us = self.rows[-1][0] if self.rows else 0  # there may be no rows if the machine was lost
+            last_us = self.rows[-1][TIME] if self.rows else 0  # there may be no rows if the machine was lost
             found.append([max(now_us, last_us + 1), "crash", self.id, None, pack(within), done])
             self.rows.append(found[-1])
         self.up = self.paused = False
@@ -72,6 +73,10 @@ class LiveMember:
         """
         if not self.rows:
             return None, 0
-        last = max(at for at, row in enumerate(self.rows) if len(row) > 6 and row[6] is not None)
-        done = sum(row[1] in EFFECTS for row in self.rows[last:])
-        return ("within", done) if done < self.rows[last][6] else (None, 0)
+        last = max(
+            at
+            for at, row in enumerate(self.rows)
+            if len(row) > EFFECT_COUNT and row[EFFECT_COUNT] is not None
+        )
+        done = sum(row[KIND] in EFFECTS for row in self.rows[last:])
+        return ("within", done) if done < self.rows[last][EFFECT_COUNT] else (None, 0)

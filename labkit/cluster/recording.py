@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from labkit.cluster.host.record import Row, unpack
+from labkit.cluster.host.record import EFFECT_COUNT, MACHINE_NS, Row, unpack
 from labkit.loading.bundle import Bundle
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
 from labkit.nodes.history import History
@@ -22,7 +22,7 @@ from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
-from labkit.nodes.trace import Event, Trace
+from labkit.nodes.trace import ID, KIND, TIME, Event, Trace
 from labkit.runs.runtime import Derive
 
 BROKEN = {"error": RAISED, "unwritten": UNWRITTEN, "storm": STORM}
@@ -51,14 +51,14 @@ class Decoder:
 
 def merged(logs: Iterable[list[Row]], until_us: float) -> list[Row]:
     """Return all rows up to `until_us`, in an order consistent with causality and with each log."""
-    rows = [row for log in logs for row in log if row[0] <= until_us]
-    rows.sort(key=lambda row: row[0])  # the sort is stable, so rows with equal times keep their order
+    rows = [row for log in logs for row in log if row[TIME] <= until_us]
+    rows.sort(key=lambda row: row[TIME])  # the sort is stable, so rows with equal times keep their order
     return rows
 
 
 def trace_of(nodes: Iterable[NodeId], rows: list[Row], decoded: Decoder) -> Trace:
     """Convert merged rows to a trace. Operations get the same ids as in the history."""
-    numbers = {row[5]: number for number, row in enumerate(_invocations(rows))}
+    numbers = {row[ID]: number for number, row in enumerate(_invocations(rows))}
     return Trace(nodes, [event_of(row, decoded, numbers) for row in rows])
 
 
@@ -67,11 +67,13 @@ def said_in(rows: list[Row], decoded: Decoder) -> list[Said]:
 
     An invocation sorts before a response with the same timestamp, so the two operations count as concurrent.
     """
-    numbers = {row[5]: number for number, row in enumerate(_invocations(rows))}
+    numbers = {row[ID]: number for number, row in enumerate(_invocations(rows))}
     said: list[Said] = []
     ended: set[int] = set()
-    for row in sorted(filter(_is_client_event, rows), key=lambda row: (row[7], row[1] != "invoke")):
-        time_us, kind, node, _, data, id = row[:6]
+    for row in sorted(
+        filter(_is_client_event, rows), key=lambda row: (row[MACHINE_NS], row[KIND] != "invoke")
+    ):
+        time_us, kind, node, _, data, id = row[:EFFECT_COUNT]
         if kind == "invoke":
             said.append([kind, node, *decoded(data), time_us])
         elif id in numbers and id not in ended:
@@ -129,7 +131,7 @@ def event_of(row: Row, decoded: Decoder, numbers: Mapping[int, int]) -> tuple[An
 
     `numbers` maps operation ids in the log to those in the history.
     """
-    time_us, kind, node, peer, data, id = row[:6]
+    time_us, kind, node, peer, data, id = row[:EFFECT_COUNT]
     value = decoded(data)
     if kind == "save":
         value = dict(value)
@@ -143,11 +145,11 @@ def event_of(row: Row, decoded: Decoder, numbers: Mapping[int, int]) -> tuple[An
 
 
 def _invocations(rows: list[Row]) -> list[Row]:
-    return sorted((row for row in rows if row[1] == "invoke"), key=lambda row: row[7])
+    return sorted((row for row in rows if row[KIND] == "invoke"), key=lambda row: row[MACHINE_NS])
 
 
 def _is_client_event(row: Row) -> bool:
-    return len(row) > 7 and (row[1] == "invoke" or row[1] in ENDS)
+    return len(row) > MACHINE_NS and (row[KIND] == "invoke" or row[KIND] in ENDS)
 
 
 @dataclass(slots=True)

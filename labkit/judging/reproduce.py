@@ -16,7 +16,7 @@ from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.history import History
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
-from labkit.nodes.trace import ENDS, HANDLERS, Trace
+from labkit.nodes.trace import ENDS, HANDLERS, KIND, Trace
 from labkit.runs.duplicates import saved_duplicates
 from labkit.runs.explorer import Experiment, schedule_of
 from labkit.runs.runtime import Runtime
@@ -75,7 +75,7 @@ def reproduce(check: Check | None, program: Program, example: Counterexample) ->
 
 def _failing_run(replayed: Replayed, verdict: Verdict | None, found: Counterexample) -> FailingRun:
     run, violation = replayed.run, replayed.violation
-    steps = [index for index, row in enumerate(run.trace.rows) if row[1] in HANDLERS]
+    steps = [index for index, row in enumerate(run.trace.rows) if row[KIND] in HANDLERS]
     number = found.setup.get("summary", {}).get("focus", 0)
     end = run.violation.at if run.violation else len(run.trace)
     focus = steps[number - 1] if 0 < number <= len(steps) else max((i for i in steps if i <= end), default=0)

@@ -67,6 +67,9 @@ class Event(NamedTuple):
         return f"{when}{_SENTENCES.get(self.kind, _plainly)(self)}"
 
 
+TIME, KIND, NODE, PEER, DATA, ID = range(6)
+"""The positions of an ``Event``'s fields in a trace *row*, which is a plain tuple because that is faster."""
+
 event_of: Callable[[tuple[Any, ...]], Event] = partial(tuple.__new__, Event)
 """Convert a trace row to an Event. Four times as fast as ``Event._make``, which checks the length."""
 
@@ -103,7 +106,7 @@ class Trace:
 
     def of_kind(self, *kinds: str) -> list[Event]:
         """The events of these kinds, in order."""
-        return [event_of(row) for row in self.rows if row[1] in kinds]
+        return [event_of(row) for row in self.rows if row[KIND] in kinds]
 
     def text(self, last: int | None = None) -> str:
         """Format the events, one per line. If `last` is given, include only that many events from the end."""

@@ -13,7 +13,7 @@ from labkit.nodes import stops
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.nodes.program import Unwritten
-from labkit.nodes.trace import Trace
+from labkit.nodes.trace import KIND, TIME, Trace
 from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.study.predictions import NotAnOption, reveal
 
@@ -36,7 +36,7 @@ def scripted(nodes: tuple[str, ...], messages: list[tuple[int, str, str, Any]]) 
     for number, (at_ms, sender, receiver, sent) in enumerate(messages, 1):
         rows.append((at_ms * 1000, "send", sender, receiver, sent, number))
         rows.append(((at_ms + 5) * 1000, "deliver", receiver, sender, sent, number))
-    return Trace(nodes, sorted(rows, key=lambda row: (row[0], row[1] == "send")))
+    return Trace(nodes, sorted(rows, key=lambda row: (row[TIME], row[KIND] == "send")))
 
 
 @contextmanager

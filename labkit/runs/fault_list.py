@@ -8,7 +8,7 @@ from itertools import islice
 
 from labkit.nodes.formatting import brief, cut
 from labkit.nodes.network_change import NetworkChange
-from labkit.nodes.trace import Event
+from labkit.nodes.trace import ID, KIND, NODE, TIME, Event
 from labkit.runs.excerpt import Excerpt
 from labkit.runs.fault_names import fault_counts
 from labkit.runs.interception import INTERCEPTION
@@ -60,7 +60,7 @@ def _described(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
     kind, row = group[0].kind, group[0].row
     event, later = run.trace[row], islice(run.trace.rows, row + 1, None)
     if kind in MESSAGE_FAULTS:
-        times = [milliseconds(one[0]) for one in later if one[1] == "deliver" and one[5] == event.id]
+        times = [milliseconds(one[TIME]) for one in later if one[KIND] == "deliver" and one[ID] == event.id]
         fates = " and ".join(dict.fromkeys(FATES[one.kind] for one in group))
         arrivals = f" (arrives at {' and '.join(times)})" if times else ""
         return f"{event.node} → {event.peer} {brief(event.data, 48)} is {fates}{arrivals}"
@@ -107,7 +107,7 @@ def _outage(run: ScriptedSimulation, fault: Injected) -> str:
     """Describe a crash or pause: how the node failed, and when it recovered."""
     event, ending = run.trace[fault.row], "start" if fault.kind == "crash" else "resume"
     later = islice(run.trace.rows, fault.row + 1, None)
-    time_us = next((one[0] for one in later if one[1:3] == (ending, event.node)), None)
+    time_us = next((one[TIME] for one in later if one[KIND] == ending and one[NODE] == event.node), None)
     if event.kind in ("crash", "pause"):
         how = DAMAGE.get(run.fault_details.get(fault.row, ""), "")
     else:

@@ -14,6 +14,7 @@ from typing import Any
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Effect
+from labkit.nodes.trace import DATA, ID
 from labkit.runs.runtime import Member, Runtime
 
 Predicate = Callable[[NodeId, NodeId, Any], object]
@@ -126,12 +127,12 @@ class Interception(Runtime):
 
         `send_row` is the message's "send" row, in the format of the trace.
         """
-        action = self._action_for(delivery, send_row[4])
+        action = self._action_for(delivery, send_row[DATA])
         if action is None:
             return False
         self.faults[INTERCEPTION] += 1
         if action == DROP:
-            self._log("drop", delivery[1], send_row[4], delivery[0], send_row[5])
+            self._log("drop", delivery[1], send_row[DATA], delivery[0], send_row[ID])
         else:
             self._held_rows[delivery] = send_row
         return action != COPY

@@ -14,6 +14,7 @@ from itertools import islice
 from typing import Any
 
 from labkit.nodes.message import NodeId
+from labkit.nodes.trace import KIND, NODE
 from labkit.runs.network import Stream
 from labkit.runs.simulation import Simulation
 
@@ -26,8 +27,8 @@ RECENT = 80
 def busiest(run: Simulation) -> NodeId | None:
     """Return the node that sent the most messages recently, which is probably the leader or coordinator."""
     nodes = set(run.system.node_ids)
-    recent = islice((row for row in reversed(run.trace.rows) if row[1] != "print"), RECENT)
-    sent = Counter(row[2] for row in recent if row[1] == "send" and row[2] in nodes)
+    recent = islice((row for row in reversed(run.trace.rows) if row[KIND] != "print"), RECENT)
+    sent = Counter(row[NODE] for row in recent if row[KIND] == "send" and row[NODE] in nodes)
     return max(sorted(sent), key=lambda id: sent[id]) if sent else None
 
 
@@ -140,7 +141,7 @@ class Nemesis:
 
     def _watch(self, id: NodeId, seen: int, polls_left: int) -> None:
         rows = self.run.trace.rows
-        if any(row[1] == "save" and row[2] == id for row in rows[seen:]):
+        if any(row[KIND] == "save" and row[NODE] == id for row in rows[seen:]):
             self._later(self.chance.between(0, 8), self._kill, id)
         elif polls_left:
             self._later(2, self._watch, id, len(rows), polls_left - 1)

@@ -22,7 +22,7 @@ from labkit.nodes.network_change import Ends as Ends
 from labkit.nodes.node import Effect, Node
 from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import Call, Members, System
-from labkit.nodes.trace import ENDS, KINDS, Event, Trace, event_of
+from labkit.nodes.trace import ENDS, KIND, KINDS, NODE, Event, Trace, event_of
 from labkit.runs.disk import Damage, Disk
 from labkit.runs.network import Stream
 
@@ -269,11 +269,11 @@ class Runtime:
     def _derive_facts(self, first: int) -> None:
         functions = self._derive_by_kind
         for row in self._rows[first:]:
-            if row[1] in functions:
+            if row[KIND] in functions:
                 event = event_of(row)
-                for derive in functions[row[1]]:
+                for derive in functions[row[KIND]]:
                     for key, value in derive(event):
-                        self._state(key, value, row[2])
+                        self._state(key, value, row[NODE])
 
     def _state(self, key: Any, value: Any, node: NodeId) -> None:
         violation = self.facts.state(key, value, node, len(self._rows) - 1)

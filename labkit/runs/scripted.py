@@ -204,9 +204,10 @@ class ScriptedSimulation(Simulation):
 
     def _play(self, item: tuple[Any, ...]) -> None:
         self._work += 1
-        if item[1] != CONTROL or not item[2]:  # ``at`` callbacks are not replayed, so do not count them
-            self._played = self._played + 1 if item[0] == self._instant_us else 1
-            self._instant_us = item[0]
+        time_us, kind, source, _, _, _ = item
+        if kind != CONTROL or not source:  # ``at`` callbacks are not replayed, so do not count them
+            self._played = self._played + 1 if time_us == self._instant_us else 1
+            self._instant_us = time_us
         super()._play(item)
 
     def _invoke(self, member: Member) -> None:

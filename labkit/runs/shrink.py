@@ -21,6 +21,7 @@ from labkit.nodes.formatting import changes, sendings
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import Handle, origin
 from labkit.nodes.printing import bounded
+from labkit.nodes.trace import DATA, KIND, NODE, PEER
 from labkit.runs.duplicates import duplicates_of
 from labkit.runs.explorer import Experiment
 from labkit.runs.timing_feasibility import fits
@@ -196,8 +197,8 @@ def _causes(experiment: Experiment, schedule: list[Step]) -> list[list[int]]:
         world.perform(step)
         last[step.node] = place
         for row in world.trace.rows[mark:]:
-            if row[1] == "send":
-                sender.setdefault((row[2], row[3], row[4]), place)
+            if row[KIND] == "send":
+                sender.setdefault((row[NODE], row[PEER], row[DATA]), place)
     world.close()
     return found
 

@@ -23,7 +23,7 @@ from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Node
 from labkit.nodes.program import Program
 from labkit.nodes.system import System, sides_of
-from labkit.nodes.trace import Event
+from labkit.nodes.trace import DATA, ID, Event
 from labkit.runs.disk import Damage
 from labkit.runs.interception import Interception
 from labkit.runs.network import Link, Network, Stream
@@ -207,7 +207,7 @@ class Simulation(Interception):
         if member.paused:
             member.held.append(item)
         elif kind == DELIVER:
-            message, number = data[4], data[5]
+            message, number = data[DATA], data[ID]  # `data` is the message's "send" row
             if member.up and not (self._cuts and (source, id) in self._cuts):
                 if self._is_intercepting and self._intercepts((source, id, count), data):
                     return
@@ -277,11 +277,14 @@ class Simulation(Interception):
         self._push(self.now_us, DELIVER, source, destination, channel.count, send_row)
 
     def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
-        lost = sorted(item for item in self._heap if item[1] == DELIVER and is_lost(item[2:4]))
-        for _, _, source, destination, _, send_row in lost:
-            self._log("drop", destination, send_row[4], source, send_row[5])
-            self._channels[source, destination].last_us = 0
-        self._heap[:] = sorted(item for item in self._heap if item[1] != DELIVER or not is_lost(item[2:4]))
+        pending, self._heap[:] = sorted(self._heap), []
+        for item in pending:
+            _, kind, source, destination, _, send_row = item
+            if kind == DELIVER and is_lost((source, destination)):
+                self._log("drop", destination, send_row[DATA], source, send_row[ID])
+                self._channels[source, destination].last_us = 0
+            else:
+                self._heap.append(item)  # a sorted list is a valid heap
 
     def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:
         member.serial = serial = member.serial + 1

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from labkit.nodes.trace import ENDS, Trace
+from labkit.nodes.trace import ENDS, KIND, Trace
 from labkit.runs.network import Channel
 
 Constraint = tuple[int, int, int]
@@ -63,7 +63,7 @@ def pace_of(trace: Trace, channels: Mapping[tuple[str, str], Channel] | None = N
             early, late = max(early, least - now), max(late, now - most)
     ranges = tuple((*ends, *limits) for ends, limits in sorted(links.items())) if channels else ()
     # A pause counts as loss here, because it can leave messages undelivered beyond their maximum delay.
-    lossless = not any(row[1] in ("drop", "pause") for row in trace.rows)
+    lossless = not any(row[KIND] in ("drop", "pause") for row in trace.rows)
     least, most = min(delays, default=0), max(delays, default=0)
     return Pace(least, most, early, late, min(gaps, default=0), ranges, lossless)
 

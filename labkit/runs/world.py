@@ -35,6 +35,8 @@ _Item = tuple[NodeId, NodeId, int, int, Any]
 
 The first three fields identify it, so sorting never compares the messages themselves.
 """
+_SOURCE, _DESTINATION, _MESSAGE = 0, 1, 4
+"""Positions in an ``_Item``."""
 
 
 def _oldest(deliveries: list[Option]) -> list[Option]:
@@ -62,7 +64,9 @@ class World(Runtime):
     ) -> None:
         super().__init__(program, system, seed=seed, derive=derive, events_max=events_max)
         self._copies_max, self._gaps = 0 if system.fifo else copies_max, gaps
-        self._copies_left = None if duplicates is None else {row[:3]: row[3] for row in duplicates}
+        self._copies_left = (
+            None if duplicates is None else {(a, b, kind): count for a, b, kind, count in duplicates}
+        )
         self._in_flight: list[_Item] = []
         self._deliveries: list[Option] = []  # the delivery of each message in flight, cached for options()
         self._delivered: dict[Ends, list[_Item]] = defaultdict(list)
@@ -78,7 +82,9 @@ class World(Runtime):
         """Return the possible duplicate deliveries: one for each message that was already delivered."""
         links = () if self.system.fifo else sorted(self._delivered)
         return [
-            ("deliver", to, source, item[4]) for source, to in links for item in self._delivered[source, to]
+            ("deliver", to, source, item[_MESSAGE])
+            for source, to in links
+            for item in self._delivered[source, to]
         ]
 
     @property
@@ -181,12 +187,12 @@ class World(Runtime):
         alike, kind = None, type(data).__name__
         for place in range(bisect_left(in_flight, (source, to)), len(in_flight)):
             item = in_flight[place]
-            if item[1] != to or item[0] != source:
+            if item[_DESTINATION] != to or item[_SOURCE] != source:
                 break
-            if item[4] is data:
+            if item[_MESSAGE] is data:
                 return place, item
-            if type(item[4]).__name__ == kind:
-                if item[4] == data:
+            if type(item[_MESSAGE]).__name__ == kind:
+                if item[_MESSAGE] == data:
                     return place, item
                 alike = place
             if self.system.fifo and not self._gaps:
@@ -194,7 +200,9 @@ class World(Runtime):
         is_allowed = self._copies_left is None or self._copies_left.get((source, to, kind))
         if is_allowed and self.faults.get("duplication", 0) < self._copies_max:
             for item in self._delivered.get((source, to), ()):
-                if type(item[4]).__name__ == kind and (item[4] is data or item[4] == data):
+                if type(item[_MESSAGE]).__name__ == kind and (
+                    item[_MESSAGE] is data or item[_MESSAGE] == data
+                ):
                     return None, item
         return alike, None if alike is None else in_flight[alike]
 
@@ -228,7 +236,7 @@ class World(Runtime):
         self._rows.append((None, "send", source, destination, message, self._sent))
 
     def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
-        self._drop([item for item in self._in_flight if is_lost(item[:2])])
+        self._drop([item for item in self._in_flight if is_lost((item[_SOURCE], item[_DESTINATION]))])
 
     def _drop(self, items: list[_Item]) -> None:
         for source, to, count, number, message in items:

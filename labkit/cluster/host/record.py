@@ -29,8 +29,11 @@ from typing import Any
 
 from labkit.cluster.host.windows import IS_WINDOWS
 from labkit.nodes.message import decode, encode, is_message
+from labkit.nodes.trace import DATA, KIND
 
 Row = Sequence[Any]
+EFFECT_COUNT, MACHINE_NS = 6, 7
+"""The positions of the two fields that a log row has after those of a trace row."""
 
 monotonic_ns = time.perf_counter_ns if IS_WINDOWS else time.monotonic_ns
 """A monotonic clock shared by all processes. On Windows, ``time.monotonic`` is too coarse (16 ms)."""
@@ -105,8 +108,8 @@ class IncarnationLog:
         self._bytes = end
         saved: dict[str, Any] = {}
         for row in rows:
-            if row[1] == "save":
-                saved.update(unpack(row[4], classes))
+            if row[KIND] == "save":
+                saved.update(unpack(row[DATA], classes))
         return saved
 
     def write(self) -> None:
@@ -135,7 +138,7 @@ def parse(data: bytes, latest: int = 0) -> tuple[list[Row], int]:
     unpacker.feed(data)
     for row in unpacker:
         end = unpacker.tell()
-        if end > latest or row[1] in URGENT:
+        if end > latest or row[KIND] in URGENT:
             rows.append(row)
     return rows, end
 
