@@ -101,8 +101,8 @@ def _lab(
 
 def _student(record: Record, name: str, linked: Collection[str]) -> dict[str, Any]:
     """Return one student's row for the overview table."""
-    by_hand = [f"{id} set" for id, one in record.get("overrides", {}).items() if "points" in one]
-    by_hand += [f"{record['adjustment']:+g}"] if "adjustment" in record else []
+    manual_changes = [f"{id} set" for id, one in record.get("overrides", {}).items() if "points" in one]
+    manual_changes += [f"{record['adjustment']:+g}"] if "adjustment" in record else []
     lateness = [lateness_text(record)] if record.get("days_late") else []
     lateness += ["extension"] if record.get("has_extension") else []
     return {
@@ -114,7 +114,7 @@ def _student(record: Record, name: str, linked: Collection[str]) -> dict[str, An
         "score": final_score(record) if has_grade(record) else None,
         "lateness": "; ".join(lateness),
         "penalty": record.get("penalty", 0),
-        "by_hand": ", ".join(by_hand),
+        "manual_changes": ", ".join(manual_changes),
         "flags": record["flags"],
     }
 

@@ -3,5 +3,5 @@
 The *judge* is the trusted process that runs the checks. For each submission it starts a *template* process,
 which loads labkit and the code that the lab provides (``given``). For each program the template forks a
 *zygote*, which compiles the student's code and forks the node processes that run it. An *incarnation*
-(``life`` in the code) is a node's lifetime from a start or restart to the next crash.
+is a node's lifetime from a start or restart to the next crash.
 """

@@ -166,13 +166,13 @@ class Pipe:
         child = self.open(wire.FORK)
         try:
             self._await_control(CALL_S if self.pid else START_S)
-            said, credentials, _, _ = self._socket.recvmsg(4, socket.CMSG_SPACE(12))
-            if not said:
+            data, credentials, _, _ = self._socket.recvmsg(4, socket.CMSG_SPACE(12))
+            if not data:
                 raise OSError("it ended")
         except OSError as error:
             child.close()
             raise ProcessGone(str(error)) from error
-        child.pid = int.from_bytes(credentials[0][2][:4] if credentials else said, sys.byteorder)
+        child.pid = int.from_bytes(credentials[0][2][:4] if credentials else data, sys.byteorder)
         return child
 
     def _await_control(self, allowed_s: float) -> None:

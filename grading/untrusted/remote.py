@@ -105,9 +105,9 @@ class RemoteProgram:
         except NodeFailed as failed:
             return node, str(failed)
 
-    def rest(self, lives: Iterable[RemoteNode]) -> None:
+    def rest(self, incarnations: Iterable[RemoteNode]) -> None:
         """Return a finished run's processes to the idle pool, or close them if the pool is full."""
-        for node in lives:
+        for node in incarnations:
             if len(self._idle) < OPEN_MAX and node in self._open:
                 self._idle.append(node)
             else:
@@ -231,7 +231,7 @@ class RemoteHandle:
         self._program, self._id = program, fixed["id"]
         self._fixed = [fixed[name] for name in ("role", "id", "peers", "system", "seed")]
         self._node: RemoteNode
-        self._lives: list[RemoteNode] = []  # one process per incarnation, never reused within a run
+        self._incarnations: list[RemoteNode] = []  # one process per incarnation, never reused within a run
         self._invoked: set[int] = set()
         system = frozenset(fixed["system"])
         self._expected = wire.Expected(program.classes, system, self._invoked, program.codec.checked)
@@ -239,23 +239,25 @@ class RemoteHandle:
         self._stated: dict[Any, Any] = {}
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
-        if len(self._lives) >= OPEN_MAX:  # crashed incarnations' processes stay reserved, up to this limit
-            self._lives.pop(0).close()
+        if (
+            len(self._incarnations) >= OPEN_MAX
+        ):  # crashed incarnations' processes stay reserved, up to this limit
+            self._incarnations.pop(0).close()
         request = [self._fixed, [[*pair] for pair in storage.items()], life]
         self._node, reply = self._program.start(self._id, request, now_us)
-        self._lives.append(self._node)
+        self._incarnations.append(self._node)
         return [("error", f"{self._id} {reply}")] if isinstance(reply, str) else self._read(reply, "on_start")
 
     def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:
-        return self._tell(["deliver", source, message], now_us, "on_message")
+        return self._handle_event(["deliver", source, message], now_us, "on_message")
 
     def fire(self, timer: Any, now_us: int | None) -> list[Effect]:
-        return self._tell(["fire", timer], now_us, "on_timer")
+        return self._handle_event(["fire", timer], now_us, "on_timer")
 
     def invoke(self, operation: Operation, now_us: int | None) -> list[Effect]:
         self._invoked.add(operation.id)
         fields = [operation.id, operation.client, operation.process, operation.f, operation.key]
-        return self._tell(["invoke", *fields, operation.value], now_us, "on_invoke")
+        return self._handle_event(["invoke", *fields, operation.value], now_us, "on_invoke")
 
     def observe(self) -> dict[str, Any]:
         return self._look("observe")
@@ -264,10 +266,10 @@ class RemoteHandle:
         return self._look("attributes")
 
     def close(self) -> None:
-        self._program.rest(self._lives)
-        self._lives = []
+        self._program.rest(self._incarnations)
+        self._incarnations = []
 
-    def _tell(self, request: list[Any], now_us: int | None, handler: str) -> list[Effect]:
+    def _handle_event(self, request: list[Any], now_us: int | None, handler: str) -> list[Effect]:
         try:
             reply = self._node.ask(request, now_us)
         except NodeFailed as failed:

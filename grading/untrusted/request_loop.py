@@ -63,7 +63,7 @@ class ServedNode:
     """Handles requests for one incarnation of a node, or for calls to the program's top-level functions."""
 
     def __init__(self, program: LocalProgram, remains: LeftoverState, problems: Sequence[str] = ()) -> None:
-        self.program, self.remains, self.problems = program, remains, problems
+        self.program, self.leftover_state, self.problems = program, remains, problems
         self.codec = Codec(program.classes)
         self.handle: LocalHandle  # set by each "start" request
 
@@ -91,13 +91,15 @@ class ServedNode:
         }
         return ["contents", wire.to_line(contents)]
 
-    def _start(self, now_us: int | None, is_reused: bool, node: Any, storage: Any, life: int) -> list[Any]:
-        if is_reused and not (self.remains.nothing() and time.process_time() < PROCESS_CPU_S / 2):
+    def _start(
+        self, now_us: int | None, is_reused: bool, node: Any, storage: Any, incarnation: int
+    ) -> list[Any]:
+        if is_reused and not (self.leftover_state.nothing() and time.process_time() < PROCESS_CPU_S / 2):
             return ["used", None]
         role, id, peers, system, seed = node
-        random.seed(f"{seed}/{id}/{life}")  # keep runs deterministic if code bypasses self.random
+        random.seed(f"{seed}/{id}/{incarnation}")  # keep runs deterministic if code bypasses self.random
         self.handle = self.program.handle(role, id, peers, system, seed)
-        return _effects(self.handle.start(dict(storage), life, now_us))
+        return _effects(self.handle.start(dict(storage), incarnation, now_us))
 
     def _deliver(self, now_us: int | None, source: str, message: Any) -> list[Any]:
         return _effects(self.handle.deliver(source, message, now_us))

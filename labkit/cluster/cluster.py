@@ -97,7 +97,7 @@ class Cluster:
     @property
     def history(self) -> History:
         """The client operations so far."""
-        return history_of(self._watch.said(), self._watch.unwritten)
+        return history_of(self._watch.client_events(), self._watch.unwritten)
 
     @property
     def violation(self) -> Violation | None:
@@ -146,8 +146,8 @@ class Cluster:
 
     def recording(self) -> Recording:
         """Return a recording of the run so far."""
-        seen, said = self.observations(), self._watch.said()
-        return Recording(self.bundle, self.system, self.trace, said, seen, self.lag_ms, self._derive)
+        seen, client_events = self.observations(), self._watch.client_events()
+        return Recording(self.bundle, self.system, self.trace, client_events, seen, self.lag_ms, self._derive)
 
     def save_recording(self, path: str | Path) -> None:
         """Save the run so far to a file that ``load_recording`` can read."""

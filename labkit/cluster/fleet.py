@@ -53,7 +53,7 @@ class Fleet:
         self._program = {
             "bundle": bundle.encoded(), "system": system.encoded(), "link": asdict(link),
         }  # fmt: skip
-        self._life = {
+        self._settings = {
             "seed": seed, "secret": secrets.token_bytes(32), "time_scale": time_scale,
         }  # fmt: skip
         self._processes: dict[NodeId, Process] = {}
@@ -89,7 +89,7 @@ class Fleet:
             member.process = self._processes[id] = self._launcher.take(member.place)
         hellos = self._ask(born, "hello", within_s=BOOT_S)
         for id, member in born.items():
-            member.life, member.asked = member.life + 1, None
+            member.incarnation, member.asked = member.incarnation + 1, None
             member.pid = hellos[id]["pid"]
             self._launcher.adopt(member.place, member.pid, hellos[id]["started"])
         configs = {id: self._config(member, hellos[id]["machine"]) for id, member in born.items()}
@@ -109,12 +109,12 @@ class Fleet:
         if machine != machine_name():
             offset_us, error_us = clock_offset(member.process, self.clock.now_us)
             epoch_us, self.skew_us = offset_us, max(self.skew_us, error_us)
-        life = {
-            **self._life, "id": member.id, "number": member.life, "epoch_us": epoch_us,
+        settings = {
+            **self._settings, "id": member.id, "number": member.incarnation, "epoch_us": epoch_us,
             "clock": member.clock, "sent": sum(row[KIND] == "send" for row in member.rows),
             "folder": str(Path(member.log).parent),
         }  # fmt: skip
-        return {**self._program, "changes": self._changes, "life": life}
+        return {**self._program, "changes": self._changes, "incarnation": settings}
 
     def kill(self, id: NodeId) -> list[Row]:
         """Kill a member with SIGKILL, and return its unread log rows."""
@@ -141,7 +141,7 @@ class Fleet:
         found, lost = list[Row](), dict[str, list[NodeId]]()
         for member in self.members.values():
             is_dead = member.id in self._processes and member.process.dead.is_set()
-            if member.life:
+            if member.incarnation:
                 found += member.read()
             if is_dead and member.up:  # killed by the OS or by an error: its log has no crash row
                 lost.setdefault(member.process.why, []).append(member.id)
@@ -158,13 +158,13 @@ class Fleet:
 
     def _reap(self, member: LiveMember) -> list[Row]:
         self._processes.pop(member.id, None)
-        return member.bury(self.clock.now_us())
+        return member.reap(self.clock.now_us())
 
     def close(self) -> list[Row]:
         """Stop all processes, and return their unread log rows."""
         for process in self._processes.values():
             process.end()
-        rows = [row for member in self.members.values() if member.life for row in member.read()]
+        rows = [row for member in self.members.values() if member.incarnation for row in member.read()]
         self._finish()
         return rows
 

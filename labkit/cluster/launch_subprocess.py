@@ -62,7 +62,7 @@ class Piped:
         self._numbers, self._pending = itertools.count(), dict[int, Future[Any]]()
         self._reader = threading.Thread(target=self._listen, name="labkit answers", daemon=True)
         self._reader.start()
-        self.ask("live").add_done_callback(lambda told: self._ended(told.exception()))
+        self.ask("live").add_done_callback(lambda reply: self._ended(reply.exception()))
 
     def ask(self, command: str, *given: Any) -> Future[Any]:
         number, future = next(self._numbers), Future[Any]()

@@ -26,7 +26,7 @@ class LiveMember:
         self.id, self.place, self.log = id, place, log
         self.process: Process
         self.pid, self.address = 0, ("", 0)
-        self.life, self.up, self.paused, self.clock = 0, False, False, (0, 0)
+        self.incarnation, self.up, self.paused, self.clock = 0, False, False, (0, 0)
         self.asked: Future[Any] | None = None
         self.seen: dict[str, Any] = {}
         self._offset, self._rows, self._unparsed = 0, list[Row](), list[bytes]()
@@ -53,7 +53,7 @@ class LiveMember:
             self._unparsed.clear()
         return self._rows
 
-    def bury(self, now_us: int) -> list[Row]:
+    def reap(self, now_us: int) -> list[Row]:
         """Clean up a dead process. Return its unread rows, plus a crash row if the log has none."""
         self.process.end()
         found = self.read()

@@ -115,8 +115,8 @@ class RayProcess:
         # Detect the process's exit: ``live`` never returns, and fails within about 15 ms of the exit.
         _settle(actor.live.remote, Future()).add_done_callback(self._ended)
 
-    def _ended(self, told: Future[Any]) -> None:
-        self._why = str(told.exception())
+    def _ended(self, reply: Future[Any]) -> None:
+        self._why = str(reply.exception())
         self.dead.set()
 
     @property

@@ -29,7 +29,7 @@ BROKEN = {"error": RAISED, "unwritten": UNWRITTEN, "storm": STORM}
 """Maps each kind of log row that reports a failure to the name of the violated invariant."""
 
 ENDS = ("ok", "fail", "info")
-Said = list[Any]
+ClientEvent = list[Any]
 """A client event.
 
 Either ``["invoke", client, f, key, value, time_us]`` or ``[outcome, operation, result, time_us]``.
@@ -62,30 +62,30 @@ def trace_of(nodes: Iterable[NodeId], rows: list[Row], decoded: Decoder) -> Trac
     return Trace(nodes, [event_of(row, decoded, numbers) for row in rows])
 
 
-def said_in(rows: list[Row], decoded: Decoder) -> list[Said]:
+def client_events_in(rows: list[Row], decoded: Decoder) -> list[ClientEvent]:
     """Return the client events in real-time order.
 
     An invocation sorts before a response with the same timestamp, so the two operations count as concurrent.
     """
     numbers = {row[ID]: number for number, row in enumerate(_invocations(rows))}
-    said: list[Said] = []
+    events: list[ClientEvent] = []
     ended: set[int] = set()
     for row in sorted(
         filter(_is_client_event, rows), key=lambda row: (row[MACHINE_NS], row[KIND] != "invoke")
     ):
         time_us, kind, node, _, data, id = row[:EFFECT_COUNT]
         if kind == "invoke":
-            said.append([kind, node, *decoded(data), time_us])
+            events.append([kind, node, *decoded(data), time_us])
         elif id in numbers and id not in ended:
             ended.add(id)
-            said.append([kind, numbers[id], decoded(data), time_us])
-    return said
+            events.append([kind, numbers[id], decoded(data), time_us])
+    return events
 
 
-def history_of(said: Iterable[Said], unwritten: str = "") -> History:
+def history_of(events: Iterable[ClientEvent], unwritten: str = "") -> History:
     """Build a history from client events."""
     history = History(unwritten=unwritten)
-    for kind, *given, time_us in said:
+    for kind, *given, time_us in events:
         if kind == "invoke":
             history.invoke(*given, time_us=time_us)
         elif kind == "ok":
@@ -156,6 +156,8 @@ def _is_client_event(row: Row) -> bool:
 class Recording:
     """The record of a run on real processes, which can be inspected, checked and replayed.
 
+    ``said`` holds the client events, from which ``history`` is built.
+
     ``lag_ms`` is the longest scheduling delay of a node that was not paused. A timeout that is shorter than
     ``lag_ms`` may have expired because of machine load, rather than because of the program.
     """
@@ -163,7 +165,7 @@ class Recording:
     bundle: Bundle
     system: System
     trace: Trace
-    said: list[Said]
+    said: list[ClientEvent]
     observations: dict[NodeId, dict[str, Any]]
     lag_ms: float = 0
     derive: tuple[Derive, ...] = ()
@@ -188,7 +190,7 @@ class Recording:
             "network_changes": [
                 [row, event.data.encoded()] for row, event in enumerate(self.trace) if event.kind == "net"
             ],
-            "said": [[encode(part) for part in said] for said in self.said],
+            "said": [[encode(part) for part in event] for event in self.said],
             "observations": {id: encode(tuple(seen.items())) for id, seen in self.observations.items()},
             "lag_ms": self.lag_ms,
         }
@@ -211,7 +213,7 @@ def load_recording(path: str | Path, classes: Mapping[str, type] | None = None) 
         bundle,
         system,
         trace,
-        [[decode(part, known) for part in said] for said in raw["said"]],
+        [[decode(part, known) for part in event] for event in raw["said"]],
         {id: dict(decode(seen, known)) for id, seen in raw["observations"].items()},
         raw["lag_ms"],
     )

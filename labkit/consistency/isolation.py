@@ -45,8 +45,8 @@ class Circle(Contradiction):
         return list(self.core)
 
     def __str__(self) -> str:
-        told = (f"  T{op.id + 1} by {op.process}: {in_words(op)}" for op in self.core)
-        return "\n".join([self.sentence, *told])
+        lines = (f"  T{op.id + 1} by {op.process}: {in_words(op)}" for op in self.core)
+        return "\n".join([self.sentence, *lines])
 
 
 @needs_complete_run

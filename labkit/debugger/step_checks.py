@@ -25,8 +25,8 @@ def record_step_check(
 ) -> Timeline:
     """Build the timeline of a step check's `trace`.
 
-    `taken` contains one ``HandStep`` per handler call. Each ``HandStep`` records the event and the node's
-    resulting state.
+    `taken` contains one ``HarnessStep`` per handler call. Each ``HarnessStep`` records the event and the
+    node's resulting state.
     """
     snapshots = _snapshots(program, taken)
     handlers = zip(taken, snapshots or [one.attributes for one in taken], strict=True)
@@ -62,8 +62,8 @@ def _snapshots(program: Program, taken: Sequence[Any]) -> list[dict[str, Any]] |
                 handles[id] = program.handle(one.role, id, one.peers, one.system, "by hand")
             except ProgramError:  # the check ran a wrapper around the program, which is not available here
                 return None
-            invoked[id] *= one.life > 1
-            handles[id].start(dict(one.storage), one.life, one.now_us)
+            invoked[id] *= one.incarnation > 1
+            handles[id].start(dict(one.storage), one.incarnation, one.now_us)
         elif id not in handles:  # a long test case records only its last steps, so the boot is missing
             return None
         elif step.kind == "deliver":

@@ -78,7 +78,7 @@ class Stepper(Runtime):
         self._is_following = False
         self._taken: Step
         for id, member in self._members.items():
-            member.chance = Stream(setup.seed, f"timers of {id}").bits
+            member.timer_bits = Stream(setup.seed, f"timers of {id}").bits
             member.calls = tuple(self._converted(call) for call, _ in setup.calls.get(id, ()))
 
     @property
@@ -279,7 +279,7 @@ class Stepper(Runtime):
             self._drop(number)
 
     def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:
-        after_us = least_us + (member.chance(53) * (most_us - least_us + 1) >> 53)  # as in Simulation
+        after_us = least_us + (member.timer_bits(53) * (most_us - least_us + 1) >> 53)  # as in Simulation
         member.timers[name] = self._time_us + after_us * 1_000_000 // (1_000_000 + member.drift_ppm)
         self._log("set_timer", member.id, (name, least_us, most_us))
 

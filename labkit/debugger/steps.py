@@ -115,13 +115,13 @@ class Step:
         event, node = self.event, self.node
         if event.kind in ("deliver", "drop"):
             message = brief(event.data) if limit is None else text(event.data, limit)
-            said = f"{node} receives {message} from {event.peer}"
-            said = said if event.kind == "deliver" else f"{message} from {event.peer} to {node} is lost"
+            title = f"{node} receives {message} from {event.peer}"
+            title = title if event.kind == "deliver" else f"{message} from {event.peer} to {node} is lost"
         else:
-            said = f"{node}'s timer {text(event.data)} fires" if event.kind == "timer" else _sentence(event)
+            title = f"{node}'s timer {text(event.data)} fires" if event.kind == "timer" else _sentence(event)
         lost = dict.fromkeys(f"{type(e.data).__name__} to {e.node}" for e in self.effects if e.kind == "drop")
-        said += ", and crashes in the handler" if self.crash else ""
-        return f"{said} (lost: {', '.join(lost)})" if lost else said
+        title += ", and crashes in the handler" if self.crash else ""
+        return f"{title} (lost: {', '.join(lost)})" if lost else title
 
     def describe_effect(self, event: Event, limit: int = 200) -> str:
         """Describe one of the step's effects in a single line."""

@@ -69,8 +69,8 @@ def _over_time(
     rows: Sequence[Record], y: str, label: str, source: Any, title: str, top: float | None = None
 ) -> Any:
     alt = enable()
-    if said := nothing_yet(source) or ("" if rows else "Nothing to draw: no operation succeeded."):
-        return instead(title, said)  # an empty legend would hang the browser
+    if notice := nothing_yet(source) or ("" if rows else "Nothing to draw: no operation succeeded."):
+        return instead(title, notice)  # an empty legend would hang the browser
     scale = alt.Scale(domain=[0, top]) if top else alt.Scale(zero=True)
     marks = chart_of(rows).mark_line(point=True, interpolate="step-after" if top else "linear")
     look = {"title": None, "legend": LINES}
@@ -150,9 +150,9 @@ def pacelc(records: Any, *, theory: Any = (), title: str = "Latency and availabi
     look, names = {"align": align, "dy": alt.expr("datum.below"), "fontSize": 12}, base.encode(text="store:N")
     room = names.mark_text(**look, stroke="white", strokeWidth=5)  # a white halo hides lines behind labels
     rule = chart_of(lines).mark_rule(strokeDash=[4, 4], color=INK).encode(x="latency_ms:Q")
-    told = chart_of(lines).mark_text(angle=270, align="left", baseline="bottom", dx=4, dy=-2, color=INK)
-    told = told.encode(x="latency_ms:Q", y=alt.value(HEIGHT), text="line:N")
-    marks = [*([rule, told] if lines else []), points, room, names.mark_text(**look, color=INK)]
+    labels = chart_of(lines).mark_text(angle=270, align="left", baseline="bottom", dx=4, dy=-2, color=INK)
+    labels = labels.encode(x="latency_ms:Q", y=alt.value(HEIGHT), text="line:N")
+    marks = [*([rule, labels] if lines else []), points, room, names.mark_text(**look, color=INK)]
     return finished(alt.layer(*marks), rows, title)
 
 
@@ -181,8 +181,8 @@ def sweep(records: Any, x: str, y: str, *, by: str = "", theory: Any = (), title
 def message_counts(run: Any, *, title: str = "Messages and bytes per operation") -> Any:
     """Plot a run's messages and bytes per operation, by message type."""
     alt = enable()
-    if said := nothing_yet(run):
-        return instead(title, said)
+    if notice := nothing_yet(run):
+        return instead(title, notice)
     operations = max(1, len(_operations(run)))
     sizes: dict[str, list[int]] = {}
     for event in run.trace.of_kind("send"):

@@ -37,20 +37,22 @@ class Graph(Figure):
         self.nothing = "" if known else "Nothing to draw: there are no dependencies."
 
     def text(self) -> str:
-        told = [f"  {edge}" for edge in self.ring or self.edges]
-        return "\n".join([self.title or "Dependency graph", *told])
+        captions = [f"  {edge}" for edge in self.ring or self.edges]
+        return "\n".join([self.title or "Dependency graph", *captions])
 
     def alt(self) -> str:
         return f"Dependency graph of {len(self.nodes)} transactions, {len(self.ring)} of them in a cycle"
 
     def svg(self) -> str:
         below = 2 * RADIUS + 2 * DISC + 60
-        told = [text_at(8, below + 18 * row, clip(str(edge), 92)) for row, edge in enumerate(self.ring, 2)]
+        captions = [
+            text_at(8, below + 18 * row, clip(str(edge), 92)) for row, edge in enumerate(self.ring, 2)
+        ]
         parts = [heading(self.title, WIDTH), *self._legend(below)]
         thick_last = sorted(self.edges, key=self.ring.__contains__)
         parts += [self._arrow(edge, edge in self.ring) for edge in thick_last]
-        parts += [*map(self._node, self.nodes), *told]
-        return picture(parts, WIDTH, below + 18 * len(told) + 26, self.title or "Graph", self.text())
+        parts += [*map(self._node, self.nodes), *captions]
+        return picture(parts, WIDTH, below + 18 * len(captions) + 26, self.title or "Graph", self.text())
 
     def _place(self, node: Any) -> tuple[float, float]:
         """Return the position of `node`. Nodes are placed clockwise from the top, cycle members first."""

@@ -233,7 +233,7 @@ def faults_of(source: Any) -> list[Annotation]:
     for start_us, end_us, text in found:
         texts.setdefault((start_us, end_us), []).append(text)
     ordered = sorted(texts.items(), key=lambda stretch: stretch[0][0])
-    return [Annotation(*ends, ", ".join(told)) for ends, told in ordered]
+    return [Annotation(*ends, ", ".join(labels)) for ends, labels in ordered]
 
 
 def _history(source: Any) -> Any:

@@ -157,8 +157,8 @@ def question_view(asked: Any) -> dict[str, Any]:
     before = "" if asked.before is None else str(asked.before)
     view = QuestionView(question=asked.question, options=[str(o) for o in asked.options], guess=before)
 
-    def keep(_view: Any, said: dict[str, Any], _buffers: Any) -> None:
-        guess = asked.options[said["option"]] if "option" in said else said["text"]
+    def keep(_view: Any, content: dict[str, Any], _buffers: Any) -> None:
+        guess = asked.options[content["option"]] if "option" in content else content["text"]
         asked.keep(guess)
         view.guess = str(guess)
 

@@ -135,8 +135,8 @@ class Panel:
     def _track_operation(self, event: Event) -> None:
         if event.kind == "invoke":
             f, *given = event.data
-            said = ", ".join(repr(part) for part in given if part is not None)
-            self._asked[event.node] = f"{event.node}: {f}({said})"
+            arguments = ", ".join(repr(part) for part in given if part is not None)
+            self._asked[event.node] = f"{event.node}: {f}({arguments})"
         elif event.kind in ENDS and event.node in self._asked:
             end = {"ok": f"-> {event.data!r}", "fail": "failed", "info": "(unknown)"}[event.kind]
             self._answers = [*self._answers[1 - ANSWERS_MAX :], f"{self._asked.pop(event.node)} {end}"]

@@ -30,17 +30,24 @@ class Places:
             + [(op.returned, op.returned_us) for op in operations if op.returned is not None],
             key=lambda event: event[0],
         )
-        times = [at for _, at in self._events if at is not None]
+        self.first, self.last = self._range(operations)
+        if not self.timed:
+            self.caption = "event order"
+        else:
+            self.caption = "time (ms), not to scale" if self.in_order else "time (ms)"
+
+    def _range(self, operations: Sequence[Operation]) -> tuple[float, float]:
+        """Return the first and last position on the axis, including a margin at each end."""
+        if self.in_order:
+            places = [place for place, _ in self._events]
+            return min(places, default=0) - 1.0, max(places, default=1) + 1.0
+        times_us = [at for _, at in self._events if at is not None]
         if self.to_scale:
-            times += [op.returned_us for op in operations if op.returned_us is not None]
-        ends = [place for place, _ in self._events] if self.in_order else [t / 1000 for t in times]
-        margin = 1.0 if self.in_order else max(max(ends) - min(ends), 1) * 0.01
-        self.first, self.last = min(ends, default=0) - margin, max(ends, default=1) + margin
-        if self.to_scale:
-            self.last += 5 * margin  # room for a label beside the last bar
-        self.caption = "event order" if not self.timed else "time (ms)"
-        if self.timed and self.in_order:
-            self.caption = "time (ms), not to scale"
+            times_us += [op.returned_us for op in operations if op.returned_us is not None]
+        first, last = min(times_us) / 1000, max(times_us) / 1000
+        margin = max(last - first, 1) * 0.01
+        label_room = 5 * margin if self.to_scale else 0  # for a label beside the last bar
+        return first - margin, last + margin + label_room
 
     def start(self, operation: Operation) -> float:
         return float(operation.invoked if self.in_order else (operation.invoked_us or 0) / 1000)

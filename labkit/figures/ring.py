@@ -46,8 +46,8 @@ def _node(node: dict[str, Any], place: tuple[float, float], colour: str) -> str:
     rim = {"stroke": INK, "stroke_width": 4 if status == "leader" else 1.5, **dashes}
     ink = PAPER if colour == NODE_COLOURS[3] and not is_down else INK
     lines = filter(None, (node["name"], status, f"t{node['era']}" if node["era"] else ""))
-    told = [text_at(x, y - 6 + 13 * n, clip(t, 10), "middle", fill=ink) for n, t in enumerate(lines)]
-    return circle(x, y, 30, PAPER if is_down else colour, **rim) + "".join(told)
+    labels = [text_at(x, y - 6 + 13 * n, clip(t, 10), "middle", fill=ink) for n, t in enumerate(lines)]
+    return circle(x, y, 30, PAPER if is_down else colour, **rim) + "".join(labels)
 
 
 def _status(node: dict[str, Any]) -> str:

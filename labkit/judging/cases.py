@@ -16,17 +16,17 @@ STEPS_MAX = 2_000
 """Only the last STEPS_MAX steps of a test case are reported."""
 
 
-class HandStep(NamedTuple):
+class HarnessStep(NamedTuple):
     """One handler call, with the node's storage before the call and its attributes after the call.
 
-    ``role`` is the node's class name, and ``life`` is its incarnation number.
+    ``role`` is the node's class name, and ``incarnation`` is its incarnation number.
     """
 
     step: Step
     role: str
     peers: tuple[NodeId, ...]
     system: tuple[NodeId, ...]
-    life: int
+    incarnation: int
     now_us: int
     storage: dict[str, Any]
     attributes: dict[str, Any]
@@ -36,22 +36,22 @@ class HandStep(NamedTuple):
 class Taken(NamedTuple):
     """A recorded handler call. ``node`` is the ``NodeHarness`` test harness that made the call.
 
-    ``is_first`` marks the step that created the node. ``tell`` builds the step's description on demand.
+    ``is_first`` marks the step that created the node. ``describe`` builds the step's description on demand.
     """
 
     node: Any
     is_first: bool
-    tell: Callable[[], FormattedStep]
-    record: HandStep
+    describe: Callable[[], FormattedStep]
+    record: HarnessStep
 
 
 def last_case(taken: Sequence[Taken]) -> list[FormattedStep]:
     """Describe the steps of the last case. Omit a node's first boot if its storage was empty."""
-    told = [step.tell() for step in taken[_case_start(taken) :][-STEPS_MAX:]]
-    return [one for one in told if one.step.kind != "start" or one.step.data != ()]
+    formatted = [step.describe() for step in taken[_case_start(taken) :][-STEPS_MAX:]]
+    return [one for one in formatted if one.step.kind != "start" or one.step.data != ()]
 
 
-def last_case_steps(taken: Sequence[Taken]) -> list[HandStep]:
+def last_case_steps(taken: Sequence[Taken]) -> list[HarnessStep]:
     """Return the record of every step in the last test case."""
     return [step.record for step in taken[_case_start(taken) :]]
 

@@ -2,7 +2,7 @@
 
 A unit test on a fresh node misses bugs in state that outlives a call, an operation or a term. Examples are a
 flag that is never cleared, a timer that is set only once, and a counter that is never reset. The approach
-follows QuickCheck (Claessen and Hughes 2000). In this module, a *question* is one action.
+follows QuickCheck (Claessen and Hughes 2000).
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Any
 from labkit.judging.verdict import CheckViolation, seeded_random, trial
 from labkit.nodes.program import Program, Unwritten
 
-Story = Sequence[tuple[str, int]]
+Actions = Sequence[tuple[str, int]]
 """A sequence of actions, each as (method name, seed for its random number generator)."""
 
 
@@ -35,7 +35,7 @@ def model_based_test(
     names = [name for name in dir(model) if not name.startswith("_") and callable(getattr(model, name))]
     known = len(current.taken)
 
-    def first_failure(actions: Story) -> int:
+    def first_failure(actions: Actions) -> int:
         """Run `actions` on a new node. Return the failing action's 1-based position, or 0 if all pass."""
         del current.taken[known:]
         applied = 0
@@ -62,7 +62,7 @@ def model_based_test(
     del current.taken[known:]
 
 
-def _shortest(actions: Story, first_failure: Callable[[Story], int]) -> Story:
+def _shortest(actions: Actions, first_failure: Callable[[Actions], int]) -> Actions:
     """Shrink a failing sequence by removing, one at a time, the actions that the failure does not need."""
     actions = actions[: first_failure(actions)]
     for place in reversed(range(len(actions) - 1)):

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 from typing import Any
 
-from labkit.judging.cases import HandStep, Taken
+from labkit.judging.cases import HarnessStep, Taken
 from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.counterexample import FormattedStep, Step
 from labkit.nodes.formatting import as_words, brief, changes, sendings
@@ -47,7 +47,7 @@ class NodeHarness:
         self.effects: list[Effect] = []
         self.ended: dict[int, tuple[str, Any]] = {}
         self.now_us = 0
-        self._life, self._calls = 0, 0
+        self._incarnation, self._calls = 0, 0
         self._seen: dict[str, Any] = {}
         self._operations: dict[int, Operation] = {}
         self._boot(Step("start", id, None, None if self._is_restart() else tuple(sorted(storage.items()))))
@@ -84,9 +84,11 @@ class NodeHarness:
         return self._boot(Step("start", self.id))
 
     def _boot(self, step: Step) -> list[Any]:
-        self._life += 1
+        self._incarnation += 1
         self.timers = {}
-        return self._run_step(step, lambda: self._handle.start(dict(self.storage), self._life, self.now_us))
+        return self._run_step(
+            step, lambda: self._handle.start(dict(self.storage), self._incarnation, self.now_us)
+        )
 
     def pass_ms(self, time_ms: float) -> None:
         """Advance the node's clock, without firing any timer."""
@@ -136,9 +138,11 @@ class NodeHarness:
         self.effects = handler()
         if self._records_state:
             self._seen = self._handle.attributes()  # take a snapshot before the next step runs
-        tell = partial(self._describe, step, before, self._seen, disk, self.effects)
-        record = HandStep(step, *self._place, self._life, self.now_us, disk, self._seen, self.effects)
-        trial().taken.append(Taken(self, step.kind == "start" and step.data is not None, tell, record))
+        describe = partial(self._describe, step, before, self._seen, disk, self.effects)
+        record = HarnessStep(
+            step, *self._place, self._incarnation, self.now_us, disk, self._seen, self.effects
+        )
+        trial().taken.append(Taken(self, step.kind == "start" and step.data is not None, describe, record))
         for effect in self.effects:
             self._note_effect(effect)
         return [effect[2] for effect in self.effects if effect[0] == "send"]
@@ -212,11 +216,11 @@ def _saved(fields: Mapping[str, Any], after: Mapping[str, Any], disk: Mapping[st
     A value is omitted if the node's attribute of the same name (in `after`) already shows it.
     """
     now = {name: view(value) for name, value in fields.items()}
-    told = dict[str, None]()
+    parts = dict[str, None]()
     for change in changes({name: view(disk.get(name)) for name in fields}, now):
         name = change[0].partition("[")[0]
-        told[name if name in after and after[name] == now[name] else as_words(change)] = None
-    return f"saves {', '.join(told) or 'nothing new'}"
+        parts[name if name in after and after[name] == now[name] else as_words(change)] = None
+    return f"saves {', '.join(parts) or 'nothing new'}"
 
 
 # Released names.

@@ -95,7 +95,9 @@ def scenarios(
     needs: Sequence[str] = (),
     reducible: bool = False,
 ) -> None:
-    """Run `runs` seeded simulations of `system`, each driven by `play`. The first violation fails the check.
+    """Deterministic simulation testing: run `runs` seeded simulations of `system`, each driven by `play`.
+
+    The first violation fails the check.
 
     `needs` lists the faults that must occur, by their names in ``Simulation.faults``. Runs are added until
     all have occurred, up to four times `runs`. If a fault never occurs, the verdict is "not exercised".
@@ -131,7 +133,7 @@ def walks(
     derive: Iterable[Derive] = (),
     judge: Judge | None = None,
 ) -> None:
-    """Run `count` random schedules without a clock. The first violation fails the check.
+    """Randomized testing: run `count` random schedules without a clock. A violation fails the check.
 
     Any pending timer may fire next, so a protocol whose safety depends on timing fails.
     """

@@ -7,7 +7,7 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from typing import Any
 
-from labkit.judging.cases import HandStep, last_case_steps
+from labkit.judging.cases import HarnessStep, last_case_steps
 from labkit.judging.replayed import Replayed, base_seed_of
 from labkit.judging.verdict import Check, Trial, Verdict, run_trial
 from labkit.judging.watchdog import watched
@@ -33,7 +33,7 @@ class FailingRun:
     """The run that a counterexample describes. If the code has been fixed, ``violation`` is None.
 
     ``kind`` is "run" (timed), "schedule" (untimed) or "by hand" (a unit test). For a unit test,
-    ``experiment``, ``run`` and ``rerun`` are None, and ``hand_steps`` records each handler call.
+    ``experiment``, ``run`` and ``rerun`` are None, and ``harness_steps`` records each handler call.
     ``rerun(program)`` repeats the run on another program. ``focus`` is the trace index to look at first.
     """
 
@@ -46,7 +46,7 @@ class FailingRun:
     experiment: Experiment | None = None
     run: Runtime | None = None
     rerun: Callable[[Program], Runtime] | None = None
-    hand_steps: tuple[HandStep, ...] = ()
+    harness_steps: tuple[HarnessStep, ...] = ()
 
     @property
     def schedule(self) -> tuple[Step, ...]:
@@ -116,7 +116,7 @@ def _from_file(program: Program, example: Counterexample) -> Replayed:
     return Replayed(experiment, run, run.violation, rerun)
 
 
-def _step_check(steps: Sequence[HandStep], verdict: Verdict) -> FailingRun:
+def _step_check(steps: Sequence[HarnessStep], verdict: Verdict) -> FailingRun:
     """Build a trace and a history from the recorded steps of a ``node_harness`` unit test."""
     trace = Trace(dict.fromkeys(id for one in steps for id in one.system))
     history, rows, focus = History(), trace.rows, 0
@@ -127,7 +127,7 @@ def _step_check(steps: Sequence[HandStep], verdict: Verdict) -> FailingRun:
         if step.kind == "start":
             if step.data is None:
                 rows.append((now_us, "crash", step.node, None, None, 0))
-            rows.append((now_us, "start", step.node, None, None, one.life))
+            rows.append((now_us, "start", step.node, None, None, one.incarnation))
         elif step.kind == "invoke":
             id = history.invoke(step.node, *step.data, time_us=now_us).id
             in_flight[step.node, invoked[step.node]] = id
@@ -141,7 +141,7 @@ def _step_check(steps: Sequence[HandStep], verdict: Verdict) -> FailingRun:
                 getattr(history, kind)(*details, time_us=now_us)
             rows.append((now_us, *_effect_row(kind, step.node, details, len(rows))))
     violation = Violation(verdict.check.title, verdict.what) if verdict.status == "failed" else None
-    return FailingRun("by hand", verdict, violation, trace, history, focus, hand_steps=tuple(steps))
+    return FailingRun("by hand", verdict, violation, trace, history, focus, harness_steps=tuple(steps))
 
 
 def _effect_row(kind: str, node: str, details: list[Any], number: int) -> tuple[Any, ...]:

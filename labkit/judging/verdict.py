@@ -45,7 +45,7 @@ EVIDENCE_MAX = 6
 class CheckViolation(AssertionError):
     """Raised when a check fails, with the failure message `what` and an optional counterexample.
 
-    `look_at` overrides the check's own advice on where to look for the bug.
+    `look_at` is a hint on where to look for the bug; it overrides the check's own.
     """
 
     def __init__(self, what: str, counterexample: Counterexample | None = None, look_at: str = "") -> None:
@@ -175,8 +175,9 @@ def checks(
     """Decorator that turns a function into a check: ``@checks("9.1", "one vote per term", points=2)``.
 
     The function gets the program under test, and passes by returning. A failure shows `source` (where
-    the property comes from) and `look_at` (the likely bug). A pass shows `not_shown` (the check's limits).
-    With `fixed_seed`, the grader uses the notebook's seed, so that a noisy measurement gets the same verdict.
+    the property comes from) and `look_at` (a hint at the likely bug). A pass shows `not_shown` (the check's
+    limits). With `fixed_seed`, the grader uses the notebook's seed, so that a noisy measurement gets the same
+    verdict.
     """
 
     def decorate(function: Callable[[Program], Any]) -> Check:
@@ -190,14 +191,14 @@ def expect(
 ) -> None:
     """Fail the running check with the message `what`, unless `condition` is true.
 
-    `look_at` overrides the check's own advice on where to look for the bug. `about` lists the nodes,
+    `look_at` is a hint on where to look for the bug; it overrides the check's own. `about` lists the nodes,
     operations and values (a key, an ID) involved, so that the report of a long run shows their steps.
     `safety` declares that the condition must hold regardless of which faults and operations are omitted.
     """
     if not condition:
-        broken = CheckViolation(what, look_at=look_at)
-        broken.about, broken.safety = tuple(about), safety
-        raise broken
+        violation = CheckViolation(what, look_at=look_at)
+        violation.about, violation.safety = tuple(about), safety
+        raise violation
 
 
 def trial() -> Trial:
@@ -243,9 +244,9 @@ def _verdict(trial: Trial, program: Program) -> Verdict:
         try:
             with nothing_shared(program), watched():
                 check.function(program)
-        except CheckViolation as broken:
-            led = replace(check, look_at=broken.look_at or check.look_at)
-            return Verdict(led, "failed", broken.what, counterexample=_counterexample(trial, broken))
+        except CheckViolation as violation:
+            led = replace(check, look_at=violation.look_at or check.look_at)
+            return Verdict(led, "failed", violation.what, counterexample=_counterexample(trial, violation))
         except Unwritten as unwritten:
             return _unwritten(check, unwritten.exercise)
         except MissingFunction as error:
@@ -290,27 +291,27 @@ def _passed(trial: Trial) -> Verdict:
 @contextmanager
 def _activated(trial: Trial) -> Iterator[Trial]:
     """Make `trial` current, and seed ``random`` so that a program that wrongly uses it is repeatable."""
-    token, dice = _trial.set(trial), random.getstate()
+    token, random_state = _trial.set(trial), random.getstate()
     random.seed(f"{trial.base_seed}/{trial.check.name}")
     try:
         yield trial
     finally:
         _trial.reset(token)
-        random.setstate(dice)
+        random.setstate(random_state)
 
 
-def _counterexample(trial: Trial, broken: CheckViolation) -> Counterexample | None:
-    if broken.counterexample is not None:
-        setup = {"name": trial.check.name, **broken.counterexample.setup}  # lets replay find the check
-        return replace(broken.counterexample, check=trial.check.exercise, setup=setup)
+def _counterexample(trial: Trial, violation: CheckViolation) -> Counterexample | None:
+    if violation.counterexample is not None:
+        setup = {"name": trial.check.name, **violation.counterexample.setup}  # lets replay find the check
+        return replace(violation.counterexample, check=trial.check.exercise, setup=setup)
     steps = last_case(trial.taken) if trial.explains else []
     if not steps:
         return None
     return Counterexample(
         check=trial.check.exercise,
         rule=trial.check.title,
-        what=broken.what,
-        steps=condensed(steps, broken.what),
+        what=violation.what,
+        steps=condensed(steps, violation.what),
         events=len(steps),
         seed=trial.base_seed,
         setup={"kind": NODE_HARNESS, "name": trial.check.name},

@@ -166,7 +166,7 @@ class Counterexample:
     @property
     def schedule(self) -> tuple[Step, ...]:
         """The steps without their annotations, for a replay."""
-        return tuple(told.step for told in self.steps)
+        return tuple(formatted.step for formatted in self.steps)
 
     @property
     def is_unit_test(self) -> bool:
@@ -219,9 +219,9 @@ class Counterexample:
         heads = self.heads(last)
         width = min(40, max(map(len, heads), default=0))
         lines = [f"  {self.heading(last)}"]
-        for (number, told), head in zip(self.numbered(last), heads, strict=True):
-            lines += _lines(f"  {number:>3}  {head}", told, width, details)
-            lines += [f"         printed: {line}" for line in told.printed]
+        for (number, formatted), head in zip(self.numbered(last), heads, strict=True):
+            lines += _lines(f"  {number:>3}  {head}", formatted, width, details)
+            lines += [f"         printed: {line}" for line in formatted.printed]
         return "\n".join(lines)
 
     def heads(self, last: int | None = None) -> list[str]:
@@ -230,9 +230,9 @@ class Counterexample:
         A long message is shown as a diff against the previous long message of the same class.
         """
         heads, latest = [], dict[type, tuple[int, Any]]()
-        for number, told in self.numbered(last):
-            head, message = str(told), told.step.data
-            if told.step.kind == "deliver" and is_long(message):
+        for number, formatted in self.numbered(last):
+            head, message = str(formatted), formatted.step.data
+            if formatted.step.kind == "deliver" and is_long(message):
                 if earlier := latest.get(type(message)):
                     changed = difference(message, earlier[1])
                     text = f"{type(message).__name__} as in {earlier[0]}{', but ' * bool(changed)}{changed}"
@@ -269,9 +269,9 @@ class Counterexample:
         return f"{heading}, showing the last {last}" if last and last < len(self.steps) else heading
 
 
-def _lines(head: str, told: FormattedStep, width: int, details: int) -> list[str]:
+def _lines(head: str, formatted: FormattedStep, width: int, details: int) -> list[str]:
     """Format a step on one line if it fits; otherwise wrap its results onto up to `details` more lines."""
-    joined = "; ".join(told.details)
+    joined = "; ".join(formatted.details)
     if len(head) <= width + 7 and len(joined) + width <= LINE_MAX:
         return [f"{head:<{width + 9}}{joined}".rstrip()]
     margin = " " * 9

@@ -1,4 +1,4 @@
-"""Condense a long counterexample (a *story*) to the steps that are relevant to its failure message."""
+"""Condense a long counterexample to the steps that are relevant to its failure message."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from labkit.nodes.counterexample import FormattedStep
 from labkit.nodes.plain import counted, words
 
-SHOWN, STORY_MAX = 12, 25
+SHOWN, CONDENSED_MAX = 12, 25
 """The number of steps shown by default, and the maximum number kept after condensing."""
 
 TAIL_MAX = 4
@@ -29,8 +29,10 @@ def naming(names: Iterable[str]) -> re.Pattern[str]:
     return re.compile(rf"(?<![\w.-])(?:{'|'.join(map(re.escape, names)) or '(?!)'})(?![\w-])")
 
 
-def _text(told: FormattedStep) -> str:
-    return " ".join([words(told.step.data), *map(" ".join, told.changes), *told.sent, told.note])
+def _text(formatted: FormattedStep) -> str:
+    return " ".join(
+        [words(formatted.step.data), *map(" ".join, formatted.changes), *formatted.sent, formatted.note]
+    )
 
 
 def condensed(steps: Sequence[FormattedStep], what: str) -> tuple[FormattedStep, ...]:
@@ -41,17 +43,20 @@ def condensed(steps: Sequence[FormattedStep], what: str) -> tuple[FormattedStep,
     if len(steps) <= SHOWN:
         return tuple(steps)
     names = naming(names_in(what))
-    about = [place for place, told in enumerate(steps) if names.search(_text(told))]
-    steps = _with_short_tail(steps, about[-1]) if about else steps
-    kept = {*about[:2], *about[-1:], len(steps) - 1}
-    rows = [_Row(told, (_form(told), place if place in kept else None)) for place, told in enumerate(steps)]
+    relevant = [place for place, formatted in enumerate(steps) if names.search(_text(formatted))]
+    steps = _with_short_tail(steps, relevant[-1]) if relevant else steps
+    kept = {*relevant[:2], *relevant[-1:], len(steps) - 1}
+    rows = [
+        _Row(formatted, (_form(formatted), place if place in kept else None))
+        for place, formatted in enumerate(steps)
+    ]
     for length in (1, 2, 3, 4):
         rows = _folded(rows, length)
-    told = [row.told for row in rows]
-    if len(told) > STORY_MAX and about:
-        early = [one for one in told[:-SHOWN] if one.step.kind == "start" or names.search(_text(one))]
-        told = early + told[-SHOWN:]
-    return tuple(told[-STORY_MAX:])
+    shown = [row.formatted for row in rows]
+    if len(shown) > CONDENSED_MAX and relevant:
+        early = [one for one in shown[:-SHOWN] if one.step.kind == "start" or names.search(_text(one))]
+        shown = early + shown[-SHOWN:]
+    return tuple(shown[-CONDENSED_MAX:])
 
 
 def _with_short_tail(steps: Sequence[FormattedStep], last_relevant: int) -> Sequence[FormattedStep]:
@@ -66,23 +71,23 @@ def _with_short_tail(steps: Sequence[FormattedStep], last_relevant: int) -> Sequ
     return [*steps[:last_relevant], noted, *steps[-TAIL_MAX:]]
 
 
-def _with_note(told: FormattedStep, note: str) -> FormattedStep:
-    return replace(told, note="; ".join(filter(None, [told.note, note])))
+def _with_note(formatted: FormattedStep, note: str) -> FormattedStep:
+    return replace(formatted, note="; ".join(filter(None, [formatted.note, note])))
 
 
 class _Row(NamedTuple):
     """A step, the key that identifies its repetitions (``form``), and the number of steps it represents."""
 
-    told: FormattedStep
+    formatted: FormattedStep
     form: Any
     times: int = 1
 
 
-def _form(told: FormattedStep) -> tuple[Any, ...]:
+def _form(formatted: FormattedStep) -> tuple[Any, ...]:
     """Return a key that is equal for similar steps: same node, message types and changed attributes."""
-    kinds = (found[0] for text in told.sent if (found := re.search(r"\w+(?=\()", text)))
-    changed = frozenset(name.partition("[")[0] for name, _, _ in told.changes)
-    return told.step.kind, told.step.node, type(told.step.data), changed, tuple(kinds)
+    kinds = (found[0] for text in formatted.sent if (found := re.search(r"\w+(?=\()", text)))
+    changed = frozenset(name.partition("[")[0] for name, _, _ in formatted.changes)
+    return formatted.step.kind, formatted.step.node, type(formatted.step.data), changed, tuple(kinds)
 
 
 def _folded(rows: list[_Row], length: int) -> list[_Row]:
@@ -99,6 +104,6 @@ def _folded(rows: list[_Row], length: int) -> list[_Row]:
         more = sum(row.times for row in rows[place + length : end])
         *first, last = rows[place : place + length]
         note = f"{more:,} more steps like {'this one' if length == 1 else f'these {length}'}"
-        found += [*first, _Row(_with_note(last.told, note), last.form, last.times + more)]
+        found += [*first, _Row(_with_note(last.formatted, note), last.form, last.times + more)]
         place = end
     return found

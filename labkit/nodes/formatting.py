@@ -169,11 +169,11 @@ def _differences(name: str, before: Any, after: Any, limit: int) -> Iterator[Cha
     if old is not None and new is not None and (old or new):
         keys = [key for key in {**new, **old} if old.get(key) != new.get(key)]
         # Listing the changed keys is shorter than showing the map, unless many of them changed.
-        told = (
+        by_key = (
             (f"{name}[{_abbreviated(str(k))}]", brief(old.get(k), limit), brief(new.get(k), limit))
             for k in keys
         )
-        yield from told if len(keys) <= 3 else [whole()]
+        yield from by_key if len(keys) <= 3 else [whole()]
     elif _are_short(before, after):
         yield whole()
     elif isinstance(before, frozenset) and isinstance(after, frozenset):

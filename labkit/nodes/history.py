@@ -80,7 +80,7 @@ class History:
     operations: list[Operation] = field(default_factory=list)
     annotations: list[Annotation] = field(default_factory=list)
     _position: int = 0
-    _lives: dict[str, int] = field(default_factory=dict)
+    _incarnations: dict[str, int] = field(default_factory=dict)
     _given_up: set[int] = field(default_factory=set)
     unwritten: str = field(default="", repr=False)
     """The unwritten exercise that stopped the run, if any. If set, consistency checkers give no verdict."""
@@ -97,8 +97,8 @@ class History:
     ) -> Operation:
         """Record an invocation. Pass the returned operation's ``id`` to `ok`, `fail` or `info`."""
         if process is None:
-            life = self._lives.get(client, 1)
-            process = client if life == 1 else f"{client}/{life}"
+            incarnation = self._incarnations.get(client, 1)
+            process = client if incarnation == 1 else f"{client}/{incarnation}"
         at, id = self._tick(), len(self.operations)
         self.operations.append(Operation(id, client, process, f, key, value, invoked=at, invoked_us=time_us))
         return self.operations[id]
@@ -116,7 +116,7 @@ class History:
         operation = self._open(id)
         self._given_up.add(id)
         self.operations[id] = replace(operation, returned_us=time_us)
-        self._lives[operation.client] = self._lives.get(operation.client, 1) + 1
+        self._incarnations[operation.client] = self._incarnations.get(operation.client, 1) + 1
 
     def annotate(self, start_us: int, end_us: int | None, text: str, nodes: Iterable[str] = ()) -> None:
         """Mark an interval, such as a partition, for figures to shade."""

@@ -52,11 +52,11 @@ class Byzantine:
 class _Liar:
     """A handle wrapper that passes each ``send`` effect through a Byzantine behaviour."""
 
-    def __init__(self, correct: Handle, behaviour: str, chance: Stream, system: Iterable[NodeId]) -> None:
-        self._correct, self._behaviour, self.chance = correct, _BEHAVIOURS[behaviour], chance
+    def __init__(self, correct: Handle, behaviour: str, rng: Stream, system: Iterable[NodeId]) -> None:
+        self._correct, self._behaviour, self.rng = correct, _BEHAVIOURS[behaviour], rng
         self.system = tuple(system)
         self.sent: list[Effect] = []
-        self.told: dict[Any, Any] = {}
+        self.versions: dict[Any, Any] = {}
 
     def __getattr__(self, name: str) -> Any:
         """Delegate to the correct node's handle, and rewrite the effects that its handlers return."""
@@ -64,7 +64,7 @@ class _Liar:
         return (lambda *given: self._change(asked(*given))) if name in HANDLERS else asked
 
     def _change(self, effects: list[Effect]) -> list[Effect]:
-        self.told = {}
+        self.versions = {}
         changed: list[Effect] = []
         for effect in effects:
             if effect[0] == "send":
@@ -81,27 +81,27 @@ def _silent(_: _Liar, _effect: Effect) -> list[Effect]:
 def _lying(liar: _Liar, effect: Effect) -> list[Effect]:
     """Possibly corrupt a message. All its recipients in one handler call get the same version."""
     _, peer, message = effect
-    if message not in liar.told:
-        lies = liar.chance.chance(RATE)
-        liar.told[message] = corrupted(message, liar.chance, liar.system) if lies else message
-    return _sending(peer, message, liar.told[message], "lying")
+    if message not in liar.versions:
+        lies = liar.rng.chance(RATE)
+        liar.versions[message] = corrupted(message, liar.rng, liar.system) if lies else message
+    return _sending(peer, message, liar.versions[message], "lying")
 
 
 def _equivocating(liar: _Liar, effect: Effect) -> list[Effect]:
     _, peer, message = effect
-    told = corrupted(message, liar.chance, liar.system) if liar.chance.chance(RATE) else message
-    return _sending(peer, message, told, "equivocating")
+    version = corrupted(message, liar.rng, liar.system) if liar.rng.chance(RATE) else message
+    return _sending(peer, message, version, "equivocating")
 
 
 def _replaying(liar: _Liar, effect: Effect) -> list[Effect]:
-    again = [liar.chance.choice(liar.sent)] if liar.sent and liar.chance.chance(RATE) else []
+    again = [liar.rng.choice(liar.sent)] if liar.sent and liar.rng.chance(RATE) else []
     liar.sent.append(effect)
     return [effect, *again, *([("fault", "byzantine: replaying")] if again else [])]
 
 
-def _sending(peer: NodeId, correct: Any, told: Any, name: str) -> list[Effect]:
-    fault: list[Effect] = [("fault", f"byzantine: {name}")] if told != correct else []
-    return [("send", peer, told), *fault]
+def _sending(peer: NodeId, correct: Any, version: Any, name: str) -> list[Effect]:
+    fault: list[Effect] = [("fault", f"byzantine: {name}")] if version != correct else []
+    return [("send", peer, version), *fault]
 
 
 _BEHAVIOURS = {"silent": _silent, "lying": _lying, "equivocating": _equivocating, "replaying": _replaying}

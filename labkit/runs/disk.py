@@ -39,7 +39,7 @@ class Disk:
             self._synced.update(fields)
         self._unsynced.clear()
 
-    def crash(self, damage: Damage, chance: Stream) -> str:
+    def crash(self, damage: Damage, rng: Stream) -> str:
         """Apply `damage`. Return a description of the loss, or "" if nothing was lost."""
         unsynced = self._unsynced
         if damage == "wiped":
@@ -49,7 +49,7 @@ class Disk:
         if damage == "kept" or not unsynced:
             self.sync()  # the cache was flushed before the crash
             return ""
-        left = chance.below(len(unsynced))
+        left = rng.below(len(unsynced))
         first, count = unsynced[left], len(unsynced) - left
         del unsynced[left:]
         if damage == "torn":

@@ -131,12 +131,12 @@ def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[Wor
     Return the world and the steps taken. The caller must call ``experiment.verdict(world)`` to check the run,
     and then ``world.close()``.
     """
-    chance = Stream(seed, "walk")
-    choose: Choose = chance.choice if limits.demotions is None else _Priorities(chance, limits).choose
+    rng = Stream(seed, "walk")
+    choose: Choose = rng.choice if limits.demotions is None else _Priorities(rng, limits).choose
     world = experiment.seeded(seed).world()
     nodes, cuts = experiment.system.node_ids, limits.cuts
-    timers, restarts = chance.between(1, limits.timers), limits.restarts
-    bits = chance.bits  # for speed, the loop inlines ``chance.chance(rate)`` as ``bits(53) < threshold``
+    timers, restarts = rng.between(1, limits.timers), limits.restarts
+    bits = rng.bits  # for speed, the loop inlines ``rng.chance(rate)`` as ``bits(53) < threshold``
     copy_below, restart_below = int(COPY_RATE * (1 << 53)), int(RESTART_RATE * (1 << 53))
     taken: list[Step] = []
     for _ in range(limits.steps_max):
@@ -145,13 +145,13 @@ def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[Wor
         if world.violation or not (options or restarts):
             break
         if restarts and (bits(53) < restart_below or not options):
-            restarts, step = restarts - 1, Step("start", chance.choice(nodes))
+            restarts, step = restarts - 1, Step("start", rng.choice(nodes))
         else:
-            step = Step(*(world.choose_copy(chance.below) if is_copy else choose(options)))
+            step = Step(*(world.choose_copy(rng.below) if is_copy else choose(options)))
         timers -= step.kind == "timer"
-        if cuts and step.kind != "invoke" and step.node in nodes and chance.chance(CUT_RATE):
+        if cuts and step.kind != "invoke" and step.node in nodes and rng.chance(CUT_RATE):
             cuts -= 1
-            step = Step(step.kind, step.node, step.source, step.data, chance.below(CUT_EFFECTS_MAX))
+            step = Step(step.kind, step.node, step.source, step.data, rng.below(CUT_EFFECTS_MAX))
         done = world.perform(step)
         assert done is not None, f"{step} was offered but could not be taken"
         taken.append(done)
@@ -161,10 +161,10 @@ def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[Wor
 class _Priorities:
     """PCT priorities of channels, timers and clients. A fired timer is demoted, to prevent starvation."""
 
-    def __init__(self, chance: Stream, limits: Walk) -> None:
-        self._chance, self._taken, self._lowest = chance, 0, 0
+    def __init__(self, rng: Stream, limits: Walk) -> None:
+        self._rng, self._taken, self._lowest = rng, 0, 0
         self._ranks: dict[Any, int] = {}
-        self._changes = {chance.below(limits.steps_max) for _ in range(limits.demotions or 0)}
+        self._changes = {rng.below(limits.steps_max) for _ in range(limits.demotions or 0)}
 
     def choose(self, options: list[Option]) -> Option:
         """Return the option with the highest priority. Each priority is drawn on first use."""
@@ -174,7 +174,7 @@ class _Priorities:
             chain = kind, node, data if kind == "timer" else source
             rank = ranks.get(chain)
             if rank is None:
-                rank = ranks[chain] = self._chance.below(1 << 30)
+                rank = ranks[chain] = self._rng.below(1 << 30)
             if rank > top:
                 top, best, highest = rank, option, chain
         if self._taken in self._changes or highest[0] == "timer":

@@ -39,9 +39,9 @@ class FifoSpace(Space):
 
     def start(self) -> tuple[Global, Violation | None]:
         """Boot all nodes. Return the initial state, with their first messages queued, and any violation."""
-        (locals_, said), broken = super().start()
+        (locals_, emitted), broken = super().start()
         queues: Any = after((), Step("boot", ""), self._take_sent())
-        return ((*locals_, queues), said), broken
+        return ((*locals_, queues), emitted), broken
 
     def moves(self, place: int, local: Local, queues: Queues) -> Iterator[Move]:
         """Yield the enabled transitions of the node or client at index `place`, whose state is `local`.
@@ -66,12 +66,12 @@ class FifoSpace(Space):
         sent, self._sent = self._sent, []
         return sent
 
-    def _all_said(self, id: NodeId, step: Step, effects: list[Effect]) -> int:
+    def _all_emitted(self, id: NodeId, step: Step, effects: list[Effect]) -> int:
         for number, effect in enumerate(effects):
             is_before_crash = step.cut is not None and number < step.cut
             if effect[0] == "send" and not (is_before_crash and effect[1] == id):
                 self._sent.append(((id, effect[1]), effect[2]))
-        return super()._all_said(id, step, effects) & self.facts
+        return super()._all_emitted(id, step, effects) & self.facts
 
 
 def after(queues: Queues, step: Step, sent: list[tuple[Ends, Any]]) -> Queues:

@@ -51,7 +51,7 @@ class Link:
 
 
 class Stream:
-    """An independent random number generator, determined by a seed and a name."""
+    """A pseudorandom number generator (one random *stream*), determined only by a seed and a name."""
 
     __slots__ = ("bits",)
 

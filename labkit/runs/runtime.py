@@ -53,21 +53,21 @@ def is_disconnected(ends: Ends, crashed: NodeId, *, is_within_handler: bool) -> 
 
 
 class Member:
-    """The runtime's state for one node or client. ``life`` is its incarnation number."""
+    """The runtime's state for one node or client. ``incarnation`` counts its starts."""
 
     __slots__ = (
-        "alarms", "busy", "calls", "chance", "crash_after", "disk", "drift_ppm", "handle", "held", "id",
-        "is_on_time", "life", "paused", "seen", "serial", "skew_us", "timers", "up", "waiting",
+        "alarms", "busy", "calls", "crash_after", "disk", "drift_ppm", "handle", "held", "id", "incarnation",
+        "is_on_time", "paused", "seen", "serial", "skew_us", "timer_bits", "timers", "up", "waiting",
     )  # fmt: skip
 
     def __init__(self, id: NodeId, handle: Handle, calls: tuple[Call, ...]) -> None:
         self.id, self.handle, self.calls = id, handle, calls
         self.disk = Disk()
-        self.life, self.up, self.paused = 0, False, False
+        self.incarnation, self.up, self.paused = 0, False, False
         self.held: list[tuple[Any, ...]] = []
         self.timers: dict[Any, Any] = {}
         self.alarms: dict[Any, Any] = {}
-        self.chance: Callable[[int], int]  # random bits for timer delays; unset in untimed runs
+        self.timer_bits: Callable[[int], int]  # random bits for timer delays; unset in untimed runs
         self.serial = 0
         self.skew_us = self.drift_ppm = 0
         self.is_on_time = True
@@ -173,11 +173,11 @@ class Runtime:
 
     def _boot(self, id: NodeId) -> None:
         member = self._members[id]
-        member.up, member.paused, member.life = True, False, member.life + 1
-        self._log("start", id, None, None, member.life)
-        effects = member.handle.start(dict(member.disk.fields), member.life, self._clock_us(member))
+        member.up, member.paused, member.incarnation = True, False, member.incarnation + 1
+        self._log("start", id, None, None, member.incarnation)
+        effects = member.handle.start(dict(member.disk.fields), member.incarnation, self._clock_us(member))
         self._apply(member, effects)
-        if member.life == 1 and member.calls:
+        if member.incarnation == 1 and member.calls:
             self._may_invoke(member, first=True)
 
     def _invoke(self, member: Member) -> None:
@@ -257,7 +257,7 @@ class Runtime:
         if damage == "kept":
             member.disk.sync()
             return
-        lost = member.disk.crash(damage, Stream(self.seed, f"disk of {member.id}, life {member.life}"))
+        lost = member.disk.crash(damage, Stream(self.seed, f"disk of {member.id}, life {member.incarnation}"))
         if lost:
             self.faults[f"disk {damage}"] += 1
             self._log("note", member.id, lost)

@@ -130,19 +130,21 @@ class Search:
 
     def _expand(self, index: int, here: Global, places: list[int], goal: Goal | None) -> bool:
         """Explore the successors of a state. Return whether the search should stop."""
-        (locals_, said), options, covers = here, self.space.options, self._covers
+        (locals_, emitted), options, covers = here, self.space.options, self._covers
         ways: list[tuple[int, list[Edge]]] = []
         for place in places:
-            edges, loops = options(place, locals_[place], said)
+            edges, loops = options(place, locals_[place], emitted)
             for edge in loops:
-                if edge.said | said != said:  # expand only this successor, which subsumes the current state
-                    larger = said | edge.said
+                if (
+                    edge.emitted | emitted != emitted
+                ):  # expand only this successor, which subsumes the current state
+                    larger = emitted | edge.emitted
                     is_new = self._is_new(covers[locals_], larger)
                     return is_new and self._reach(index, edge, (locals_, larger), goal)
             if edges:
                 ways.append((place, edges))
-        left = said & self.space.restarts
-        spent = said ^ left | left >> 1  # use up one restart: the low bits count them in unary
+        left = emitted & self.space.restarts
+        spent = emitted ^ left | left >> 1  # use up one restart: the low bits count them in unary
         for place, edges in ways:
             changed = list(locals_)
             for edge in edges:
@@ -151,7 +153,7 @@ class Search:
                     continue
                 changed[place] = edge.after
                 after = tuple(changed)
-                now = edge.said | (spent if edge.cost else said)
+                now = edge.emitted | (spent if edge.cost else emitted)
                 seen = covers[after]
                 if now in seen and not edge.broken:
                     continue  # fast path: most revisited states are exact duplicates
@@ -169,23 +171,23 @@ class Search:
             self.violation = edge.broken or self.space.clash(edge.facts & ~known, state[1])
         return self.violation is not None or (goal is not None and goal(self._views(self.end)))
 
-    def _is_new(self, covers: dict[int, int], said: int) -> bool:
-        """Add the message set `said` to `covers` and return True, unless a set in `covers` subsumes it.
+    def _is_new(self, covers: dict[int, int], emitted: int) -> bool:
+        """Add the message set `emitted` to `covers` and return True, unless a set in `covers` subsumes it.
 
         `covers` maps each message set seen with the same local states to the index of its global state.
         """
         smaller = []
         for known in covers:
-            both = known | said
+            both = known | emitted
             if both == known:
                 return False
-            if both == said:
+            if both == emitted:
                 smaller.append(known)
         for known in smaller:
             self._covered.add(covers.pop(known))
         if len(covers) > COVERS_MAX:
             covers.popitem()
-        covers[said] = len(self.states)
+        covers[emitted] = len(self.states)
         return True
 
     def _views(self, index: int) -> dict[NodeId, Mapping[str, Any]]:
@@ -200,9 +202,9 @@ class FifoSearch(Search):
     queue_max = 0
 
     def _expand(self, index: int, here: Global, places: list[int], goal: Goal | None) -> bool:
-        locals_, said = here
+        locals_, emitted = here
         queues: Any = locals_[-1]
-        left = said & self.space.restarts
+        left = emitted & self.space.restarts
         for place in places:
             for edge, sent in self.space.moves(place, locals_[place], queues):
                 if edge.cost and not left:
@@ -211,7 +213,7 @@ class FifoSearch(Search):
                 if not edge.after.is_within or any(len(queue) > self.queue_max for _, queue in now_queued):
                     self.bounded += 1
                     continue
-                now = edge.said | (said ^ left | left >> 1 if edge.cost else said)
+                now = edge.emitted | (emitted ^ left | left >> 1 if edge.cost else emitted)
                 state = (*locals_[:place], edge.after, *locals_[place + 1 : -1], now_queued), now
                 is_new = self._is_new(self._covers[state[0]], now)
                 if (is_new or edge.broken) and self._reach(index, edge, state, goal):
@@ -281,10 +283,10 @@ def stuck(
     reach.run(bounds.states_max)
     _require_complete(reach, bounds)
     asked: set[tuple[Local, ...]] = set()
-    for index, (locals_, said) in enumerate(reach.states):
+    for index, (locals_, emitted) in enumerate(reach.states):
         if locals_ not in asked:
             asked.add(locals_)
-            onward = _search_from(space, (locals_, said & space.facts), bounds)
+            onward = _search_from(space, (locals_, emitted & space.facts), bounds)
             if not onward.run(bounds.states_max, goal, only):
                 _require_complete(onward, bounds)
                 reach.end = index

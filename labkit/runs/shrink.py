@@ -30,7 +30,7 @@ from labkit.runs.world import World
 REPLAYS_MAX = 3_000
 STEPS_MAX = 5_000
 """The maximum number of steps to shrink. Longer schedules, usually from endless runs, would take hours."""
-TIMED_MAX, STORY_MAX = 400, 60
+TIMED_MAX, TIMED_RESULT_MAX = 400, 60
 """The maximum numbers of steps in the input and in the result of a second shrinking attempt.
 
 If the first result violates the original run's timing bounds, a second attempt shrinks within those bounds.
@@ -80,7 +80,7 @@ def shrink(
     timed = _Goal(experiment, rule, cause)
     if experiment.pace and timed.attempt(best) is None:
         best = _shortest(timed, list(schedule)) if len(schedule) <= TIMED_MAX else []
-        if not 0 < len(best) <= STORY_MAX:
+        if not 0 < len(best) <= TIMED_RESULT_MAX:
             return None
     return _in_causal_order(timed, best)
 
@@ -166,21 +166,21 @@ def _in_causal_order(goal: _Goal, best: list[Step]) -> list[Step]:
     Keep the original order if the new one does not reproduce the failure.
     """
     before = _causes(goal.experiment, best)
-    told: list[int] = []
+    order: list[int] = []
 
-    def tell(place: int) -> None:
-        if place not in told:
+    def visit(place: int) -> None:
+        if place not in order:
             for cause in before[place]:
-                tell(cause)
-            told.append(place)
+                visit(cause)
+            order.append(place)
 
     last = _past(before, len(best) - 1)
     for place in range(len(best)):
         if place not in last:
-            tell(place)
+            visit(place)
     for place in sorted(last):
-        tell(place)
-    ordered = [best[place] for place in told]
+        visit(place)
+    ordered = [best[place] for place in order]
     return ordered if goal.attempt(ordered) == ordered else best
 
 
@@ -219,7 +219,7 @@ def replay_steps(
 ) -> tuple[list[FormattedStep], Violation | None]:
     """Replay `schedule`, and annotate each step with its state changes, messages and output."""
     world = experiment.world()
-    told = []
+    formatted = []
     for step in schedule:
         if world.violation:
             break
@@ -227,10 +227,10 @@ def replay_steps(
         before, mark = handle.attributes(), len(world.trace)
         taken = world.perform(step)
         if taken:
-            told.append(_told(world, taken, before, mark, handle))
+            formatted.append(_formatted_step(world, taken, before, mark, handle))
     violation = experiment.verdict(world)
     world.close()
-    return told, violation
+    return formatted, violation
 
 
 def counterexample(
@@ -245,17 +245,17 @@ def counterexample(
     short = shrink(experiment, schedule, violation.rule, origin(violation.what))
     if short is None:
         is_storm = violation.rule == STORM  # a message storm never ends, so show how it starts
-        told, again = (
+        formatted, again = (
             [FormattedStep(step) for step in (schedule[:TAIL] if is_storm else schedule[-TAIL:])],
             None,
         )
     else:
-        told, again = replay_steps(experiment, short)
+        formatted, again = replay_steps(experiment, short)
     return Counterexample(
         check=check,
         rule=violation.rule,
         what=(again or violation).what,
-        steps=tuple(told),
+        steps=tuple(formatted),
         events=len(schedule),
         seed=str(seed),
         setup=experiment.system.encoded()
@@ -265,7 +265,9 @@ def counterexample(
     )
 
 
-def _told(world: World, step: Step, before: dict[str, object], mark: int, handle: Handle) -> FormattedStep:
+def _formatted_step(
+    world: World, step: Step, before: dict[str, object], mark: int, handle: Handle
+) -> FormattedStep:
     events = [world.trace[index] for index in range(mark, len(world.trace))]
     sent = sendings((e.peer or "", e.data) for e in events if e.kind == "send")
     notes = [str(e).strip() for e in events if e.kind in ("ok", "fail", "info", "fact", "error")]

@@ -59,7 +59,7 @@ class Simulation(Interception):
         self._heap: list[tuple[Any, ...]] = []
         self._controls: Counter[str] = Counter()
         for id, member in self._members.items():
-            member.chance = Stream(seed, f"timers of {id}").bits
+            member.timer_bits = Stream(seed, f"timers of {id}").bits
             self._push(0, CONTROL, "", id, 0, (self._boot, id))
 
     # -- running --------------------------------------------------------------------------------
@@ -288,7 +288,7 @@ class Simulation(Interception):
 
     def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:
         member.serial = serial = member.serial + 1
-        after = least_us + (member.chance(53) * (most_us - least_us + 1) >> 53)
+        after = least_us + (member.timer_bits(53) * (most_us - least_us + 1) >> 53)
         if member.drift_ppm:
             after = after * 1_000_000 // (1_000_000 + member.drift_ppm)
         now = self.now_us

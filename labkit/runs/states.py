@@ -1,6 +1,6 @@
 """The model checker's state space, with interned local states and memoized transitions.
 
-A global state is one local state per *member* (node or client), plus a bit set (``said``) of all messages
+A global state is one local state per *member* (node or client), plus a bit set (``emitted``) of all messages
 sent and facts asserted so far. A *fact* is a (key, value) claim; two values for one key violate an invariant.
 A transition depends only on the member's local state and the event, so each such pair is computed once and
 shared by hundreds of global states. Half a million states take only about a thousand handler calls.
@@ -42,15 +42,15 @@ Within = Callable[[NodeId, Mapping[str, Any]], bool]
 class Edge:
     """A transition from one local state to the local state ``after``.
 
-    ``need`` is the bit of the message that it receives, or 0. ``said`` contains the bits of the messages that
-    it sends and the facts that it asserts, and ``facts`` contains only the facts. ``cost`` is 1 if the
+    ``need`` is the bit of the message that it receives, or 0. ``emitted`` contains the bits of the messages
+    that it sends and the facts that it asserts, and ``facts`` contains only the facts. ``cost`` is 1 if the
     transition uses up a restart; ``need`` then also includes the lowest bit, which is set while restarts
     remain. ``broken`` is set if the handler raised an exception or was nondeterministic.
     """
 
     need: int
     after: Local
-    said: int
+    emitted: int
     facts: int
     cost: int
     step: Step
@@ -98,7 +98,7 @@ class Space:
         self.facts = 0
         self._bits: dict[tuple[Any, ...], int] = {}
         self.restarts = (1 << restarts) - 1
-        self._said: list[tuple[Any, Any, Any]] = [(None, None, None)] * restarts
+        self._emitted: list[tuple[Any, Any, Any]] = [(None, None, None)] * restarts
         self._facts_by_key: dict[Any, int] = {}
         self._locals: dict[tuple[int, Key], Local] = {}
         self._taken: dict[tuple[Any, ...], int] = {}
@@ -109,15 +109,17 @@ class Space:
     def start(self) -> tuple[Global, Violation | None]:
         """Boot all members. Return the initial global state, and any violation in it."""
         edges = [self._edge(place, None, Step("start", m.id), 0, 0) for place, m in enumerate(self.members)]
-        said = self.restarts
+        emitted = self.restarts
         for edge in edges:
-            said |= edge.said
+            emitted |= edge.emitted
         broken = next((edge.broken for edge in edges if edge.broken), None)
-        return (tuple(edge.after for edge in edges), said), broken or self.clash(said & self.facts, said)
+        return (tuple(edge.after for edge in edges), emitted), broken or self.clash(
+            emitted & self.facts, emitted
+        )
 
-    def options(self, place: int, local: Local, said: int) -> tuple[list[Edge], list[Edge]]:
+    def options(self, place: int, local: Local, emitted: int) -> tuple[list[Edge], list[Edge]]:
         """Return the enabled (edges, self-loops) of `local`, the state of the member at index `place`."""
-        heard = said & self._inbox[place]
+        heard = emitted & self._inbox[place]
         if heard | local.known != local.known or not local.options:
             self._grow(place, local, heard & ~local.known)
         heard &= local.heeded
@@ -144,16 +146,16 @@ class Space:
             fresh ^= bit
             self._add(place, local, self._deliveries[bit.bit_length() - 1], bit)
 
-    def clash(self, new: int, said: int) -> Violation | None:
-        """Return a violation if a fact in the bit set `new` contradicts a fact in `said`, or else None."""
+    def clash(self, new: int, emitted: int) -> Violation | None:
+        """Return a violation if a fact in the bit set `new` contradicts a fact in `emitted`, or else None."""
         while new:
             bit = new & -new
             new ^= bit
-            key, value, node = self._said[bit.bit_length() - 1]
-            others = said & self._facts_by_key[key] & ~bit
+            key, value, node = self._emitted[bit.bit_length() - 1]
+            others = emitted & self._facts_by_key[key] & ~bit
             if others:
                 book = FactBook()
-                book.state(*self._said[others.bit_length() - 1], 0)
+                book.state(*self._emitted[others.bit_length() - 1], 0)
                 return book.state(key, value, node, 0)
         return None
 
@@ -179,8 +181,8 @@ class Space:
                 self._keep(local, self._edge(place, local, cut_short, bit, 1))
 
     def _keep(self, local: Local, edge: Edge) -> None:
-        leads_on = edge.after is not local or edge.broken or (edge.cost and edge.said)
-        if leads_on or edge.said:
+        leads_on = edge.after is not local or edge.broken or (edge.cost and edge.emitted)
+        if leads_on or edge.emitted:
             (local.edges if leads_on else local.loops).append(edge)
             local.heeded |= edge.need
 
@@ -194,9 +196,9 @@ class Space:
             again = member.run(key_before, step)
             if again != done:
                 broken = Violation(REPEATABLE, _difference(step, done, again))
-        said = self._all_said(member.id, step, done.effects)
+        emitted = self._all_emitted(member.id, step, done.effects)
         after = before if before and done.key == key_before else self._local(place, done.key)
-        return Edge(bit | cost, after, said, said & self.facts, cost, step, broken)
+        return Edge(bit | cost, after, emitted, emitted & self.facts, cost, step, broken)
 
     def _is_repeated(self, member: Actor, step: Step) -> bool:
         about = type(step.data) if step.kind == "deliver" else step.data
@@ -214,19 +216,19 @@ class Space:
 
     # -- bit sets -------------------------------------------------------------------------------
 
-    def _all_said(self, id: NodeId, step: Step, effects: list[Effect]) -> int:
-        said, derive = 0, self._derive
+    def _all_emitted(self, id: NodeId, step: Step, effects: list[Effect]) -> int:
+        emitted, derive = 0, self._derive
         if step.kind in derive:
-            said = self._derived((None, step.kind, id, step.source, step.data, 0))
+            emitted = self._derived((None, step.kind, id, step.source, step.data, 0))
         for effect in effects:
             kind = effect[0]
             if kind == "send":
-                said |= self._message(id, effect[1], effect[2])
+                emitted |= self._message(id, effect[1], effect[2])
             elif kind == "fact":
-                said |= self._fact(effect[1], effect[2], id)
+                emitted |= self._fact(effect[1], effect[2], id)
             if kind in derive and (row := _row(id, effect)):
-                said |= self._derived(row)
-        return said
+                emitted |= self._derived(row)
+        return emitted
 
     def _derived(self, row: tuple[Any, ...]) -> int:
         facts, event = 0, event_of(row)
@@ -239,17 +241,17 @@ class Space:
         envelope = source, to, message
         bit = self._bits.get(envelope)
         if bit is None:
-            bit = self._bits[envelope] = 1 << len(self._said)
-            self._deliveries[len(self._said)] = Step("deliver", to, source, message)
-            self._said.append(envelope)
+            bit = self._bits[envelope] = 1 << len(self._emitted)
+            self._deliveries[len(self._emitted)] = Step("deliver", to, source, message)
+            self._emitted.append(envelope)
             self._inbox[self._places[to]] |= bit
         return bit
 
     def _fact(self, key: Any, value: Any, node: NodeId) -> int:
         bit = self._bits.get((key, value))
         if bit is None:
-            bit = self._bits[key, value] = 1 << len(self._said)
-            self._said.append((key, value, node))
+            bit = self._bits[key, value] = 1 << len(self._emitted)
+            self._emitted.append((key, value, node))
             self._facts_by_key[key] = self._facts_by_key.get(key, 0) | bit
             self.facts |= bit
         return bit
@@ -260,11 +262,11 @@ def _enabled(local: Local, heard: int) -> tuple[list[Edge], list[Edge]]:
 
     A self-loop is omitted if all of its messages and facts are already produced by earlier self-loops.
     """
-    missing, loops, said = local.heeded ^ heard, [], 0
+    missing, loops, emitted = local.heeded ^ heard, [], 0
     for edge in local.loops:
-        if not edge.need & missing and edge.said | said != said:
+        if not edge.need & missing and edge.emitted | emitted != emitted:
             loops.append(edge)
-            said |= edge.said
+            emitted |= edge.emitted
     return [edge for edge in local.edges if not edge.need & missing], loops
 
 

@@ -31,11 +31,8 @@ class Subjects:
 
     def __init__(self, run: Runtime, violation: Violation) -> None:
         ids, about = run.trace.nodes, violation.about
-        places = {
-            id: re.search(rf"(?<![\w@]){re.escape(id)}(?![\w@]|[.:/-]\w)", violation.what) for id in ids
-        }
-        named = sorted((found.start(), id) for id, found in places.items() if found)
-        self.nodes = [one for one in about if isinstance(one, str) and one in ids] or [id for _, id in named]
+        self.nodes = [one for one in about if isinstance(one, str) and one in ids]
+        self.nodes = self.nodes or _mentioned(ids, violation.what)
         self.is_safety = violation.safety
         self.operations = [one for one in about if isinstance(one, Operation)]
         values = (
@@ -91,6 +88,12 @@ class Subjects:
         if set(map(type, parts)) <= {int}:
             return self._wanted.intersection(parts)
         return NOTHING.union(*map(self.within, parts))
+
+
+def _mentioned(ids: Iterable[str], what: str) -> list[str]:
+    """Return the node ids that occur in the message `what` as whole words, in order of occurrence."""
+    matches = (re.search(rf"(?<![\w@]){re.escape(id)}(?![\w@]|[.:/-]\w)", what) for id in ids)
+    return [id for _, id in sorted((found.start(), found[0]) for found in matches if found)]
 
 
 def _quoted(what: str) -> list[Any]:

@@ -153,22 +153,30 @@ def state_lines(run: ScriptedSimulation, excerpt: Excerpt, final: dict[str, Stat
         stored = [id for id in servers if subjects.held_in(_stored(run, id))]
         lines.append(f"{values}: in the memory of {_some(holders)}, in the storage of {_some(stored)}")
     for id in nodes[:NODES_SHOWN]:
-        if not run.is_up(id):
-            lines.append(f"{id} is down")
-            continue
-        state, held = final[id], subjects.held_in(final[id])
-        own = [step for step in excerpt.steps[::-1] if step.previous]
-        changed = [name for step in own for name in step.after if step.before.get(name) != step.after[name]]
-        names = [name for name in dict.fromkeys([*held, *changed, *state]) if name in state]
-        texts = [_attribute(name, state[name], excerpt) for name in names]
-        while len(texts) > 1 and len("; ".join(texts)) > STATE_MAX - 30:
-            texts.pop()
-        timers = cut(", ".join(map(brief, run.timers(id))), 24)
-        more = ["…"] * (len(texts) < len(names))
-        lines.append(
-            f"{id}: " + "; ".join([*texts, *more, f"timers: {timers}" if timers else "no timer is set"])
-        )
+        lines.append(_state_line(run, excerpt, id, final[id]) if run.is_up(id) else f"{id} is down")
     return lines
+
+
+def _state_line(run: ScriptedSimulation, excerpt: Excerpt, id: str, state: State) -> str:
+    """Format as many of one node's attributes as fit on a line, and then its timers."""
+    names = [name for name in _by_relevance(state, excerpt) if name in state]
+    texts = [_attribute(name, state[name], excerpt) for name in names]
+    while len(texts) > 1 and len("; ".join(texts)) > STATE_MAX - 30:
+        texts.pop()
+    if len(texts) < len(names):
+        texts.append("…")
+    timers = cut(", ".join(map(brief, run.timers(id))), 24)
+    texts.append(f"timers: {timers}" if timers else "no timer is set")
+    return f"{id}: {'; '.join(texts)}"
+
+
+def _by_relevance(state: State, excerpt: Excerpt) -> list[str]:
+    """Order attribute names: those with a subject value, then the most recently changed, then the rest."""
+    names = list(excerpt.subjects.held_in(state))
+    for step in reversed(excerpt.steps):
+        if step.previous:
+            names += [name for name in step.after if step.before.get(name) != step.after[name]]
+    return list(dict.fromkeys([*names, *state]))
 
 
 def _attribute(name: str, value: Any, excerpt: Excerpt) -> str:
@@ -184,4 +192,6 @@ def _stored(run: ScriptedSimulation, id: str) -> State:
 
 
 def _some(ids: Sequence[str]) -> str:
-    return ", ".join(ids) if 0 < len(ids) <= 6 else counted(len(ids), "node") if ids else "no node"
+    if not ids:
+        return "no node"
+    return ", ".join(ids) if len(ids) <= 6 else counted(len(ids), "node")

@@ -33,11 +33,11 @@ def reads_and_writes(
     seed: object = 0,
 ) -> Workload:
     """Generate `each` random operations per client on `keys`. `reads` is the probability of a read."""
-    chance = Stream(seed, "workload")
+    rng = Stream(seed, "workload")
     work: Workload = {}
     for id, calls in writes(clients, each, f=write).items():
         work[id] = [
-            (read, chance.choice(keys), None) if chance.chance(reads) else (f, chance.choice(keys), value)
+            (read, rng.choice(keys), None) if rng.chance(reads) else (f, rng.choice(keys), value)
             for f, _, value in calls
         ]
     return work

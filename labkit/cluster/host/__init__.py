@@ -1,7 +1,7 @@
 """The node host: runs one node or client in a real process, with real time, sockets and storage.
 
 The *controller*, the process that owns the ``Cluster``, tells a host which *member* (node or client) to run
-(``prepare``), where its peers listen (``locate``), and when to ``start``. The module ``life`` runs the
+(``prepare``), where its peers listen (``locate``), and when to ``start``. The module ``incarnation`` runs the
 handlers, ``wire`` is the transport, and ``record`` is the log.
 
 This package does not depend on Ray: commands reach ``Host.ask`` through a pipe or a Ray actor.
@@ -16,7 +16,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from labkit.cluster.host.incarnation import Birth, Incarnation
+from labkit.cluster.host.incarnation import Incarnation, IncarnationConfig
 from labkit.cluster.host.machine import machine_name, started
 from labkit.cluster.host.record import monotonic_ns, pack, unpack
 from labkit.cluster.host.wire import Incoming
@@ -78,11 +78,11 @@ class Host:
         """Load the member without starting it, and return the address at which it listens."""
         program = LocalProgram(Bundle.from_encoded(config["bundle"]).load().namespace)
         system = System.from_encoded(config["system"], program.classes)
-        birth = Birth(**config["life"])
+        settings = IncarnationConfig(**config["incarnation"])
         link = Link(**_named(config["link"]))
-        network = Network(f"{birth.seed}/{birth.id}/{birth.number}", link, fifo=system.fifo)
-        Path(birth.folder).mkdir(mode=0o700, parents=True, exist_ok=True)
-        self._incarnation, self._classes = Incarnation(program, system, birth, network), program.classes
+        network = Network(f"{settings.seed}/{settings.id}/{settings.number}", link, fifo=system.fifo)
+        Path(settings.folder).mkdir(mode=0o700, parents=True, exist_ok=True)
+        self._incarnation, self._classes = Incarnation(program, system, settings, network), program.classes
         # Collect garbage less often: the objects loaded so far are permanent, and messages form no cycles.
         gc.freeze()
         gc.set_threshold(GC_ALLOCATIONS)

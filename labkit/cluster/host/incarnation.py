@@ -1,4 +1,4 @@
-"""The event loop of one incarnation ("life") of a node: run its handlers and apply their effects.
+"""The event loop of one incarnation of a node: run its handlers and apply their effects.
 
 An incarnation lasts from a start to the next crash. As in the simulator, each *effect* of a handler (a send,
 a save, a timer change, ...) is logged and then applied, in program order. A send is written to the log before
@@ -41,7 +41,7 @@ LAG_NOTED_S = 0.05
 
 
 @dataclass(frozen=True, slots=True)
-class Birth:
+class IncarnationConfig:
     """The configuration of one incarnation: the node, its incarnation `number`, and cluster-wide settings.
 
     `sent` counts the messages of earlier incarnations, so that message numbers are not reused. `clock` is the
@@ -62,20 +62,22 @@ class Birth:
 class Incarnation:
     """One incarnation of a node or client, starting from the storage of its earlier incarnations."""
 
-    def __init__(self, program: Program, system: System, birth: Birth, network: Network) -> None:
-        id, number, seed = birth.id, birth.number, birth.seed
+    def __init__(
+        self, program: Program, system: System, settings: IncarnationConfig, network: Network
+    ) -> None:
+        id, number, seed = settings.id, settings.number, settings.seed
         members = [member for member, _ in system.members]
         place, calls = members.index(id), system.calls(id) if number == 1 else ()
-        self.id, self.secret, self.number, self.network = id, birth.secret, number, network
-        self.clock, self._scale = Clock(birth.epoch_us), birth.time_scale
-        self.skew_us, self.drift_ppm = birth.clock
+        self.id, self.secret, self.number, self.network = id, settings.secret, number, network
+        self.clock, self._scale = Clock(settings.epoch_us), settings.time_scale
+        self.skew_us, self.drift_ppm = settings.clock
         self._classes, self._gap_ms = program.classes, system.gap_ms
         self.handle = program.handle(dict(system.members)[id], id, system.node_ids, members, seed)
-        self._log = IncarnationLog(Path(birth.folder) / log_name(id))
+        self._log = IncarnationLog(Path(settings.folder) / log_name(id))
         self._storage = self._log.recover(program.classes)
-        self._chance = Stream(f"{seed}/{number}", f"timers of {id}")
+        self._rng = Stream(f"{seed}/{number}", f"timers of {id}")
         self._calls = Calls(id, calls, place - len(system.nodes), max(1, len(system.clients)))
-        self._serial, self._step = birth.sent * len(members) + place, len(members)
+        self._serial, self._step = settings.sent * len(members) + place, len(members)
         self._channels = {peer: Outgoing(self, peer, self._undeliverable) for peer in members if peer != id}
         self._busy: dict[Outgoing, None] = {}
         self._link = cache(partial(network.channel, id))
@@ -196,7 +198,7 @@ class Incarnation:
     def _set_timer(self, name: Any, least_us: int, most_us: int) -> None:
         if name in self._timers:
             self._timers[name].cancel()
-        after_us = self._chance.between(least_us, most_us) * 1_000_000 // (1_000_000 + self.drift_ppm)
+        after_us = self._rng.between(least_us, most_us) * 1_000_000 // (1_000_000 + self.drift_ppm)
         self._timers[name] = self._loop.call_later(after_us * self._scale / 1e6, self._fire, name)
 
     def _end(self, kind: str, id: int, result: Any = None) -> None:

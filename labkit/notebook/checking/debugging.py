@@ -71,7 +71,7 @@ def debug_failure(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> Debugg
     with watched():
         if failing.run is None or failing.experiment is None:
             timeline = record_step_check(
-                program, failing.trace, failing.history, failing.hand_steps, failing.violation
+                program, failing.trace, failing.history, failing.harness_steps, failing.violation
             )
         else:
             timeline = record(failing.run, failing.experiment.judge, failing.violation)

@@ -109,6 +109,7 @@ def _require_exploration() -> None:
     for evidence in current.evidence:
         if isinstance(evidence, Evidence) and evidence.outcome is Outcome.SEARCH_SKIPPED:
             raise Undecided(evidence)
-    # A check that only calls ``questions()`` records no evidence or steps, but it uses the seed (`drawn`).
+    # A check that only calls ``model_based_test`` records no evidence or steps, but it uses the seed
+    # (`drawn`).
     if not (current.evidence or current.taken or current.drawn):
         raise NotExercised("the check ran nothing; call drive, walks, scenarios or model_check in it")

@@ -66,10 +66,10 @@ class Steps:
         heads = self.counterexample.heads(self.last)
         width = min(40, max(map(len, heads), default=0))
         rows = [Line(self.counterexample.heading(self.last), 2).html()]
-        for (number, told), head in zip(steps, heads, strict=True):
-            details = cut("; ".join(told.details), DETAILS_MAX * LINE_MAX)
+        for (number, formatted), head in zip(steps, heads, strict=True):
+            details = cut("; ".join(formatted.details), DETAILS_MAX * LINE_MAX)
             rows.append(_pair(f"{number:>3}  {head:<{width}}  ", details, indent=2, hang=7))
-            rows += [Line(f"printed: {line}", 9).html() for line in told.printed]
+            rows += [Line(f"printed: {line}", 9).html() for line in formatted.printed]
         return "".join(rows)
 
 

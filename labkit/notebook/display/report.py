@@ -155,7 +155,7 @@ class Report:
     def _printed(self) -> Iterator[Row]:
         """Yield the first lines that handlers printed, unless the displayed steps already include output."""
         found = self._counterexample
-        if found and any(told.printed for _, told in found.numbered(self._last)):
+        if found and any(formatted.printed for _, formatted in found.numbered(self._last)):
             return
         failed_first = sorted(self.verdicts, key=lambda verdict: verdict.passed)
         if verdict := next((verdict for verdict in failed_first if verdict.printed), None):

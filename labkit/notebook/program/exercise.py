@@ -36,7 +36,7 @@ from labkit.notebook.program.not_run import NOT_RUN_ADVICE, not_run
 from labkit.notebook.program.pending import Pending, replace_output
 from labkit.notebook.program.project import Code, Project, in_dependency_order, project_of
 from labkit.notebook.program.project_file import is_embedded, saved_code
-from labkit.notebook.program.warnings import Ran, doubts
+from labkit.notebook.program.warnings import Ran, program_warnings
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -159,10 +159,10 @@ class Recorder:
         """Return all executed cells, ordered by their most recent execution."""
         return list(self._cells.values())
 
-    def doubts(self, classes: Iterable[str] = ()) -> tuple[str, ...]:
+    def program_warnings(self, classes: Iterable[str] = ()) -> tuple[str, ...]:
         """Return a warning for each difference between the saved notebook and the executed cells."""
         shell = notebook_shell()
-        return tuple(doubts(self._cells.values(), notebook_file(shell) if shell else None, classes))
+        return tuple(program_warnings(self._cells.values(), notebook_file(shell) if shell else None, classes))
 
     def _released_id(self, source: str) -> str | None:
         """Find the original id of the cell with this source. Search the working directory's notebooks."""
@@ -215,7 +215,7 @@ class CurrentProgram:
         """Return a warning for each difference between the saved notebook and the executed cells."""
         if self.code and self.code.file_text:
             return ()
-        return recorder.doubts(self.project.classes if self.project else ())
+        return recorder.program_warnings(self.project.classes if self.project else ())
 
 
 def current_program(lab: Lab) -> CurrentProgram:

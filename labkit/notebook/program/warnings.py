@@ -42,7 +42,9 @@ class Ran(NamedTuple):
     when: float | None
 
 
-def doubts(executed: Iterable[Ran], file: Path | None, classes: Iterable[str] = ()) -> Iterator[str]:
+def program_warnings(
+    executed: Iterable[Ran], file: Path | None, classes: Iterable[str] = ()
+) -> Iterator[str]:
     """Yield a warning for each name or answer that the grader would see differently from this kernel.
 
     `file` is the saved notebook. `classes` names a project's required classes, which count as answers

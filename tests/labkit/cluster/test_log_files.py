@@ -51,4 +51,4 @@ def test_all_rows_of_a_killed_node_are_read_whatever_the_chunk_size(tmp_path, mo
         monkeypatch.setattr(members, "READ_BYTES", size)
         member = members.LiveMember("n1", "", str(log))
         member.process = SimpleNamespace(read=record.read, end=lambda: None)
-        assert member.bury(99) == member.rows == rows
+        assert member.reap(99) == member.rows == rows

@@ -9,7 +9,7 @@ from labkit.judging.parallel import decoded, encoded
 from labkit.judging.randomized_testing import scenarios
 from labkit.judging.verdict import Check, expect, run_check
 from labkit.loading.bundle import Bundle, Section
-from labkit.nodes.counterexample_summary import SHOWN, STORY_MAX
+from labkit.nodes.counterexample_summary import CONDENSED_MAX, SHOWN
 from labkit.nodes.message import message
 from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram
@@ -131,7 +131,7 @@ def test_a_long_counterexample_shows_its_last_steps_and_can_be_expanded():
     verdict = run_check(Check("1.1", "it counts", count), program)
     report = Report("1.1", (verdict,))
     steps = len(verdict.counterexample.steps)
-    assert SHOWN < steps <= STORY_MAX
+    assert SHOWN < steps <= CONDENSED_MAX
     assert f"counterexample: {steps} steps, showing the last 12" in str(report)
     assert f"<summary>All {steps} steps</summary>" in report._repr_mimebundle_()["text/html"]
     assert "its last" not in str(replace(report, whole=True))

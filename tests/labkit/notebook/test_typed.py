@@ -20,7 +20,7 @@ from grading.content.course import all_labs, open_lab
 from labkit.nodes.handle import is_given
 from labkit.notebook.course.cells import Cell, exercise_of, read_notebook
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.program.warnings import Ran, doubts
+from labkit.notebook.program.warnings import Ran, program_warnings
 from tests.labkit.notebook.test_check import LAB, ROOT, SETUP, course, solutions  # noqa: F401
 
 NO_REPLAY = ("00_start_here", "05a_nrw")  # their reports suggest replay, which they do not import
@@ -219,4 +219,4 @@ def test_a_front_end_without_cell_ids_causes_no_false_warning(shell):
 @pytest.mark.parametrize("id", all_labs())
 def test_the_reference_solutions_define_no_name_twice(id):
     cells = [Ran(Cell(f"ex-{id}-1", cell.solved), 0) for cell in open_lab(id).exercises.values()]
-    assert list(doubts(cells, None)) == []
+    assert list(program_warnings(cells, None)) == []

@@ -25,16 +25,16 @@ def experiment(protocol, bug="", system=None):
 
 def every_state(space, restarts):
     """Enumerate all (local states, network, restarts left), without subsumption or eager self-loops."""
-    (locals_, said), _ = space.start()
-    seen, ahead = {(locals_, said, restarts)}, [(locals_, said, restarts)]
+    (locals_, emitted), _ = space.start()
+    seen, ahead = {(locals_, emitted, restarts)}, [(locals_, emitted, restarts)]
     while ahead:
-        locals_, said, left = ahead.pop()
+        locals_, emitted, left = ahead.pop()
         for place, local in enumerate(locals_):
-            edges, loops = space.options(place, local, said)
+            edges, loops = space.options(place, local, emitted)
             for edge in [*edges, *loops]:
                 if edge.cost <= left and edge.after.is_within:
                     after = (*locals_[:place], edge.after, *locals_[place + 1 :])
-                    state = after, said | edge.said, left - edge.cost
+                    state = after, emitted | edge.emitted, left - edge.cost
                     if state not in seen:
                         seen.add(state)
                         ahead.append(state)
