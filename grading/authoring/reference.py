@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import ast
 import importlib
 import inspect
 import re
 from collections.abc import Iterator
+from functools import cache, partial
+from itertools import groupby, pairwise
+from types import ModuleType
 from typing import Any, Protocol
 
 import labkit
 from labkit.judging.node_harness import NodeHarness
+from labkit.released_paths import current_path
 
 GROUPS = {
     "Write a node": ("message", "Node", "Client"),
@@ -32,100 +37,88 @@ GROUPS = {
         "seeded_random", "CheckViolation", "CheckFailed",
     ),
 }  # fmt: skip
-"""Maps each page heading to the ``labkit`` exports listed under it. The alias ``NodeId`` is omitted."""
+"""Maps each page heading to the ``labkit`` exports listed under it. ``NodeId`` is among the helpers."""
 
 CONSTRUCTED = {"Link", "Bounds", "Stage", "Walk", "Violation", "System", "Simulation", "Operation"}
 """The classes that users instantiate directly. The page shows a constructor signature only for these."""
 
 HELPERS = {
-    "nodes.program": {
-        "Program": "The type of a check's argument. `program.call(name, *args)` calls a learner's function "
-        "with plain data, even if it is in a sandbox.",
-        "LocalProgram": "A `Program` in this process, for demonstrations. `LocalProgram.of(*classes)` builds "
-        "one from node classes and the messages defined in their modules.",
-        "Unwritten": "The exception that `program.call` raises for an exercise that is not written yet.",
-    },
-    "judging.verdict": {
-        "trial": "Return the state of the running check, such as its `seed` and `budget`. "
-        "`trial().count(n)` scales a number of runs to the budget.",
-    },
-    "nodes.plain": {
-        "differences": "Describe the missing and extra items of a collection, for a failure message.",
-    },
-    "nodes.message": {
-        "encode": "Convert plain data to JSON values. Equal values give equal results in any process.",
-        "canonical": "Serialize the result of `encode` to a unique JSON string, for hashing or sorting.",
-    },
-    "runs.network": {
-        "Stream": "A random number generator that depends only on `seed` and `name`. It has `below(limit)`, "
-        "`between(least, most)`, `chance(probability)`, `choice(options)` and `some(options)`.",
-    },
-    "runs.nemesis": {
-        "swarm": "Inject a few kinds of faults until `until_ms`. Each seed gives different kinds and rates.",
-        "calm": "End all faults and restart crashed nodes. With `only`, crash every node that is not listed.",
-    },
-    "nodes.trace": {
-        "Trace": "The events of a run, in order. Iterate over it, or use `of_kind(*kinds)` or `to_frame()`.",
-        "Event": "One event of a trace: a named tuple of `time_us`, `kind`, `node`, `peer`, `data` and `id`.",
-    },
-    "runs.runtime": {
-        "Runtime": "The run that a `judge` function receives, with its `history`, `trace` and `observe(id)`.",
-    },
-    "runs.explorer": {
-        "Experiment": "The input of a search or random walk outside a check, as in a demonstration.",
-    },
-    "runs.search": {
-        "search": "Model-check an `Experiment`: explore every state within `bounds`.",
-    },
-    "loading.bundle": {
-        "Bundle": "A program as source text. `LocalProgram(bundle.load().namespace)` makes it runnable.",
-    },
-    "notebook.program.exercise": {
-        "current_bundle": "Return the learner's program, from the executed cells or a project's file.",
-    },
-    "notebook.demonstrations": {
-        "your_code": "A context manager for a cell that calls exercises. If one is not written yet, the cell "
-        "names it instead of raising an exception.",
-        "scripted": "Build a `Trace` for a diagram from (time in ms, sender, receiver, message) tuples. Each "
-        "message takes 5 ms.",
-    },
-    "notebook.study.scorecard": {"Scorecard": "A project's costs beside the reference's; see `measure`."},
-    "notebook.datasets": {
-        "dataset_path": "Verify a data set's checksum, and return the path of its CSV file.",
-        "one_way_ms": "Return link delays, given each node's region: half of the measured round-trip time. "
-        "Two nodes in the same region have no entry.",
-    },
-    "figures.charts": {
-        "sweep": "Plot the median of `y` for each `x`, with a band from the minimum to the maximum. `theory` "
-        "has the records of a dashed reference line.",
-        "percentile": "Return the nearest-rank percentile. `percent` is between 0 and 100.",
-        "instead": "Return a placeholder chart that shows the message `said`, for when there is no data.",
-    },
-    "figures.vega": {
-        "enable": "Import Altair, turn on the course's theme and renderer, and return the module.",
-        "chart_of": "Start an Altair chart from `rows`, in the course's theme.",
-        "finished": "Add a title to an Altair chart, and its first `rows` as a text alternative.",
-        "tooltip": "Return a tooltip encoding that lists every field of the rows.",
-    },
-    "figures.theme": {
-        "NODE_COLOURS": "Eight colours for nodes that colour-blind readers can distinguish.",
-        "INK": "The colour of text and lines. The module also has `FAINT` (grey), `BAND` (light grey), "
-        "`PAPER` (white) and `VIOLATION` (red, only for violations).",
-    },
-    "figures.display": {
-        "Figure": "The base class of figures with SVG, text and interactive forms.",
-    },
-    "figures.svg": {
-        "picture": "Combine SVG elements into an image with a white background.",
-        "line": "Return an SVG line. `look` has further SVG attributes.",
-        "path": "Return an SVG path. With a `width` of 0, only the fill is drawn.",
-        "text_at": 'Return SVG text that starts at (x, y), unless `anchor` is "middle" or "end".',
-    },
-    "cluster": {
-        "load_recording": "Read a file that `Cluster.save_recording` wrote.",
-    },
+    "nodes.node": "NodeRandom Storage make_node",
+    "nodes.message": "NodeId canonical classes_of decode encode is_message plain",
+    "nodes.program": "Program LocalProgram ProgramError Unwritten",
+    "nodes.handle": "Handle LocalHandle hashed is_given",
+    "nodes.trace": "Trace Event event_of TIME KIND NODE PEER DATA ID HANDLERS ENDS",
+    "nodes.facts": "RAISED STORM",
+    "nodes.counterexample": "Counterexample",
+    "nodes.formatting": "brief cut",
+    "nodes.plain": "counted differences words",
+    "nodes.instrumentation": "add_effects copy_clock effect_count elapsed_ms take_effects time_ms"
+    " trace_report",
+    "nodes.stops": "ignored report",
+    "loading.bundle": "Bundle Section base_module loading module_from",
+    "runs.runtime": "Runtime",
+    "runs.network": "Stream",
+    "runs.interception": "Rule Predicate",
+    "runs.nemesis": "Nemesis LINKS NODES swarm calm recovers",
+    "runs.byzantine": "Byzantine",
+    "runs.workload": "reads_and_writes",
+    "runs.world": "World",
+    "runs.explorer": "Experiment random_walk",
+    "runs.search": "search stuck Found Goal",
+    "runs.states": "Within",
+    "runs.frozen": "NotComparable",
+    "runs.shrink": "counterexample shrink replay_steps",
+    "judging.verdict": "Check run_check trial NotExercised Undecided",
+    "judging.node_harness": "NodeHarness",
+    "judging.randomized_testing": "portfolio Liveness Small",
+    "judging.driver": "Condition Parties",
+    "judging.goals": "GoalMissed",
+    "judging.rules": "subjects_of",
+    "judging.watchdog": "watched",
+    "consistency": "check_bounded_staleness check_causal check_convergence check_sequential check_sessions"
+    " staleness",
+    "consistency.cycles": "Dependency anomaly_of shortest_circle",
+    "consistency.transactions": "Transactions",
+    "consistency.linearizability": "Judgement",
+    "consistency.linearizability.attempts": "find_order",
+    "consistency.linearizability.check": "BUDGET",
+    "consistency.linearizability.judgement": "described shortened timeline",
+    "cluster": "ClusterError Recording load_recording",
+    "cluster.launchers": "hold launcher_for",
+    "cluster.ray_refusals": "WITHOUT",
+    "cluster.tasks": "measure",
+    "figures.charts": "availability instead log_table message_counts pacelc percentile quorum_grid sweep",
+    "figures.load": "load_chart Rows",
+    "figures.vega": "enable chart_of finished rendered tooltip LINES WIDTH",
+    "figures.theme": "NODE_COLOURS CLIENT_COLOUR VIOLATION INK FAINT PAPER BAND clean clip node_colours",
+    "figures.display": "Figure image module nothing_yet stylesheet",
+    "figures.svg": "picture tag line path rect circle arrow_head text_at heading HALO",
+    "figures.graph": "Graph",
+    "figures.live": "Linked placed",
+    "notebook.demonstrations": "your_code scripted Scripted Step Outcome reveal_from lab_package",
+    "notebook.datasets": "dataset_path one_way_ms",
+    "notebook.course.lab": "Lab lab_of CourseError",
+    "notebook.program.exercise": "current_bundle",
+    "notebook.program.answers": "find kept program NOBODY",
+    "notebook.study.predictions": "saved_guess",
+    "notebook.study.scorecard": "Scorecard Figures measuring",
 }
-"""The names that labs import most often from ``labkit``'s submodules, as {submodule: {name: summary}}."""
+"""The names that labs import from ``labkit``'s submodules. A test fails if a lab imports any other name."""
+
+OLD_NAMES = {
+    "by_hand": "node_harness",
+    "ByHand": "NodeHarness",
+    "questions": "model_based_test",
+    "all_orders": "model_check",
+    "dice": "seeded_random",
+    "Broken": "CheckViolation",
+    "retell": "replay_steps",
+}
+OLD_PATHS = (
+    "judging.by_hand", "judging.portfolio", "nodes.bundle", "nodes.telling", "notebook.answers",
+    "notebook.exercise", "notebook.lab", "notebook.predictions",
+)  # fmt: skip
+"""The aliases that labs still use."""
 
 HEAD = """\
 # API reference
@@ -139,24 +132,65 @@ Node ids are strings such as `"n1"`, and times are in milliseconds.
 def reference() -> str:
     """Return the API reference page as Markdown."""
     groups = (line for title, names in GROUPS.items() for line in _group(title, names))
-    return "\n".join([HEAD, *groups, *_helpers()])
+    return "\n".join([HEAD, *groups, *_helpers(), *_aliases()])
 
 
 def _helpers() -> Iterator[str]:
-    yield "## Helpers for lab authors\n\n| import from | signature | purpose |\n|---|---|---|"
-    for module, summaries in HELPERS.items():
-        for name, summary in summaries.items():
-            thing = getattr(importlib.import_module(f"labkit.{module}"), name)
-            yield f"| `labkit.{module}` | `{name}{_signature(thing)}` | {summary} |"
+    yield "## Helpers for lab authors\n\n| import from | name | purpose |\n|---|---|---|"
+    for path, names in HELPERS.items():
+        module = importlib.import_module(f"labkit.{path}")
+        source = f"`{module.__name__}`"
+        # Constants that share a docstring share a row.
+        for summary, group in groupby(names.split(), key=partial(_summary, module)):
+            calls = ", ".join(f"`{name}{_signature(getattr(module, name))}`" for name in group)
+            yield f"| {source} | {calls} | {summary} |"
+            source = ""
     yield ""
+
+
+def _aliases() -> Iterator[str]:
+    yield "## Aliases\n\nOlder labs use these names and import paths. They still work.\n"
+    yield "| alias | current name |\n|---|---|"
+    paths = {f"labkit.{old}": current_path(f"labkit.{old}") for old in OLD_PATHS}
+    yield from (f"| `{old}` | `{current}` |" for old, current in (OLD_NAMES | paths).items())
+    yield ""
+
+
+def _summary(module: ModuleType, name: str) -> str:
+    """Return the first line of a helper's docstring. Raise ValueError if it has none."""
+    thing = getattr(module, name)
+    text = _constant_docstrings(module).get(name) or (inspect.getdoc(thing) if _is_definition(thing) else "")
+    if not text:
+        raise ValueError(f"{module.__name__}.{name} is listed in docs/kit.md, so it needs a docstring")
+    return _markdown(text).splitlines()[0].replace("|", "\\|")
+
+
+def _is_definition(thing: Any) -> bool:
+    """Whether `thing` is a function or a class of the kit, rather than a constant or a type alias."""
+    thing = inspect.unwrap(thing)
+    return (inspect.isfunction(thing) or inspect.isclass(thing)) and thing.__module__.startswith("labkit.")
+
+
+@cache
+def _constant_docstrings(module: ModuleType) -> dict[str, str]:
+    """Map each of a module's constants to the string that follows its assignment, if there is one."""
+    found: dict[str, str] = {}
+    for statement, following in pairwise(ast.parse(inspect.getsource(module)).body):
+        match statement, following:
+            case ast.Assign() | ast.AnnAssign(), ast.Expr(ast.Constant(str(text))):
+                names = (node for node in ast.walk(statement) if isinstance(node, ast.Name))
+                found |= {name.id: text for name in names if isinstance(name.ctx, ast.Store)}
+    return found
 
 
 def _signature(thing: Any) -> str:
     """Return the parameters of a function or class, or "" for a constant or a class with no constructor."""
-    if not isinstance(thing, type):
-        return _parameters(thing) if callable(thing) else ""
-    if not inspect.isfunction(inspect.getattr_static(thing, "__init__")) or Protocol in thing.__bases__:
+    if not _is_definition(thing):
         return ""
+    if isinstance(thing, type):
+        has_constructor = inspect.isfunction(inspect.getattr_static(thing, "__init__"))
+        if not has_constructor or Protocol in thing.__bases__:
+            return ""
     return _parameters(thing)
 
 
@@ -199,5 +233,9 @@ def _parameters(function: Any, without: tuple[str, ...] = ()) -> str:
 
 
 def _prose(thing: Any) -> str:
-    """Return the docstring of `thing`, with double backticks converted to Markdown's single ones."""
-    return re.sub(r"``(.+?)``", r"`\1`", inspect.getdoc(thing) or "").replace(".  ", ". ")
+    return _markdown(inspect.getdoc(thing) or "")
+
+
+def _markdown(docstring: str) -> str:
+    """Convert a docstring's double backticks to Markdown's single ones."""
+    return re.sub(r"``(.+?)``", r"`\1`", docstring).replace(".  ", ". ")

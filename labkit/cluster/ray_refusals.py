@@ -18,6 +18,7 @@ from labkit.cluster.process import ClusterError
 MEMORY_BYTES_MIN = 700 << 20
 KNOCK_S = 5
 WITHOUT = 'To run without Ray, pass launcher="subprocess".'
+"""The advice that ends an error message if Ray cannot start."""
 
 _BUSY = "Close other programs and try again."
 _KNOWN = (

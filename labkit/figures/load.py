@@ -13,6 +13,7 @@ from labkit.figures.vega import WIDTH, enable, finished, tooltip
 from labkit.nodes.history import Operation
 
 Rows = list[dict[str, Any]]
+"""The records of a chart."""
 ROLE_COLOURS = (NODE_COLOURS[0], NODE_COLOURS[1], BAND, INK)
 
 

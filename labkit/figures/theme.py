@@ -13,9 +13,13 @@ import re
 from collections.abc import Iterable, Sequence
 
 NODE_COLOURS = ("#E69F00", "#56B4E9", "#009E73", "#0072B2", "#CC79A7", "#A0C060", "#C06000", "#A080FF")
+"""Eight colours for nodes that colour-blind readers can distinguish."""
 CLIENT_COLOUR = "#6B6B6B"
+"""The grey of all clients."""
 VIOLATION = "#C8102E"
+"""The red that is reserved for invariant violations."""
 INK, FAINT, PAPER, BAND = "#222222", "#8A8A8A", "#FFFFFF", "#E4E4E4"
+"""The colours of text and lines, of grey details, of the background, and of fault bands."""
 DIM = 0.45
 """The opacity of de-emphasized elements."""
 DASHES = ("", "7 3", "2 3", "9 3 2 3", "12 4", "2 2 6 2", "4 4", "1 4")

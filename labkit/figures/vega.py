@@ -16,6 +16,7 @@ from typing import Any
 from labkit.figures.theme import BAND, FAINT, INK, NODE_COLOURS
 
 WIDTH, HEIGHT, TABLE_ROWS = 540, 200, 12
+"""A chart's size in pixels, and the number of rows in its text alternative."""
 V5 = "application/vnd.vegalite.v5+json"
 Record = Mapping[str, Any]
 LINES = {"symbolType": "stroke", "symbolSize": 600, "symbolStrokeWidth": 2, "symbolOpacity": 1}

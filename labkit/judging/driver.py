@@ -37,6 +37,7 @@ from labkit.runs.runtime import Runtime
 from labkit.runs.simulation import Simulation
 
 Condition = Callable[[], object]
+"""A function without arguments whose truth value says whether to stop waiting."""
 Parties = str | Sequence[str] | None
 """Servers or clients: one id, several, or None for all."""
 

@@ -48,7 +48,9 @@ class Violation:
 
 UNWRITTEN = "unwritten"
 RAISED = "a handler raised an exception"
+"""The ``rule`` of the violation that an exception in a handler causes."""
 STORM = "no message storm"
+"""The ``rule`` of the violation that ends a run with too many events."""
 
 
 class FactBook:

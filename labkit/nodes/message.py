@@ -49,6 +49,7 @@ __all__ = [
 ]
 
 NodeId = str
+"""The id of a node or client, such as ``"n1"``."""
 
 
 @dataclass_transform(frozen_default=True)

@@ -44,6 +44,7 @@ from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.plain import counted, words
 
 HANDLERS = ("start", "deliver", "timer", "invoke")
+"""The kinds of event that run a handler."""
 ENDS = ("ok", "fail", "info")
 """The kinds of event that end a client's operation."""
 KINDS = (
@@ -53,7 +54,10 @@ KINDS = (
 
 
 class Event(NamedTuple):
-    """One trace event. The module's docstring lists the kinds."""
+    """One trace event: a named tuple of ``time_us``, ``kind``, ``node``, ``peer``, ``data`` and ``id``.
+
+    The module's docstring lists the kinds.
+    """
 
     time_us: int | None
     kind: str

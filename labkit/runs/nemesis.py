@@ -190,7 +190,9 @@ KINDS: dict[str, Callable[[Nemesis], None]] = {
 """The faults that a nemesis can inject, by name."""
 
 LINKS = ("partition", "isolate", "one way", "bridge", "swizzle", "slow")
+"""The kinds of network fault that a ``Nemesis`` can inject."""
 NODES = ("crash", "crash within", "kill after accepting", "churn", "pause")
+"""The kinds of node fault that a ``Nemesis`` can inject."""
 ON_LEADERS = ("isolate", "one way", "crash within", "kill after accepting")
 
 

@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable
 from itertools import chain, groupby
 from math import inf
 from operator import itemgetter
-from typing import Any
+from typing import Any, Final
 
 from labkit.nodes.counterexample import Step
 from labkit.nodes.message import NodeId
@@ -35,7 +35,9 @@ _Item = tuple[NodeId, NodeId, int, int, Any]
 
 The first three fields identify it, so sorting never compares the messages themselves.
 """
-_SOURCE, _DESTINATION, _MESSAGE = 0, 1, 4
+_SOURCE: Final = 0
+_DESTINATION: Final = 1
+_MESSAGE: Final = 4
 """Positions in an ``_Item``."""
 
 

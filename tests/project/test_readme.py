@@ -10,7 +10,7 @@ from urllib.parse import unquote, urlsplit
 import pytest
 
 import labkit
-from grading.authoring.reference import GROUPS, reference
+from grading.authoring.reference import GROUPS, OLD_NAMES, reference
 from grading.content.course import all_labs, open_lab
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -86,7 +86,8 @@ def test_the_kit_reference_matches_the_docstrings():
 
 def test_the_kit_reference_lists_every_public_name():
     named = [name for names in GROUPS.values() for name in names]
-    assert sorted([*named, "NodeId"]) == labkit.__all__
+    aliases = [name for name in OLD_NAMES if name in labkit.__all__]
+    assert sorted([*named, *aliases, "NodeId"]) == labkit.__all__
 
 
 @pytest.mark.parametrize("call", ["System.of(nodes, ", "sent_to(peer, kind=None)", "handle(id)"])

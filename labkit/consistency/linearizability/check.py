@@ -17,6 +17,7 @@ from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 
 BUDGET = 1_000_000
+"""The default limit on the search, after which the verdict is "unknown"."""
 TO_SHOW = 20_000  # search nodes allowed for finding a linearization of one key to show to the user
 # Keys are searched in rounds, so that one expensive key cannot exhaust the budget and hide a violation on
 # another key. Each key gets about FIRST_TRY search nodes in the first round, and GROWTH times as many in each
