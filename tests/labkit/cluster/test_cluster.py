@@ -16,7 +16,7 @@ from labkit.cluster.fleet import program_of
 from labkit.cluster.host.machine import started
 from labkit.cluster.host.record import pack
 from labkit.cluster.members import LiveMember
-from labkit.cluster.recording import Decoder, history_of, said_in
+from labkit.cluster.recording import Decoder, client_events_in, history_of
 from labkit.judging.verdict import Verdict, checks, expect, run_check
 from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.program import LocalProgram
@@ -202,7 +202,7 @@ def test_operations_that_may_have_overlapped_are_recorded_as_overlapping() -> No
         row(30, "ok", "c2", 1), row(31, "info", "c3", 2),
     ]  # fmt: skip
     random.Random(1).shuffle(rows)
-    one, two, three = history_of(said_in(rows, Decoder({})))
+    one, two, three = history_of(client_events_in(rows, Decoder({})))
     assert (one.client, two.client, three.client) == ("c1", "c2", "c3")
     assert one.returned > two.invoked, "the same instant is not before"
     assert one.returned < three.invoked, "a nanosecond is"
