@@ -12,6 +12,7 @@ from given import VIEW_SERVICE, Ping
 from checks.driver import RECOVERY_MS, WRITERS, Driver
 from checks.monitor import size_of
 from labkit import Operation, expect
+from labkit.nodes.trace import DATA, KIND, NODE, PEER
 
 BUSY_CLIENTS = WRITERS[:3]
 Figures = dict[str, float]
@@ -80,7 +81,11 @@ def ping_figures(driver: Driver, since_ms: float = 0) -> Figures:
 def _replica_traffic(driver: Driver, first_row: int) -> list[int]:
     """The size of each message between replicas from this row of the trace on."""
     rows, servers = driver.run.trace.rows[first_row:], driver.servers
-    return [size_of(row[4]) for row in rows if row[1] == "send" and row[2] in servers and row[3] in servers]
+    return [
+        size_of(row[DATA])
+        for row in rows
+        if row[KIND] == "send" and row[NODE] in servers and row[PEER] in servers
+    ]
 
 
 def _latencies_ms(operations: Iterable[Operation]) -> list[float]:

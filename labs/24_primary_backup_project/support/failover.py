@@ -16,7 +16,7 @@ from labkit import Cluster, Node, check_linearizable, simulate, start_cluster
 from labkit.cluster import Recording, load_recording
 from labkit.loading.bundle import Bundle
 from labkit.nodes.message import classes_of
-from labkit.nodes.trace import Trace
+from labkit.nodes.trace import KIND, NODE, Trace
 from labkit.notebook.course.lab import CourseError
 
 RECORDING = Path(__file__).parents[1] / "recorded" / "failover.json"
@@ -120,6 +120,10 @@ async def _inject_faults(cluster: Cluster) -> None:
 def _without_solution(run: Recording) -> Recording:
     """Keep only views, crashes and client operations, because every student gets the recording."""
     public = ("start", "crash", "invoke", "ok")
-    rows = [row for row in run.trace.rows if row[1] in public or row[1:3] == ("save", VIEW_SERVICE)]
+    rows = [
+        row
+        for row in run.trace.rows
+        if row[KIND] in public or (row[KIND], row[NODE]) == ("save", VIEW_SERVICE)
+    ]
     system = replace(run.system, workload=())
     return Recording(Bundle(run.bundle.given), system, Trace(run.trace.nodes, rows), run.said, {}, run.lag_ms)

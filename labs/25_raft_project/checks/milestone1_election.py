@@ -20,12 +20,14 @@ from checks.limits import (
 from labkit import Link, checks, expect
 from labkit.nodes.instrumentation import time_ms
 from labkit.nodes.program import Program
-from labkit.nodes.trace import Event, event_of
+from labkit.nodes.trace import KIND, NODE, PEER, Event, event_of
 
 
 def sent_between_servers(driver: Driver, since_row: int = 0) -> list[Event]:
     rows, servers = driver.run.trace.rows[since_row:], driver.servers
-    return [event_of(row) for row in rows if row[1] == "send" and row[2] in servers and row[3] in servers]
+    return [
+        event_of(row) for row in rows if row[KIND] == "send" and row[NODE] in servers and row[PEER] in servers
+    ]
 
 
 def idle_messages(driver: Driver, duration_ms: float) -> float:

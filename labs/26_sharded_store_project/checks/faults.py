@@ -17,6 +17,7 @@ from checks.limits import (
 )
 from labkit import Operation, expect
 from labkit.nodes.instrumentation import elapsed_ms
+from labkit.nodes.trace import DATA, KIND, NODE
 
 OPERATIONS = ("get", "get", "append", "append", "put")
 
@@ -89,8 +90,12 @@ def expect_idle(driver: Driver) -> None:
     first_row, applied = len(rows), sum(map(len, reports.values()))
     driver.wait(IDLE_MS)
     seconds, window = IDLE_MS / 1000, rows[first_row:]
-    sent = Counter(type(row[4]).__name__ for row in window if row[1] == "send" and not is_log_message(row[4]))
-    timers = Counter(row[2] for row in window if row[1] == "timer" and not str(row[4]).startswith("vr_"))
+    sent = Counter(
+        type(row[DATA]).__name__ for row in window if row[KIND] == "send" and not is_log_message(row[DATA])
+    )
+    timers = Counter(
+        row[NODE] for row in window if row[KIND] == "timer" and not str(row[DATA]).startswith("vr_")
+    )
     entries = sum(map(len, reports.values())) - applied
     kinds = ", ".join(name for name, _ in sent.most_common(2))
     costs = [

@@ -13,6 +13,7 @@ from checks.driver import Driver, drive
 from checks.milestone3_handover import CLIENTS, COMMIT_MS, NEW, OLD, Handover
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
+from labkit.nodes.trace import DATA, KIND, NODE, PEER
 from labkit.runs.interception import Predicate, Rule
 
 MESSAGES_MAX, CONTROLLER_MESSAGES_MAX = 5, 2
@@ -94,9 +95,9 @@ def sweep_messages(handover: Handover, fate: Fate) -> None:
     driver.until(handover.is_installed, 3_000)
     driver.wait(DISTURBANCE_MS)
     sent = {
-        (group_of(row[2]), group_of(row[3]), row[4])
+        (group_of(row[NODE]), group_of(row[PEER]), row[DATA])
         for row in rows[first_row:]
-        if row[1] == "send" and (group_of(row[2]), group_of(row[3])) in links
+        if row[KIND] == "send" and (group_of(row[NODE]), group_of(row[PEER])) in links
     }
     handover.complete_and_return("after a move without faults")
     for source, to in links:
