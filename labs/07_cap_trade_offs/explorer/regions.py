@@ -50,7 +50,7 @@ def links_around(regions: Iterable[str]) -> frozenset[Link]:
 def components(cuts: frozenset[Link]) -> list[tuple[str, ...]]:
     """The groups of regions that are still connected, directly or not; the largest comes first."""
     group = {name: {name} for name in NAMES}
-    for one, other in set(LINKS) - cuts:
+    for one, other in sorted(set(LINKS) - cuts):
         joined = group[one] | group[other]
         group |= dict.fromkeys(joined, joined)
     groups = dict.fromkeys(tuple(name for name in NAMES if name in group[first]) for first in NAMES)
