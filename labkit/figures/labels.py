@@ -88,8 +88,8 @@ def width_of(text: str) -> float:
 def abbreviated(text: str, limit: int) -> str:
     """Shorten a label to `limit` characters, eliding message fields and values in preference to names.
 
-    >>> abbreviated("→ c1 Reply('a', 7, 'tea;')", 16), abbreviated("tabs[table 4] = 'tea;cake;'", 18)
-    ('→ c1 Reply(…)', 'tabs[table 4] = …')
+    >>> abbreviated("→ c1 Reply('a', 7, 'tea;')", 16), abbreviated("tabs[4] = 'tea;cake;'", 18)
+    ('→ c1 Reply(…)', 'tabs[4] = …')
     """
     forms = (text, re.sub(r"(?<=\w)\(.+\)", "(…)", text), re.sub(r" = .+", " = …", text))
     return next((form for form in forms if len(form) <= limit), cut(text, limit))

@@ -14,7 +14,7 @@ from typing import Any
 from labkit.judging.cases import HarnessStep, Taken
 from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.counterexample import FormattedStep, Step
-from labkit.nodes.formatting import as_words, brief, changes, sendings
+from labkit.nodes.formatting import as_words, attribute_of, brief, changes, sendings
 from labkit.nodes.handle import view
 from labkit.nodes.history import Operation, call_text
 from labkit.nodes.message import NodeId
@@ -218,7 +218,7 @@ def _saved(fields: Mapping[str, Any], after: Mapping[str, Any], disk: Mapping[st
     now = {name: view(value) for name, value in fields.items()}
     parts = dict[str, None]()
     for change in changes({name: view(disk.get(name)) for name in fields}, now):
-        name = change[0].partition("[")[0]
+        name = attribute_of(change[0])
         parts[name if name in after and after[name] == now[name] else as_words(change)] = None
     return f"saves {', '.join(parts) or 'nothing new'}"
 

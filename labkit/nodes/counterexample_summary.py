@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from labkit.nodes.counterexample import FormattedStep
+from labkit.nodes.formatting import attribute_of
 from labkit.nodes.plain import counted, words
 
 SHOWN, CONDENSED_MAX = 12, 25
@@ -86,7 +87,7 @@ class _Row(NamedTuple):
 def _form(formatted: FormattedStep) -> tuple[Any, ...]:
     """Return a key that is equal for similar steps: same node, message types and changed attributes."""
     kinds = (found[0] for text in formatted.sent if (found := re.search(r"\w+(?=\()", text)))
-    changed = frozenset(name.partition("[")[0] for name, _, _ in formatted.changes)
+    changed = frozenset(attribute_of(path) for path, _, _ in formatted.changes)
     return formatted.step.kind, formatted.step.node, type(formatted.step.data), changed, tuple(kinds)
 
 

@@ -17,7 +17,7 @@ from dataclasses import dataclass, replace
 
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
 from labkit.nodes.facts import STORM, Violation
-from labkit.nodes.formatting import changes, sendings
+from labkit.nodes.formatting import REMOVED, changes, sendings
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import Handle, origin
 from labkit.nodes.printing import bounded
@@ -273,7 +273,7 @@ def _formatted_step(
     notes = [str(e).strip() for e in events if e.kind in ("ok", "fail", "info", "fact", "error")]
     news = changes(before, handle.attributes())
     if step.node in world.system.client_ids:  # hide a client's counters and cleared fields
-        news = tuple(change for change in news if not change[2].isdigit() and change[2] != "None")
+        news = tuple(one for one in news if not one[2].isdigit() and one[2] not in ("None", REMOVED))
     printed = bounded(e.data for e in events if e.kind == "print")
     return FormattedStep(step, news, sent, "; ".join(notes), printed=printed)
 

@@ -11,10 +11,10 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from labkit.nodes.counterexample import FormattedStep, Step
-from labkit.nodes.formatting import Sending, as_map, brief, changes, cut, sendings
+from labkit.nodes.formatting import Sending, as_map, attribute_of, brief, changes, cut, sendings
 from labkit.nodes.handle import view
 from labkit.nodes.history import Operation
-from labkit.nodes.plain import counted
+from labkit.nodes.plain import counted, words
 from labkit.nodes.printing import printed_by
 from labkit.nodes.trace import Event
 from labkit.runs.excerpt import Excerpt
@@ -29,11 +29,11 @@ def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
     """Describe one step for the report: its state changes, its effects, and the faults that hit it."""
     event = step.event
     gone = [(brief(value), "", f"is gone from {step.node}") for value in excerpt.dropped_by(step)]
-    news = changes(step.before, step.after) if step.previous else ()
+    news = changes(step.before, step.after, about=excerpt.subjects.values) if step.previous else ()
     if step.node not in excerpt.servers:  # hide a client's private attributes
         news = tuple(change for change in news if not change[0].startswith("_"))
     holders = excerpt.subjects.held_in(step.before) | excerpt.subjects.held_in(step.after)
-    news = tuple(sorted(news, key=lambda change: change[0].partition("[")[0] not in holders))
+    news = tuple(sorted(news, key=lambda change: attribute_of(change[0]) not in holders))
     data = () if event.kind == "start" and not step.is_restart else event.data
     return FormattedStep(
         Step(event.kind, step.node, event.peer, data, step.cut),
@@ -117,7 +117,7 @@ def progress_line(run: ScriptedSimulation, excerpt: Excerpt) -> str:
 
 
 def _stalled(operation: Operation, path: Sequence[RunStep]) -> str:
-    call = str(Step("invoke", operation.client, None, (operation.f, operation.key, None)))
+    call = str(Step("invoke", operation.client, None, (operation.f, operation.key, operation.value)))
     last, lost = path[-1], sum(len(step.lost) for step in path)
     ending = "its messages were lost" if last.lost else "it sent nothing" if not last.deliveries else ""
     delivered = sum(step.event.kind == "deliver" for step in path)
@@ -183,7 +183,7 @@ def _attribute(name: str, value: Any, excerpt: Excerpt) -> str:
     """Format an attribute. For a map that contains a subject value, show only the first matching entry."""
     for key, item in (as_map(value) or {}).items():
         if excerpt.subjects.within((key, item)):
-            return f"{name}[{brief(key, 24)}] = {brief(item)}"
+            return f"{name}[{cut(words(key), 24)}] = {brief(item)}"
     return f"{name} = {brief(value, 44)}"
 
 

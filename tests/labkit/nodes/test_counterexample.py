@@ -67,7 +67,7 @@ def test_the_text_shows_one_step_per_line():
 
 def test_only_the_changed_keys_of_a_map_are_listed():
     before, after = {"log": (("a", 1), ("b", 2))}, {"log": (("a", 1), ("b", 3), ("c", 4))}
-    assert changes(before, after) == (("log[b]", "2", "3"), ("log[c]", "None", "4"))
+    assert changes(before, after) == (("log['b']", "2", "3"), ("log['c']", "None", "4"))
 
 
 def test_identical_messages_are_grouped():

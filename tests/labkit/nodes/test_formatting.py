@@ -24,7 +24,7 @@ def test_a_signature_does_not_hide_the_other_fields() -> None:
 
 def test_a_hash_is_abbreviated_as_a_value_and_as_a_key() -> None:
     assert brief(DIGEST) == "01234567…"
-    assert changes({"blocks": ()}, {"blocks": ((DIGEST, 1),)}) == (("blocks[01234567…]", "None", "1"),)
+    assert changes({"blocks": ()}, {"blocks": ((DIGEST, 1),)}) == (("blocks['01234567…']", "None", "1"),)
 
 
 def test_other_strings_are_not_abbreviated() -> None:
@@ -38,4 +38,4 @@ def test_only_the_changed_part_of_a_large_state_is_formatted(monkeypatch):
     log, table = tuple(range(1000)), tuple((key, key) for key in range(1000))
     found = changes({"log": log, "table": table}, {"log": (*log, -1), "table": (*table, (-2, -3))})
     assert found == (("log", "", "+ -1"), ("table[-2]", "None", "-3"))
-    assert formatted == [-1, None, -3]
+    assert formatted == [-1, -2, -3]
