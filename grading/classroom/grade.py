@@ -33,6 +33,7 @@ from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.course.cells import answered_in, exercise_of, kind_of
+from labkit.notebook.display.report import look_at
 from labkit.notebook.program.project_file import embedded_in, embedded_modules
 
 __all__ = ["REVIEW", "Grading", "Record", "answers_digest", "save_counterexamples"]
@@ -175,8 +176,8 @@ class Grading:
             "points": most if verdict.passed else 0.0, "max": most,
             "column": lab.column(check),
         }  # fmt: skip
-        if verdict.status == "failed" and check.look_at and not isinstance(verdict, WithheldVerdict):
-            made["look_at"] = check.look_at
+        if verdict.status == "failed" and not isinstance(verdict, WithheldVerdict) and look_at(verdict):
+            made["look_at"] = look_at(verdict)
         if verdict.counterexample is not None:
             made["counterexample"] = verdict.counterexample.encoded()
             made["file"] = f"{verdict.counterexample.name}.json"

@@ -16,7 +16,8 @@ from labkit.judging.verdict import Check
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.runner import Executor, in_process, in_workers, replaying
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.display.report import Report
+from labkit.notebook.display.report import Report, skipped_milestones
+from labkit.notebook.program.project import project_of
 
 SEEDS_MAX, JOBS_MAX = 100_000, 256
 EXAMPLES = """\
@@ -64,6 +65,9 @@ def _run(targets: Sequence[Target], options: argparse.Namespace) -> int:
             failures.note_latest(target.lab, target.exercise, report.verdicts)
             print(*_commands(target, report, seed, options.budget), sep="\n", end="\n\n", flush=True)
         if options.exitfirst or options.seeds:
+            break
+        if left and report.never_returned and project_of(target.lab):  # all milestones run the same program
+            print(skipped_milestones([later.exercise for later in targets[-left:]], report), end="\n\n")
             break
     for warning in dict.fromkeys(warning for target in targets for warning in target.warnings):
         print(f"! {warning}")

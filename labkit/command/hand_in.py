@@ -12,6 +12,7 @@ from dataclasses import replace
 from functools import partial
 from io import StringIO
 from pathlib import Path
+from textwrap import indent
 
 from labkit.command.hand_in_notebooks import Copy, LabNotebooks
 from labkit.command.saved import SavedNotebook, asked_in
@@ -21,7 +22,7 @@ from labkit.loading.statements import parsed, rewritten
 from labkit.nodes.plain import counted
 from labkit.notebook.course.cells import Cell, answered_in, is_in_program, lab_in, read_notebook, written_in
 from labkit.notebook.course.lab import CourseError, Lab, course_root, is_strict, load_lab
-from labkit.notebook.display.report import Report
+from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.display.shell import notebook_file, notebook_shell
 from labkit.notebook.program import answers
 from labkit.notebook.program.earlier import used_answers, with_earlier
@@ -187,7 +188,7 @@ def _check(lab: Lab, copies: Sequence[Copy], copy: Copy, questions: Sequence[str
     must_fail, saved, written = asked_in(cells), answers.kept(lab)["answers"], copy.answers
     warnings, passed = [LOCAL_MODULE.format(module) for module in local], 0
     warnings += [copy.program.problem] if copy.program and copy.program.problem else []
-    for question in questions:
+    for number, question in enumerate(questions, 1):
         with redirect_stdout(StringIO()):  # discard the output of the student's code
             report = notebook.report(question, budget)
         passes = report.passed != must_fail.get(question, False)
@@ -197,6 +198,10 @@ def _check(lab: Lab, copies: Sequence[Copy], copy: Copy, questions: Sequence[str
         is_saved = question in saved and not copy.program
         if not passes and is_saved and saved[question]["source"].strip() != written.get(question):
             warnings.append(f"A different answer to {question} passed earlier. Is {copy.path.name} saved?")
+        if report.never_returned and copy.program and (later := questions[number:]):
+            print(indent(skipped_milestones(later, report), "  "))
+            warnings.append("The skipped milestones are in the file, and the grader will check them.")
+            break
     _warn(warnings)
     return passed
 
@@ -205,6 +210,9 @@ def _failure(report: Report) -> str:
     failed = [verdict for verdict in report.verdicts if not verdict.passed]
     if not failed or all(verdict.status in ("unwritten", "waits") for verdict in report.verdicts):
         return f"○ {report.exercise}: {failed[0].what if failed else 'passes, but it should fail'}"
+    if report.never_returned:
+        skipped = f", so {counted(report.left, 'more check')} did not run" if report.left else ""
+        return f"✗ {report.exercise}: your code does not return{skipped}"
     return f"✗ {report.exercise}: fails {len(failed)} of {counted(len(report.verdicts), 'check')}"
 
 

@@ -13,6 +13,7 @@ class Cause(StrEnum):
     MALFORMED_RESULT = auto()  # the check cannot interpret a value from the program
     MISSING_FUNCTION = auto()
     CHECK_CRASHED = auto()
+    NEVER_RETURNED = auto()  # the watchdog interrupted a call
     # Only the grader reports the following.
     OMISSION = auto()  # a statement that an answer needs was skipped
     TIME_LIMIT = auto()

@@ -21,7 +21,7 @@ from labkit.judging.evidence import NO_LONGER_FAILS, Cause, Evidence, Outcome
 from labkit.judging.goals import goals_line
 from labkit.judging.replayed import Replayed, base_seed_of
 from labkit.judging.shared import nothing_shared
-from labkit.judging.watchdog import watched
+from labkit.judging.watchdog import StillRunning, watched
 from labkit.nodes import printing
 from labkit.nodes.counterexample import NODE_HARNESS, Counterexample
 from labkit.nodes.counterexample_summary import condensed
@@ -251,6 +251,8 @@ def _verdict(trial: Trial, program: Program) -> Verdict:
             return _unwritten(check, unwritten.exercise)
         except MissingFunction as error:
             return _failed(trial, str(error), Cause.MISSING_FUNCTION)
+        except StillRunning as error:
+            return _failed(trial, str(error), Cause.NEVER_RETURNED)
         except ProgramError as error:
             return _failed(trial, str(error))
         except NotExercised as missing:

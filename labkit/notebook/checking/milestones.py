@@ -12,6 +12,7 @@ from labkit.notebook.checking.check import check, show
 from labkit.notebook.checking.project_module import calling_files, is_in_notebook, lab_around, project_module
 from labkit.notebook.course.cells import lab_in
 from labkit.notebook.course.lab import CourseError, Lab, load_lab
+from labkit.notebook.display.report import skipped_milestones
 from labkit.notebook.program.exercise import recorder
 from labkit.notebook.program.project import Project, project_of
 
@@ -33,12 +34,19 @@ def load_project() -> types.ModuleType:
 
 
 def check_project(*, budget: str = "") -> None:
-    """Check every milestone of the project. Show a summary line for each, then the first failure."""
-    reports = []
-    for milestone in _current()[1].milestones:
+    """Check every milestone of the project. Show a summary line for each, then the first failure.
+
+    If your code does not return, as in an infinite loop, the later milestones are skipped.
+    """
+    reports, milestones = [], _current()[1].milestones
+    for milestone in milestones:
         reports.append(report := check(milestone, budget=budget))
         print(report.summary, flush=True)
-    print(f"{sum(report.passed for report in reports)} of {len(reports)} milestones pass the public checks.")
+        if report.never_returned and (later := milestones[len(reports) :]):
+            print(skipped_milestones(later, report))
+            break
+    passed = sum(report.passed for report in reports)
+    print(f"{passed} of {len(milestones)} milestones pass the public checks.")
     if failed := next((report for report in reports if report.has_failed), None):
         show(failed)
 

@@ -73,13 +73,19 @@ def is_part(exercise: str) -> bool:
 
 
 def in_process(suite: Suite, ticker: Ticker) -> Report:
-    """Run all checks in this process. Only the first counterexample is minimized."""
-    verdicts: list[Verdict] = []
+    """Run the checks in this process. Only the first counterexample is minimized.
+
+    If a call never returns, the remaining checks are skipped, because each could wait for the watchdog again.
+    """
+    report = Report(suite.job.exercise, (), left=len(suite.checks))
     for number, check in enumerate(suite.checks, 1):
         ticker.running(number, len(suite.checks), check.title)
-        is_first = not any(verdict.counterexample for verdict in verdicts)
-        verdicts.append(suite.run(check, minimize=is_first))
-    return Report(suite.job.exercise, tuple(verdicts))
+        is_first = not any(verdict.counterexample for verdict in report.verdicts)
+        verdict = suite.run(check, minimize=is_first)
+        report = replace(report, verdicts=(*report.verdicts, verdict), left=report.left - 1)
+        if report.never_returned:
+            break
+    return report
 
 
 def in_workers(suite: Suite, ticker: Ticker) -> Report:

@@ -6,11 +6,11 @@ in the learner's code is reported only once, even if it stops several checks.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from labkit.judging.evidence import Outcome
+from labkit.judging.evidence import Cause, Outcome
 from labkit.judging.goals import MISSED
 from labkit.judging.verdict import Verdict
 from labkit.loading.cell_loading import Omission
@@ -82,6 +82,11 @@ class Report:
     def has_failed(self) -> bool:
         """Whether any check failed or was inconclusive. Checks blocked by unwritten code do not count."""
         return any(verdict.status not in ("passed", *NOT_STARTED) for verdict in self.verdicts)
+
+    @property
+    def never_returned(self) -> bool:
+        """Whether a check failed because a call into the learner's code did not return."""
+        return any(Cause.NEVER_RETURNED in verdict.causes for verdict in self.verdicts)
 
     @property
     def summary(self) -> str:
@@ -169,7 +174,9 @@ class Report:
         """Yield the footer. `stopped` is the number of checks stopped by an already reported exception."""
         if stopped:
             yield Line(f"{counted(stopped, 'more check')} stopped at the same exception", 2)
-        if self.left:
+        if self.left and self.never_returned:
+            yield Line(f"{counted(self.left, 'more check')} skipped, because your code does not return", 2)
+        elif self.left:
             has_failed = any(verdict.status == "failed" for verdict in self.verdicts)
             end = "skipped: fix this failure first" if has_failed else "to run"
             yield Line(f"{counted(self.left, 'more check')} {end}", 2)
@@ -195,6 +202,12 @@ class Report:
 def name_of(exercise: str) -> str:
     """Return a display name, such as "Exercise 9.1" or "Part 9.E"."""
     return f"{'Exercise' if exercise[-1].isdigit() else 'Part'} {exercise}"
+
+
+def skipped_milestones(milestones: Sequence[str], stuck: Report) -> str:
+    """Return a line for each milestone that was not checked because the program hung during `stuck`."""
+    reason = f"skipped, because your code does not return in {stuck.exercise}"
+    return "\n".join(f"○ {milestone}: {reason}" for milestone in milestones)
 
 
 def say(verdict: Verdict) -> str:
@@ -256,23 +269,32 @@ def _steps(verdict: Verdict, last: int | None) -> Iterator[Row]:
 def _advice(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
     """Yield the advice on where to look, and the ``replay`` and ``debug`` commands.
 
-    The advice is omitted if a traceback already points to the exercise. It is also omitted after the first
-    failure, because later failures usually have the same cause.
+    The advice is omitted after the first failure, because later failures usually have the same cause.
     """
     check = verdict.check
-    needs_advice = verdict.status not in ("passed", *NOT_STARTED) and not _traceback_suffices(verdict)
-    if check.look_at and is_first and needs_advice:
-        yield Field("look at", check.look_at)
+    if is_first and verdict.status not in ("passed", *NOT_STARTED) and (advice := look_at(verdict)):
+        yield Field("look at", advice)
     if verdict.counterexample is not None:
         yield Field("replay", f'replay("{check.exercise}", "{verdict.counterexample.name}")')
         if is_first and check.runtime == "simulation":
             yield Field("debug", f'debug("{check.exercise}", "{verdict.counterexample.name}")')
 
 
-def _traceback_suffices(verdict: Verdict) -> bool:
-    """Whether the failure has a traceback into the checked exercise. For a part, any traceback counts."""
-    exercise = verdict.check.exercise
-    # A frame is in a section such as "exercise 1.2, cell 7".
-    sections = [file.partition(",")[0] for file, _ in read_exception(verdict.what).frames]
+def look_at(verdict: Verdict) -> str:
+    """Return the advice on where to look for the cause of a failure, or "" if its traceback says enough.
+
+    A check's advice is about the property that it tests, so it does not explain an exception. It is still
+    given if the exception is in another exercise, since that traceback leads away from the checked code.
+    """
+    exercise, frames = verdict.check.exercise, read_exception(verdict.what).frames
+    if not frames:
+        return verdict.check.look_at
+    # A frame is in a file, or in a section such as "exercise 1.2, cell 7".
+    sections = [file.partition(",")[0] for file, _ in frames]
     is_part = not exercise[-1].isdigit()
-    return bool(sections) and (is_part or f"exercise {exercise}" in sections)
+    if is_part or f"exercise {exercise}" in sections or Cause.NEVER_RETURNED in verdict.causes:
+        return ""
+    if any(section.startswith("exercise ") for section in sections):
+        return verdict.check.look_at
+    file, line = frames[-1]
+    return f"{file}, line {line}, and where your code produces the values that this line uses"
