@@ -14,6 +14,7 @@ from functools import partial
 from grading.classroom.work import Work, do_nothing, reference_work
 from grading.content.course import CourseLab
 from grading.untrusted.judge import LabJudge, Seed, judging
+from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Check, Verdict
 from labkit.loading.bundle import Bundle
 from labkit.notebook.program.run_order import without_scratch_code
@@ -54,7 +55,7 @@ class Examiner:
             return verdicts
         work.flags += [f"{question}: {message}" for message in order.replaced_helpers(question)]
         if misplaced := next(order.misplaced(), ""):
-            return [v if v.passed else replace(v, what=f"{v.what}; {misplaced}") for v in verdicts]
+            return [v if v.passed else _with_omission(v, misplaced) for v in verdicts]
         return verdicts
 
     def _verdicts(
@@ -106,6 +107,13 @@ class Examiner:
                 needed |= {verdict.awaits}
             self._needs[check] = needed
         return self._needs[check]
+
+
+def _with_omission(verdict: Verdict, omission: str) -> Verdict:
+    """Add a statement that is left out of the program to a failure, as its likely cause."""
+    return replace(
+        verdict, what=f"{verdict.what}; {omission}", causes={Cause.OMISSION: omission, **verdict.causes}
+    )
 
 
 def _all_pass(verdicts: Sequence[Verdict]) -> bool:

@@ -143,9 +143,9 @@ class Trial:
     drawn: bool = False
     minimizes: bool = True
     explains: bool = True  # False if only the status matters: a failure then has no counterexample
-    is_own_test: bool = False  # True under ``verify``: a scenario may then use plain ``assert``
     program: Program | None = None
     replayed: Replayed | None = None
+    is_own_test: bool = False  # True under ``verify``: a scenario may then use plain ``assert``
 
     @property
     def seed(self) -> str:
