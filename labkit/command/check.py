@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import os
 import re
 import shlex
 import sys
@@ -34,19 +35,31 @@ exit status: 0 if all checks pass, 1 if one does not, 2 if nothing could be chec
 
 def main(argv: Sequence[str]) -> int:
     """Run the command, and return its exit status."""
-    options = _parser().parse_intermixed_args(argv)
+    parser = _parser()
+    options = parser.parse_intermixed_args(argv)
+    if options.jobs and not options.seeds:
+        parser.error("--jobs works only with --seeds")
+    if options.replay is not None and (options.seed or options.keyword):
+        parser.error("a counterexample has its own check and seed, so --replay takes neither -k nor --seed")
+    try:
+        status = _execute(options)
+        sys.stdout.flush()
+    except KeyboardInterrupt:
+        print("\nInterrupted.", file=sys.stderr)
+        return 130
+    except BrokenPipeError:  # the reader has exited, as in: labkit check | head
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Python flushes again at exit
+        return 141
+    return status
+
+
+def _execute(options: argparse.Namespace) -> int:
     targets = _selected(targets_of(options.what), options.keyword)
     if options.list:
         for check in (check for target in targets for check in target.checks):
             print(f"{check.exercise:<5} {check.name}: {check.title}")
         return 0
-    if options.replay is not None:
-        return _replay(targets, options)
-    try:
-        return _run(targets, options)
-    except KeyboardInterrupt:
-        print("\nInterrupted.", file=sys.stderr)
-        return 130
+    return _run(targets, options) if options.replay is None else _replay(targets, options)
 
 
 def _run(targets: Sequence[Target], options: argparse.Namespace) -> int:
@@ -81,7 +94,8 @@ def _report(target: Target, options: argparse.Namespace) -> tuple[Report, str]:
     """Run a target's checks. Return the report, and the seed that its first failure had."""
     if options.seeds:
         sweep = SeedSweep(_seeds(options.seed, options.seeds), options.jobs or cores())
-        return target.report(options.budget, sweep), sweep.last_seed
+        report = target.report(options.budget, sweep)
+        return report, sweep.seed_of(report)
     seed = options.seed or "public"
     executor: Executor = in_workers if options.exitfirst else in_process
     return target.report(options.budget, executor, seed), seed
@@ -112,7 +126,7 @@ def _replay(targets: Sequence[Target], options: argparse.Namespace) -> int:
     """Replay one saved counterexample on the current code, and print every step."""
     if len(targets) != 1:
         raise CourseError("--replay needs one exercise or milestone, as in: labkit check 25.2 --replay")
-    target, name = replace(targets[0], names=()), options.replay
+    target, name = targets[0], options.replay
     file = name if name.endswith(".json") else None
     path = failures.path_of(target.lab, target.exercise, name, file)
     report = target.report(options.budget, replaying(path))

@@ -18,7 +18,7 @@ from labkit.notebook.program.project import project_of
 from labkit.notebook.program.project_file import saved_code
 from labkit.notebook.program.warnings import LOCAL_MODULE, local_imports
 
-ID = re.compile(r"(\d{1,2})(?:\.(\d+|[A-Za-z]))?")
+ID = re.compile(r"(?:lab)?(\d{1,2})(?:\.(\d+|[A-Za-z]))?")
 """A lab's number, optionally followed by that of an exercise or milestone, or by the letter of a part."""
 
 

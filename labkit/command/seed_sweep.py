@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import sys
 import time
 from collections import Counter
@@ -26,8 +27,19 @@ class SeedSweep:
 
     def __init__(self, seeds: Sequence[str], processes: int) -> None:
         self._seeds, self._processes = seeds, processes
-        self.last_seed = seeds[0]
-        """The seed of the failure. If there is none, it is the seed of the first inconclusive result."""
+        self._not_passed: list[tuple[Verdict, str]] = []
+
+    def seed_of(self, report: Report) -> str:
+        """Return the seed of a report's first verdict, if that did not pass. Otherwise, return "public".
+
+        The latest seed would not do: a saved notebook may be checked in several versions, and any one of
+        them may supply the report.
+        """
+        first = report.verdicts[0]
+        for verdict, seed in self._not_passed:
+            if verdict.check.name == first.check.name and replace(verdict, check=first.check) == first:
+                return seed
+        return "public"
 
     def __call__(self, suite: Suite, _ticker: Ticker) -> Report:
         # A check on real processes has no seed, and one with a fixed seed needs to run only once.
@@ -44,15 +56,15 @@ class SeedSweep:
             ):
                 bar.advance(seed)
                 if verdict.status == "failed":
-                    self.last_seed = seed
+                    self._not_passed.append((verdict, seed))
                     earlier = counted(passes[check.name], "other seed")
                     note = f"This check failed with seed {seed}, after it passed with {earlier}."
                     return Report(suite.job.exercise, (verdict,), (note,))
                 if verdict.passed:
                     passes[check.name] += 1
-                else:
-                    self.last_seed = self.last_seed if not_passed else seed
-                    not_passed.setdefault(check.name, verdict)
+                elif check.name not in not_passed:
+                    self._not_passed.append((verdict, seed))
+                    not_passed[check.name] = verdict
         verdicts = [
             *not_passed.values(),
             *(_passed(c, passes[c.name]) for c in checks if c.name not in not_passed),
@@ -92,4 +104,6 @@ class _ProgressBar:
     def _draw(self, note: str) -> None:
         bar = "#" * (BAR_COLUMNS * self._done // self._total)
         line = f"{self._subject} [{bar:.<{BAR_COLUMNS}}] {self._done}/{self._total} {note}"
-        print(f"\r{line:<79}" if self._is_terminal else f"{line}\n", end="", file=sys.stderr, flush=True)
+        width = shutil.get_terminal_size().columns - 1  # a line that wraps cannot be overwritten
+        text = f"\r{line:<{width}.{width}}" if self._is_terminal else f"{line}\n"
+        print(text, end="", file=sys.stderr, flush=True)

@@ -1,8 +1,11 @@
 """``labkit check``: selecting checks, stopping early, seeds and replay."""
 
 import json
+import os
 import shlex
 import shutil
+import subprocess
+import sys
 
 import pytest
 
@@ -198,3 +201,31 @@ def test_a_guided_lab_is_checked_in_all_of_its_notebooks(terminal, tmp_path):
     assert len(listed) == len(set(listed)) > 5
     assert terminal.run("labkit check 04.2") == 1
     assert terminal.out == "○ Exercise 4.2: not written yet\n\n0 of 1 passed\n"
+
+
+@pytest.mark.parametrize("arguments", ["-j 2", "93.1 --replay --seed 3", "93.1 --replay -k starts"])
+def test_an_option_that_would_be_ignored_is_refused(terminal, arguments):
+    terminal.write(count=1)
+    assert terminal.run("labkit check counter.py") == 1
+    assert terminal.run(f"labkit check counter.py {arguments}") == 2
+    assert "error:" in terminal.err
+
+
+def test_the_printed_seed_belongs_to_the_reported_version_of_the_program(terminal):
+    """The program is also tried without its top-level loop, and then fails with another seed."""
+    source = PROGRAM.format(count=0, unlucky="?").replace("'?'", "SEEDS[-1]")
+    (terminal.folder / "counter.py").write_text(f"{source}SEEDS = ['3']\nfor n in '2': SEEDS.append(n)\n")
+    assert terminal.run("labkit check counter.py 93.1 --seeds 4 -j 1") == 1
+    assert "failed with seed 2" in terminal.out
+    assert terminal.suggested("Repeat").endswith("--seed=2")
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows reports a closed pipe differently")
+def test_a_closed_pipe_ends_the_command_quietly(terminal):
+    reader, writer = os.pipe()
+    os.close(reader)
+    command = [sys.executable, "-m", "labkit", "check", "counter.py", "lab93", "--list"]
+    done = subprocess.run(command, stdout=writer, stderr=subprocess.PIPE, text=True, check=False)
+    os.close(writer)
+    assert (done.returncode, done.stderr) == (141, "")
