@@ -13,23 +13,31 @@ from __future__ import annotations
 
 import ast
 import hashlib
-import linecache
 import re
 import sys
 import types
 from collections.abc import Iterable, Mapping, Sequence, Set
-from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
 from labkit.loading.cell_loading import run_statements
 from labkit.loading.modules import fresh_module, program_builtins
 from labkit.loading.own_modules import OwnModules, import_libraries
+from labkit.loading.sections import (
+    REFERENCE,
+    Section,
+    compiled_cell,
+    main_file,
+    own_sources,
+    precompile_files,
+    precompiled,
+    register_source,
+    run_text,
+)
 from labkit.loading.selection import Choice, select
-from labkit.loading.statements import parsed, reachable, statements, uses
+from labkit.loading.statements import reachable, uses
 from labkit.loading.undefined_names import undefined_names
 from labkit.nodes.blocking import guarded_input, guarded_time
 from labkit.nodes.handle import GIVEN, explain
@@ -37,22 +45,16 @@ from labkit.nodes.message import canonical, classes_of
 from labkit.nodes.namespaces import file_of, namespaces_of
 from labkit.nodes.node import Node
 
+__all__ = [
+    "LATER_FILE", "REFERENCE", "Bundle", "Loaded", "Section", "base", "base_module", "is_in_file", "loading",
+    "main_file", "module_from", "own_sources", "precompile_files", "precompiled", "run_text",
+]  # fmt: skip
+
 LATER_FILE = re.compile(r"^\f# (given_\w+\.py)\n", re.MULTILINE)
 """Matches the separator between the files that are concatenated in ``Bundle.given``. Captures a file name."""
 
-REFERENCE = "reference solution"
-"""The name prefix of sections whose source lines must never appear in a traceback."""
-
 _loading: ContextVar[Loaded | None] = ContextVar("loading", default=None)
 _bases: ContextVar[Mapping[str, types.ModuleType] | None] = ContextVar("bases", default=None)
-
-
-@dataclass(frozen=True, slots=True)
-class Section:
-    """One cell or file of a program. `name` is its file name in tracebacks."""
-
-    name: str
-    source: str
 
 
 @dataclass
@@ -226,12 +228,6 @@ def loading() -> Loaded | None:
     return _loading.get()
 
 
-def main_file(sections: Sequence[Section | types.CodeType]) -> Section | None:
-    """Return the section that holds a project's main file, or None if the program is in cells."""
-    first = sections[0] if sections else None
-    return first if isinstance(first, Section) and first.name.endswith(".py") else None
-
-
 def is_in_file(problem: str) -> bool:
     """Whether an entry of ``Loaded.problems`` starts with the name of a ``.py`` file rather than a cell."""
     return bool(re.match(r"\w+\.py\b", problem))
@@ -250,58 +246,6 @@ def base_module(bundle: Bundle, lab: str = "") -> types.ModuleType:
     return sys.modules[bundle.load(lab).namespace["__name__"]]
 
 
-def run_text(source: str, name: str, namespace: dict[str, Any]) -> None:
-    """Execute `source` in `namespace` so that tracebacks find its lines under `name`."""
-    _register_source(source, name)
-    exec(_compiled(source, name), namespace)
-
-
-@lru_cache(maxsize=256)
-def _compiled(source: str, name: str) -> types.CodeType:
-    """Compile with a cache: every ``check(...)`` reloads the program, and most of it is unchanged."""
-    return compile(source, name, "exec", dont_inherit=True)
-
-
-@lru_cache(maxsize=256)
-def _compiled_cell(source: str, name: str) -> types.CodeType:
-    kept = [] if name.startswith(REFERENCE) else [use.statement for use in uses(source)]
-    return compile(ast.Module(kept, []) if kept else statements(source), name, "exec", dont_inherit=True)
-
-
-def precompiled(sections: Sequence[Section]) -> list[Section | types.CodeType]:
-    """Replace reference solutions with code objects, and clear the caches that may hold their source."""
-    result: list[Section | types.CodeType] = [
-        _compiled_cell(one.source, one.name) if one.name.startswith(REFERENCE) else one for one in sections
-    ]
-    _compiled_cell.cache_clear()
-    parsed.cache_clear()
-    select(own_sources(result))  # fill the cache now, so that forked processes inherit it
-    for one in result:
-        if isinstance(one, Section) and uses(one.source):
-            _compiled_cell(one.source, one.name)
-    return result
-
-
-def precompile_files(files: Iterable[Section]) -> None:
-    """Compile whole files now, so that forked processes inherit the result. Errors are reported on load."""
-    for file in files:
-        with suppress(SyntaxError, ValueError):
-            _compiled(file.source, file.name)
-
-
-def own_sources(sections: Iterable[Section | types.CodeType]) -> tuple[str, ...]:
-    """Return each section's source. Reference solutions are replaced with "" to hide them from learners."""
-    return tuple(
-        s.source if isinstance(s, Section) and not s.name.startswith(REFERENCE) else "" for s in sections
-    )
-
-
-def _register_source(source: str, name: str) -> None:
-    """Register `source` in ``linecache`` for tracebacks, unless it is a reference solution."""
-    if not name.startswith(REFERENCE):
-        linecache.cache[name] = (len(source), None, source.splitlines(keepends=True), name)
-
-
 def _load_section(
     section: Section | types.CodeType,
     of: str,
@@ -314,9 +258,9 @@ def _load_section(
         if not isinstance(section, Section):
             exec(section, loaded.namespace)
             return
-        _register_source(section.source, name)
+        register_source(section.source, name)
         if not choices and reachable(section.source, loaded.namespace)[0] == section.source:
-            exec(_compiled_cell(section.source, name), loaded.namespace)
+            exec(compiled_cell(section.source, name), loaded.namespace)
             return
         for omission, missed in run_statements(name, section.source, choices, needed, loaded.namespace):
             loaded.omissions += [omission] if omission else []

@@ -1,0 +1,85 @@
+"""Compile a program's *sections* (its cells and files), and keep reference solutions out of tracebacks."""
+
+from __future__ import annotations
+
+import ast
+import linecache
+import types
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any
+
+from labkit.loading.selection import select
+from labkit.loading.statements import parsed, statements, uses
+
+REFERENCE = "reference solution"
+"""The name prefix of sections whose source lines must never appear in a traceback."""
+
+
+@dataclass(frozen=True, slots=True)
+class Section:
+    """One cell or file of a program. `name` is its file name in tracebacks."""
+
+    name: str
+    source: str
+
+
+def main_file(sections: Sequence[Section | types.CodeType]) -> Section | None:
+    """Return the section that holds a project's main file, or None if the program is in cells."""
+    first = sections[0] if sections else None
+    return first if isinstance(first, Section) and first.name.endswith(".py") else None
+
+
+def run_text(source: str, name: str, namespace: dict[str, Any]) -> None:
+    """Execute `source` in `namespace` so that tracebacks find its lines under `name`."""
+    register_source(source, name)
+    exec(_compiled(source, name), namespace)
+
+
+@lru_cache(maxsize=256)
+def _compiled(source: str, name: str) -> types.CodeType:
+    """Compile with a cache: every ``check(...)`` reloads the program, and most of it is unchanged."""
+    return compile(source, name, "exec", dont_inherit=True)
+
+
+@lru_cache(maxsize=256)
+def compiled_cell(source: str, name: str) -> types.CodeType:
+    """Compile the statements of a cell that always run, with a cache."""
+    kept = [] if name.startswith(REFERENCE) else [use.statement for use in uses(source)]
+    return compile(ast.Module(kept, []) if kept else statements(source), name, "exec", dont_inherit=True)
+
+
+def precompiled(sections: Sequence[Section]) -> list[Section | types.CodeType]:
+    """Replace reference solutions with code objects, and clear the caches that may hold their source."""
+    result: list[Section | types.CodeType] = [
+        compiled_cell(one.source, one.name) if one.name.startswith(REFERENCE) else one for one in sections
+    ]
+    compiled_cell.cache_clear()
+    parsed.cache_clear()
+    select(own_sources(result))  # fill the cache now, so that forked processes inherit it
+    for one in result:
+        if isinstance(one, Section) and uses(one.source):
+            compiled_cell(one.source, one.name)
+    return result
+
+
+def precompile_files(files: Iterable[Section]) -> None:
+    """Compile whole files now, so that forked processes inherit the result. Errors are reported on load."""
+    for file in files:
+        with suppress(SyntaxError, ValueError):
+            _compiled(file.source, file.name)
+
+
+def own_sources(sections: Iterable[Section | types.CodeType]) -> tuple[str, ...]:
+    """Return each section's source. Reference solutions are replaced with "" to hide them from learners."""
+    return tuple(
+        s.source if isinstance(s, Section) and not s.name.startswith(REFERENCE) else "" for s in sections
+    )
+
+
+def register_source(source: str, name: str) -> None:
+    """Register `source` in ``linecache`` for tracebacks, unless it is a reference solution."""
+    if not name.startswith(REFERENCE):
+        linecache.cache[name] = (len(source), None, source.splitlines(keepends=True), name)
