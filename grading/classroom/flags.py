@@ -23,6 +23,10 @@ CAUSES = (
         r"NameError: name '(\w+)' is not defined",
         "uses {}, which no code cell defines; was its cell deleted, or changed to Markdown?",
     ),
+    (
+        r"FileNotFoundError: \[Errno 2\] No such file or directory: '([^'\n]+)'",
+        "opens {}, which the grader does not have; data files are not handed in",
+    ),
     (BLOCKED_CALL, "calls {}, which blocks"),
     Cause.TIME_LIMIT,
     (r"\b(MemoryError)\b", "exceeded the memory limit ({})"),

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
@@ -81,15 +80,12 @@ def with_project_file(
 
 def _ungraded_modules(code: Code, files: ModuleFiles) -> Iterator[str]:
     """Yield a flag for each embedded module that is unused, or that differs from a file of the same name."""
-    graded = {one.name: one.source for one in code.modules}
+    graded = {one.name for one in code.modules}
     for name in files.embedded:
         if name not in graded:
             yield f"the embedded {name[:80]} was not graded: it is not a module of the program"
-            continue
-        with suppress(ValueError):
-            path = files.folder / name
-            if not path.is_symlink() and read_file(path).strip() != graded[name].strip():
-                yield f"{name} was not graded: it differs from the embedded copy, which takes precedence"
+    for name in files.differing(code.modules):
+        yield f"{name} was not graded: it differs from the embedded copy, which takes precedence"
 
 
 def python_files(folder: Path) -> list[Path]:

@@ -15,26 +15,25 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import lru_cache
 
 from labkit.judging.verdict import Check, Verdict
 from labkit.loading.bundle import Bundle, Section
 from labkit.loading.mutations import effects_of
-from labkit.loading.selection import select
-from labkit.loading.statements import IMPORTS, Uses, answers_within, parsed, rewritten, statements, uses
+from labkit.loading.statements import IMPORTS, Uses, answers_within, parsed, rewritten, uses
 from labkit.nodes.handle import is_given
 from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.course.cells import Cell, is_in_program, is_stub, kind_of, program_cells
 from labkit.notebook.course.lab import CourseError, Lab
 from labkit.notebook.display.report import Report
 from labkit.notebook.program.imports import (
-    MAIN_GUARDS,
-    Import,
     ReadModule,
     find_modules,
     imports_in,
     is_standard,
+    needed_imports,
 )
+from labkit.notebook.program.project_source import file_syntax_error, normalized, syntax_error, without_main
+from labkit.notebook.program.project_source import in_dependency_order as in_dependency_order
 
 PROJECT_FILE = "project.json"
 MARK = '_marked = [exercise("{}")({}) for exercise in [_labkit.exercise]]'
@@ -110,7 +109,7 @@ class Project:
                 "notebook, save it and restart the kernel."
             )
         if self.is_started(file_text):
-            return self._with_modules([Cell(self.file, _without_main(file_text))], file_text, read)
+            return self._with_modules([Cell(self.file, without_main(file_text))], file_text, read)
         if any(self._contributes(cell, read) for cell in filter(is_in_program, cells)):
             return self._with_modules(self._without_stubs(cells, read), "", read)
         return replace(self._program([Cell(self.file, self.starter)]), unwritten=NOT_WRITTEN)
@@ -126,14 +125,14 @@ class Project:
             return True
         starter = {ast.dump(use.statement) for use in parsed(self.starter).every}
         own = (use.statement for use in parsed(source).every if not isinstance(use.statement, IMPORTS))
-        return bool(_syntax_error(source)) or any(
+        return bool(syntax_error(source)) or any(
             not (ast.dump(one) in starter or self._is_stub(one) or isinstance(one, ast.Expr)) for one in own
         )
 
     def is_in_both(self, cells: Iterable[Cell], file_text: str) -> bool:
         """Whether the cells define a required class while the student's file contains a different program."""
         return self.is_started(file_text) and any(
-            _dump(cell.source) != _dump(file_text) for cell in self.defining(cells)
+            normalized(cell.source) != normalized(file_text) for cell in self.defining(cells)
         )
 
     def defining(self, cells: Iterable[Cell]) -> list[Cell]:
@@ -141,7 +140,7 @@ class Project:
         return [
             cell
             for cell in filter(is_in_program, cells)
-            if self._written(cell) or (self.is_named_in(cell.source) and _syntax_error(cell.source))
+            if self._written(cell) or (self.is_named_in(cell.source) and syntax_error(cell.source))
         ]
 
     def redefined(self, cells: Iterable[Cell]) -> list[str]:
@@ -208,10 +207,10 @@ class Project:
         if file_text:
             found = find_modules(imports_in(self.file, file_text), read, Section(self.file, file_text))
         else:
-            found = find_modules(_needed_imports(self._program(cells).cells), read)
+            found = find_modules(needed_imports(program_cells(self._program(cells).cells), read), read)
         code = Code(problem=found.over_limit) if found.over_limit else self._program(cells, found.modules)
         files = [*found.modules, *[Section(self.file, file_text)] * bool(file_text and found.modules)]
-        errors = (f"{one.name}, {error}" for one in files if (error := _file_syntax_error(one.source)))
+        errors = (f"{one.name}, {error}" for one in files if (error := file_syntax_error(one.source)))
         problem = found.over_limit or next(errors, code.problem)
         return replace(
             code, file_text=file_text, problem=problem, modules=found.modules, import_errors=found.errors
@@ -229,7 +228,7 @@ class Project:
             return code
         for one in sections:
             is_answer = one.name.startswith(("exercise", self.file)) or self.is_named_in(one.source)
-            if is_answer and (error := _syntax_error(one.source)):
+            if is_answer and (error := syntax_error(one.source)):
                 return replace(code, problem=f"{one.name}, {error}")
         place = self.file if cells[0].id == self.file else "the notebook"
         advice = "Give your node class that name."
@@ -258,68 +257,7 @@ def program_bundle(lab: Lab, text: str, bases: tuple[tuple[str, Bundle], ...] = 
     return project.code([], text).bundle(lab.given_source, bases)
 
 
-def in_dependency_order(cells: Iterable[Cell], known: Iterable[str] = ()) -> list[Cell]:
-    """Sort cells topologically, so that definitions precede their uses.
-
-    `known` lists the names that are already defined. Execution order is not enough, because the cell that
-    defines a base class may have been rerun after the cell that defines its subclass.
-    """
-    waiting, ordered, defined = [], [], set(known)
-    for cell in cells:
-        every = uses(cell.source) if is_in_program(cell) else ()
-        made = {name for use in every for name in use.made}
-        waiting.append((cell, made, {name for use in every for name in use.needed} - made))
-    while waiting:
-        undefined = set[str]().union(*(made for _, made, _ in waiting)) - defined
-        cell, made, _ = waiting.pop(next((n for n, one in enumerate(waiting) if not one[2] & undefined), 0))
-        ordered.append(cell)
-        defined |= made
-    return ordered
-
-
 def _own_import(statement: ast.stmt, main: str) -> str:
     """Return the module of ``from module import ...`` if it may be a student's, other than `main`, or ""."""
     module = (statement.module or "") if isinstance(statement, ast.ImportFrom) else ""
     return "" if is_given(module) or is_standard(module) or f"{module}.py" == main else module
-
-
-def _needed_imports(cells: Sequence[Cell]) -> Iterator[Import]:
-    """Yield the imports that the answers depend on. Cells also import modules for tests and charts."""
-    sections = program_cells(cells)
-    needed = select(tuple(one.source for one in sections)).needed
-    for one in (one for one in sections if not one.name.startswith("setup")):
-        used = (use.statement for use in parsed(one.source).every if use.made & needed or answers_within(use))
-        yield from imports_in(one.name, one.source, used)
-
-
-@lru_cache(maxsize=64)
-def _file_syntax_error(source: str) -> str:
-    """Like ``_syntax_error``, for a file that runs as a whole, and so cannot contain IPython syntax."""
-    return _syntax_error(source, is_whole=True)
-
-
-def _syntax_error(source: str, *, is_whole: bool = False) -> str:
-    """Return the line number and description of the first syntax error, or "" if there is none."""
-    try:
-        if is_whole:
-            compile(source, "program", "exec", dont_inherit=True)
-        elif not parsed(source).every:
-            compile(statements(source), "program", "exec", dont_inherit=True)
-    except SyntaxError as error:
-        return f"line {error.lineno or 1}: {type(error).__name__}: {error.msg}"
-    except (ValueError, RecursionError, MemoryError):
-        return "line 1: the code cannot be compiled"
-    return ""
-
-
-def _dump(source: str) -> list[str]:
-    return [ast.dump(use.statement) for use in parsed(source).every] or [source.strip()]
-
-
-def _without_main(source: str) -> str:
-    """Disable a file's ``if __name__ == "__main__"`` blocks, because the file is loaded as a module."""
-    replacements: dict[ast.stmt | ast.expr, str] = {}
-    for one in (use.statement for use in parsed(source).every):
-        if isinstance(one, ast.If) and ast.unparse(one.test) in MAIN_GUARDS:
-            replacements |= {one.test: "False"} if one.orelse else {one: "pass"}
-    return rewritten(source, replacements)

@@ -47,7 +47,7 @@ class ModuleFiles:
         if is_given(name) and self._is_provided(file):
             return None
         if (
-            name.startswith(("given", "checks"))
+            name.startswith(("given", "checks"))  # a lab loads given*.py and checks*.py as its own files
             or name == "support"
             or (self.lab_folder / "support" / file).exists()
         ):
@@ -72,6 +72,14 @@ class ModuleFiles:
             return read_file(path)
         except ValueError as error:
             raise ValueError(f"but {error}") from None
+
+    def differing(self, modules: Iterable[Section]) -> Iterator[str]:
+        """Yield the name of each of `modules` that differs from the file of that name in the folder."""
+        for module in modules:
+            path = self.folder / module.name
+            with suppress(ValueError):  # the file is missing or unusable
+                if not path.is_symlink() and read_file(path).strip() != module.source.strip():
+                    yield module.name
 
     def _is_provided(self, file: str) -> bool:
         """Whether `file` came with the lab. A student's course folder has a record of the released files."""
@@ -106,6 +114,12 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
             return replace(
                 code, unwritten=f"{code.unwritten}. If {other} is your program, save it as {path}."
             )
+    if uses_embedded and (file := next(files.differing(code.modules), None)):
+        return Code(
+            problem=f"{file} differs from the copy that an earlier hand-in embedded in the notebook, and "
+            f"{project.file} is only embedded. To use your files, copy the notebook's last cell to "
+            f"{project.file}. To use the embedded program, rename {file}."
+        )
     return replace(code, problem=code.import_errors[0]) if code.import_errors else code
 
 

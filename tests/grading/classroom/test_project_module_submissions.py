@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import json
 import shutil
 import zipfile
 from pathlib import Path
@@ -21,7 +22,7 @@ from labkit.notebook.program.imports import PROGRAM_BYTES_MAX
 from labkit.notebook.program.project_file import with_embedded
 from tests.instructor import Instructor, write_files, write_zip
 from tests.mirror import FILE, NAME, copy_project, line_of, notebook
-from tests.mirror_modules import ACCOUNTS, MODULES, NODES, PROGRAM, STYLES, with_addition
+from tests.mirror_modules import ACCOUNTS, FROM_ACCOUNTS, MODULES, NODES, PROGRAM, STYLES, with_addition
 
 NOTEBOOK, ARCHIVE = f"{NAME}.ipynb", "lab91-hand-in.zip"
 WRONG = with_addition("amount += 1")
@@ -227,3 +228,42 @@ def test_nbval_gives_the_same_points_as_the_sandbox(teacher):
     for student in ("file", "cells"):
         with Path("grades", "nbval", f"{student}-{NAME}.csv").open() as table:
             assert sum(float(row["points"]) for row in csv.DictReader(table)) == 10
+
+
+def test_an_import_that_was_added_to_the_setup_cell_is_handed_in(teacher, capsys):
+    content = json.loads(notebook(teacher.lab, NODES.replace(FROM_ACCOUNTS, "")))
+    setup = next(cell for cell in content["cells"] if cell["id"].startswith("setup"))
+    setup["source"] = "".join([*setup["source"], "\n", FROM_ACCOUNTS])
+    assert hand_in(teacher.lab, capsys, MODULES | {NOTEBOOK: json.dumps(content)})[0] == 0
+    teacher.run("collect", str(teacher.lab.lab.folder / ARCHIVE), "--student", "ada")
+    assert graded(teacher) == {"ada": (10, "")}
+
+
+@pytest.mark.parametrize(
+    ("code", "message"),
+    [
+        ("import importlib\nextra = importlib.import_module('extra')", "Write: import extra"),
+        ("import extra\ndef f(): __import__('extra')", "Write: import extra"),
+        ("import sys\ndef f():\n    sys.path.append('..')\n    import far", "there is no far.py"),
+    ],
+)
+def test_the_hand_in_reports_an_import_that_works_only_on_the_students_machine(
+    teacher, capsys, code, message
+):
+    status, printed = hand_in(teacher.lab, capsys, PROGRAM | {FILE: NODES + code, "extra.py": ""})
+    assert (status, message in printed) == (1, True)
+
+
+def test_an_edited_module_is_never_silently_replaced_by_its_embedded_copy(teacher, capsys):
+    lab = teacher.lab
+    status, printed = hand_in(lab, capsys, {NOTEBOOK: embedded(lab, WRONG), "accounts.py": ACCOUNTS})
+    assert (status, "accounts.py differs from the copy" in printed) == (2, True)
+    assert not (lab.lab.folder / ARCHIVE).exists()
+    assert hand_in(lab, capsys, {FILE: NODES})[0] == 0
+
+
+def test_a_missing_data_file_is_flagged(teacher):
+    files = with_addition("pass", "from pathlib import Path\nLIMIT = Path('limit.txt').read_text()\n")
+    submit("ada", {NOTEBOOK: notebook(teacher.lab)} | files)
+    points, flags = graded(teacher)["ada"]
+    assert (points, "opens limit.txt, which the grader does not have" in flags) == (0, True)
