@@ -192,11 +192,11 @@ def _stand_in(name: str, body: Any) -> type:
         raise ValueError(f"described a class {read_name(name)!r} of {len(members)} members")
     if kind == "enum":
         values = {_identifier(member): _value(value) for member, value in map(_pair, members)}
-        return Enum(_identifier(name), values)  # type: ignore[return-value]
+        return Enum(_class_name(name), values)  # type: ignore[return-value]
     annotations = {_identifier(member): Any for member in members}
     if len(annotations) < len(members):
         raise ValueError(f"described a class {name!r} with one field twice")
-    return message(type(_identifier(name), (), {"__annotations__": annotations}))
+    return message(type(_class_name(name), (), {"__annotations__": annotations}))
 
 
 def _enum_value(member: Enum) -> Any:
@@ -211,6 +211,12 @@ def _pair(raw: Any) -> list[Any]:
 
 def _value(raw: Any) -> Any:
     return raw if type(raw) is int else read_name(raw)
+
+
+def _class_name(raw: Any) -> str:
+    """Unlike a member, a class may have a private name, such as ``_Role``."""
+    name = read_name(raw)
+    return name if name.startswith("_") and name.isidentifier() else _identifier(name)
 
 
 def _identifier(raw: Any) -> str:

@@ -46,6 +46,10 @@ def nothing_shared(program: Any) -> Iterator[None]:
         raise found
 
 
+_CACHES = frozenset({"__slotnames__", "__warningregistry__"})
+"""Attributes that Python itself adds to a class or module, in ``copy``, ``pickle`` and ``warnings.warn``."""
+
+
 class _Shareable:
     """Tracks a program's shared state: its global, class and function attributes, and their contents."""
 
@@ -75,7 +79,9 @@ class _Shareable:
             return ""
         changed = [name for name, old, new in zip(self._held, before[1], held, strict=True) if old != new]
         for (prefix, _), old, new in zip(self._named, before[0], named, strict=True):
-            changed += [f"{prefix}{name}" for name in new if old.get(name) is not new[name]]
+            changed += [
+                f"{prefix}{name}" for name in new if name not in _CACHES and old.get(name) is not new[name]
+            ]
         return changed[0] if changed else ""
 
 

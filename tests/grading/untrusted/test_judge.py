@@ -180,3 +180,9 @@ def test_an_invalid_answers_file_gives_a_clear_error(
 def test_a_missing_answers_file_is_rejected(lab: CourseLab, tmp_path: Path) -> None:
     with pytest.raises(AnswersError, match=r"none\.py cannot be read"):
         read_answers(lab, tmp_path / "none.py")
+
+
+def test_a_message_or_enum_class_may_have_a_private_name():
+    classes = wire.read_classes({"_Ack": ["message", ["term"]], "_Role": ["enum", [["LEADER", 1]]]}, {})
+    assert repr(classes["_Ack"](3)) == "_Ack(term=3)"
+    assert classes["_Role"].LEADER.value == 1

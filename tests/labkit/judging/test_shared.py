@@ -88,3 +88,11 @@ def test_shared_state_takes_precedence_over_a_violation_but_not_over_an_unwritte
     assert "a node modified number" in verdict_on("global number; number += 1", failing).what
     assert verdict_on("pass", failing).what == "no reply"
     assert verdict_on("past.append(1)", Unwritten("Exercise 1.1: write it")).status == "unwritten"
+
+
+@pytest.mark.filterwarnings("ignore:careful")
+@pytest.mark.parametrize(
+    "line", ["import copy; copy.deepcopy(Log())", "import warnings; warnings.warn('careful')"]
+)
+def test_the_caches_of_python_itself_are_not_shared_state(line: str) -> None:
+    assert verdict_on(f"{line}\n\nclass Log:\n    pass").passed
