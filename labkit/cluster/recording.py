@@ -217,3 +217,8 @@ def load_recording(path: str | Path, classes: Mapping[str, type] | None = None) 
         {id: dict(decode(seen, known)) for id, seen in raw["observations"].items()},
         raw["lag_ms"],
     )
+
+
+# Released names.
+Said = ClientEvent
+said_in = client_events_in

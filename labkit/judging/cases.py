@@ -68,3 +68,7 @@ def _case_start(taken: Sequence[Taken]) -> int:
             case_of[id(node)] = begins
         begins = min(begins, case_of.get(id(node), begins))  # reusing an earlier node merges the cases
     return begins
+
+
+# Released names.
+HandStep = HarnessStep

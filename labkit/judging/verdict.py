@@ -329,3 +329,7 @@ def _unwritten(check: Check, awaited: str) -> Verdict:
 # Released names.
 Broken = CheckViolation
 dice = seeded_random
+
+
+# Released names.
+NoLongerBroken = NoLongerFails

@@ -21,6 +21,7 @@ from labkit.loading.selection import COPY_THE_RESULT, SPLIT, Choice
 from labkit.loading.statements import IMPORTS, Uses, first_line, missing_input, parsed
 from labkit.nodes.legacy_text import OMISSION as OMISSION  # a released name
 from labkit.nodes.loading_guard import StartedExperiment, is_optional
+from labkit.nodes.loading_guard import refuse_while_loading as refuse_while_loading  # released here
 
 QUOTE_CHARS_MAX = 60
 CPU_S = 2.0

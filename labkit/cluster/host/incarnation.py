@@ -305,3 +305,8 @@ class Incarnation:
     def _local_us(self) -> int:
         now_us = int(self.clock.read_us / self._scale)
         return now_us + self.skew_us + now_us * self.drift_ppm // 1_000_000
+
+
+# Released names.
+Birth = IncarnationConfig
+Life = Incarnation

@@ -202,3 +202,7 @@ def _built(classes: Mapping[str, type], tagged: dict[str, Any]) -> Any:
     if not hasattr(cls, "__message_checks__"):
         raise ValueError(f"{body[0]} is not a message class")
     return cls(*body[1:])
+
+
+# Released names.
+LifeLog = IncarnationLog

@@ -103,7 +103,7 @@ class Scene {
   }
 }
 
-/** Format a state change like `as_words` in labkit/nodes/telling.py. A None or long old value is omitted. */
+/** Format a state change like `as_words` in labkit/nodes/formatting.py. A None or long old value is omitted. */
 function asWords([name, before, after]) {
   if (!before) return `${name} ${after}`;
   const isShort = before !== "None" && before.length + after.length <= 24;

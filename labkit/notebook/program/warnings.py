@@ -152,4 +152,6 @@ def _changed_since_run(program: Iterable[Ran], file: Path | None) -> Iterator[Ce
             yield cell
 
 
-returned_in_vain = unused_return_value  # the released name
+# Released names.
+returned_in_vain = unused_return_value
+doubts = program_warnings
