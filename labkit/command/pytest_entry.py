@@ -8,6 +8,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from labkit.command.pytest_labs import pytest_collectstart as pytest_collectstart
+from labkit.command.pytest_labs import pytest_load_initial_conftests as pytest_load_initial_conftests
 from labkit.command.pytest_labs import pytest_runtest_setup as pytest_runtest_setup
 
 _HAS_GRADER = (Path(__file__).parents[2] / "grading" / "nbval" / "plugin.py").exists()

@@ -6,6 +6,7 @@ the modules of the other projects are set aside. Tests outside a project's folde
 
 from __future__ import annotations
 
+import os
 import sys
 from pathlib import Path
 from types import ModuleType
@@ -15,14 +16,28 @@ _current: Path | None = None
 _set_aside: dict[Path, dict[str, ModuleType]] = {}
 
 
+def pytest_load_initial_conftests(early_config: Any) -> None:
+    """Enter the first argument's project, whose ``conftest.py`` pytest imports before it collects."""
+    first = next(iter(early_config.known_args_namespace.file_or_dir), "")
+    path = Path(os.path.abspath(first.partition("::")[0]))
+    for folder in (*path.parents, path, *path.glob("test*")):
+        _enter_for_conftest(folder)
+
+
 def pytest_collectstart(collector: Any) -> None:
-    """Switch projects before a test file is imported."""
+    """Switch projects before a test file, or a folder's ``conftest.py``, is imported."""
     _enter(collector.path)
+    _enter_for_conftest(collector.path)
 
 
 def pytest_runtest_setup(item: Any) -> None:
     """Switch projects before a test runs."""
     _enter(item.path)
+
+
+def _enter_for_conftest(folder: Path) -> None:
+    if os.path.isfile(conftest := folder / "conftest.py"):
+        _enter(conftest)
 
 
 def _enter(file: Path) -> None:

@@ -82,6 +82,21 @@ def test_the_tests_of_two_projects_each_get_their_own_given_code(folder):
 
 
 @pytest.mark.slow
+def test_a_conftest_imports_the_given_code_of_its_own_project(folder):
+    (folder / "conftest.py").write_text("from given import Sum\n")
+    other = shutil.copytree(folder, folder.with_name("92_other"))
+    (other / "tests").mkdir()
+    for path in other.glob("*.py"):
+        path.write_text(path.read_text().replace("Sum", "Total"))
+    for name in "conftest.py", "test_mirror.py":
+        (other / name).rename(other / "tests" / name)
+    # -P keeps the working directory off sys.path, as the pytest command does.
+    assert "2 passed" in python(folder.parents[1], "-P", *PYTEST, "labs")
+    assert "1 passed" in python(other, "-P", *PYTEST)
+    assert "1 passed" in python(other, "-P", *PYTEST, "tests/test_mirror.py::test_restart")
+
+
+@pytest.mark.slow
 def test_a_program_in_the_saved_notebook_is_loaded(lab):
     (lab.lab.folder / f"{NAME}.ipynb").write_text(notebook(lab, REFERENCE))
     assert python(lab.lab.folder, "test_mirror.py") == "1 passed\n"
