@@ -18,13 +18,16 @@ A lab adds the steps of its own protocol, such as waiting for a leader, in a sub
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from inspect import isroutine
+from types import ModuleType
 from typing import Any, Protocol, TypeVar
 from weakref import WeakKeyDictionary
 
 from labkit.judging.goals import reach
+from labkit.judging.own_scenarios import OwnScenario, require_own_classes, violation_from
 from labkit.judging.randomized_testing import scenarios
-from labkit.judging.verdict import expect
+from labkit.judging.verdict import expect, trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -65,6 +68,8 @@ class Driver:
         self.random = Stream(run.seed, "scenario")
         self.healthy_delay_ms = run.network.default_link.delay_ms
         """The range of message delays that ``repair`` restores."""
+        self.tracked: list[Rule] = []
+        """Every rule that the scenario has added, including those that were lifted."""
         self._rules: list[Rule] = []
         self._started: dict[NodeId, list[int]] = {id: [] for id in run.system.client_ids}
         self._seen = 0
@@ -81,7 +86,13 @@ class Driver:
         run = self.run
         run.run_until(lambda: self._is_violated() or bool(condition()), run.now_ms + within_ms)
         expect(not self._is_violated(), "an invariant is violated")  # the report shows the violation itself
-        return bool(condition())
+        result = condition()
+        if isroutine(result) or isinstance(result, Iterator):
+            raise TypeError(
+                f"the condition returned {result!r}, which is always true; "
+                "call a function, and pass a generator to any() or all()"
+            )
+        return bool(result)
 
     def wait(self, duration_ms: float) -> None:
         """Run for `duration_ms`."""
@@ -100,7 +111,7 @@ class Driver:
 
     def _is_violated(self) -> bool:
         if self.run.violation is None and self.monitor is not None:
-            self.run.violation = self.monitor.scan()
+            self.run.violation = violation_from("a monitor's scan()", self.monitor.scan())
         return self.run.violation is not None
 
     # -- clients --------------------------------------------------------------------------------
@@ -226,6 +237,8 @@ class Driver:
 
     def partition(self, side: Parties, other: Parties = None) -> None:
         """Cut the links between `side` and `other`, by default everyone else, including the clients."""
+        if side is None and trial().is_own_test:
+            raise ValueError('side is None, so no link would be cut; pass node ids, as in partition("n1")')
         inside = self.members(side)
         if outside := [id for id in self.members(other) if id not in inside]:
             self.run.partition(inside, outside)
@@ -254,6 +267,7 @@ class Driver:
         classes = kinds if isinstance(kinds, tuple) else (kinds,)
         if not all(isinstance(kind, type) for kind in classes):
             raise TypeError(f"kinds must be a message class or a tuple of them, but got {kinds!r}")
+        require_own_classes(classes)
         if where is not None and not callable(where):
             raise TypeError(f"where must be a function of (source, destination, message), but got {where!r}")
         for parties in source, to:
@@ -283,6 +297,7 @@ class Driver:
 
     def track(self, rule: Rule) -> Rule:
         """Make ``repair`` lift a rule of the simulator, such as ``run.crash_after_sending(...)``."""
+        self.tracked.append(rule)
         self._rules.append(rule)
         return rule
 
@@ -341,19 +356,37 @@ def drive(
     `judge` checks each finished run, as ``linearizable`` does. ``monitor(run)`` creates an object whose
     ``scan()`` is called after every event, and returns a ``Violation`` or None. Both also see the untimed
     replays that shrink a failure. `driver` is a subclass of ``Driver``.
+
+    Under ``verify``, the test fails if every run ends at a missed goal, and warns about a rule that never
+    selects a message.
     """
+    if isinstance(program, type | ModuleType):
+        raise TypeError(
+            "drive needs the program that verify passes to a check, as in "
+            "verify(lambda program: drive(program, system, scenario), load_project())"
+        )
+    own = OwnScenario() if trial().is_own_test else None
     monitors: WeakKeyDictionary[Runtime, Monitor] = WeakKeyDictionary()
 
     def monitor_of(run: Runtime) -> Monitor | None:
         if monitor is not None and run not in monitors:
-            monitors[run] = monitor(run)
+            if not hasattr(created := monitor(run), "scan"):
+                raise TypeError(f"monitor(run) must return an object with a scan method, not {created!r}")
+            monitors[run] = created
         return monitors.get(run)
 
     def play(run: Simulation) -> None:
-        scenario(driver(run, monitor_of(run)))
+        driving = driver(run, monitor_of(run))
+        if own:
+            own.play(lambda: scenario(driving), run, driving.tracked)
+        else:
+            scenario(driving)
 
     def verdict(run: Runtime) -> Violation | None:
         watching = monitor_of(run)
-        return (None if watching is None else watching.scan()) or (judge(run) if judge else None)
+        found = None if watching is None else violation_from("a monitor's scan()", watching.scan())
+        return found or (violation_from("the judge", judge(run)) if judge else None)
 
     scenarios(program, system, play, runs=runs, link=link, judge=verdict)
+    if own and trial().replaying is None:
+        own.report_unused_steps()

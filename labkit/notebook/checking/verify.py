@@ -8,6 +8,7 @@ from types import ModuleType, TracebackType
 from warnings import warn
 
 from labkit.judging.evidence import Cause, Evidence, Outcome
+from labkit.judging.own_scenarios import require_executed
 from labkit.judging.timed import assertion_text
 from labkit.judging.verdict import Check, CheckViolation, NotExercised, Undecided, Verdict, run_check, trial
 from labkit.nodes.handle import KIT, NOT_THEIRS
@@ -15,6 +16,11 @@ from labkit.nodes.node import Node
 from labkit.nodes.program import Program, Unwritten
 from labkit.notebook.checking import saved_tests
 from labkit.notebook.checking.project_module import is_in_notebook
+
+NOT_A_SCENARIO = (
+    "A check receives the program. If this function is a scenario for the driver, "
+    "write verify(lambda program: drive(program, system, scenario), ...)."
+)
 
 
 class _NotWritten(AssertionError, Unwritten):
@@ -45,9 +51,11 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
     def run(program: Program) -> None:
         trial().is_own_test = True
         try:
-            check(program)
+            require_executed("check", check(program))
         except Exception as error:
             raised.append(error)
+            if isinstance(error, AttributeError) and error.obj is program:
+                error.add_note(NOT_A_SCENARIO)
             if type(error) is AssertionError and trial().taken:  # show the steps of ``node_harness``
                 raise CheckViolation(assertion_text(error)) from None
             raise
@@ -56,16 +64,18 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
     own = Check("", getattr(check, "__name__", "check").replace("<lambda>", "check"), run)
     verdict = run_check(own, saved_tests.program_of(classes), seed=str(seed))
     if verdict.passed:
-        if (
-            Outcome.GOALS_MISSED in verdict.outcomes and not is_in_notebook()
-        ):  # pytest does not show the returned summary
-            warn(f"the test stopped early in every run: {verdict.evidence}", stacklevel=2)
+        # pytest does not show the returned summary
+        if Outcome.GOALS_MISSED in verdict.outcomes and not is_in_notebook():
+            warn(f"a part of the test never ran: {verdict.evidence}", stacklevel=2)
         return verdict.evidence
     if raised and verdict.causes.keys() & {Cause.MALFORMED_RESULT, Cause.CHECK_CRASHED}:
         raise _without_kit_frames(raised[0])  # a bug in the test: its traceback is more useful than a report
     if raised and isinstance(raised[0], Unwritten):
         raise _NotWritten(f"the test needs code that is not written yet ({raised[0]})")
-    raise AssertionError("\n".join(_report(verdict, own, classes)))
+    lines = _report(verdict, own, classes)
+    if Cause.MISSING_FUNCTION in verdict.causes:  # a program has a method ``call``, as a driver does
+        lines.append(NOT_A_SCENARIO)
+    raise AssertionError("\n".join(lines))
 
 
 def _is_part(part: object) -> bool:

@@ -175,6 +175,8 @@ def test_a_condition_that_never_holds(driver):
         (lambda driver: driver.drop(where=True), "where must be a function"),
         (lambda driver: driver.until([], 10), "the condition must be a function"),
         (lambda driver: driver.require(lambda: True, 10), "describe the goal first"),
+        (lambda driver: driver.require("idle", lambda: driver.pending), "always true"),
+        (lambda driver: driver.until(lambda: (False for _ in driver.servers), 10), "always true"),
         (lambda driver: driver.wait(-1), "cannot wait for -1 ms"),
     ],
 )
@@ -228,11 +230,3 @@ def test_drive_uses_the_subclass_and_the_judge_for_each_seed():
     verify(lambda p: drive(p, SYSTEM, scenario, runs=3, judge=judged.append, driver=Own), Counter, Adder)
     assert seeds == [(Own, f"0/1/{number}") for number in range(3)]
     assert len(judged) == 3
-
-
-def test_verify_warns_if_every_run_misses_a_goal():
-    def scenario(driver):
-        driver.reach("it snows", lambda: False)
-
-    with pytest.warns(UserWarning, match="stopped early in every run.*it snows"):
-        verify(lambda program: drive(program, SYSTEM, scenario), Counter, Adder)

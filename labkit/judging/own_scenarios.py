@@ -1,0 +1,97 @@
+"""Detect mistakes that would let a learner's own scenario pass although it tested nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from inspect import isasyncgen, iscoroutine, isgenerator
+from warnings import warn
+
+from labkit.judging.goals import GoalMissed
+from labkit.judging.verdict import NotExercised, expect, trial
+from labkit.nodes.facts import Violation
+from labkit.nodes.message import classes_of
+from labkit.nodes.namespaces import namespaces_of
+from labkit.nodes.program import LocalProgram
+from labkit.runs.interception import Rule
+from labkit.runs.simulation import Simulation
+
+CALLER = 3
+"""The stack level of the test that called ``drive``, for warnings."""
+
+
+class OwnScenario:
+    """Runs a scenario, and records which of its steps had an effect in at least one run."""
+
+    def __init__(self) -> None:
+        self._has_ended = self._has_queued = self._has_started = False
+        self._missed_goals: set[str] = set()
+        # Rules are identified by their position, because their descriptions can differ between runs.
+        self._rules: dict[int, str] = {}
+        self._used_rules: set[int] = set()
+
+    def play(self, scenario: Callable[[], object], run: Simulation, rules: Sequence[Rule]) -> None:
+        """Call `scenario`, which advances `run` and appends to `rules`."""
+        try:
+            require_executed("scenario", scenario())
+            self._has_ended = True
+        except GoalMissed:
+            self._missed_goals.update(goal for goal, is_reached in run.goals if not is_reached)
+            raise
+        finally:
+            self._record(run, rules)
+
+    def _record(self, run: Simulation, rules: Sequence[Rule]) -> None:
+        self._has_queued |= any(map(run.queued, run.system.client_ids))
+        self._has_started |= bool(run.history.operations)
+        for position, rule in enumerate(rules):
+            self._rules.setdefault(position, rule.what or "crashing a node")
+            if rule.messages or rule.node:
+                self._used_rules.add(position)
+
+    def report_unused_steps(self) -> None:
+        """Raise if no run reached the end of the scenario, and warn about steps that never had an effect.
+
+        An unused rule causes only a warning, because a test may assert that it selected nothing.
+        """
+        if self._missed_goals and not self._has_ended:
+            goals = "; ".join(sorted(self._missed_goals))
+            raise NotExercised(f"every run ended early, because it did not reach a goal: {goals}")
+        for position, what in self._rules.items():
+            if position not in self._used_rules:
+                warn(f"this rule had no effect in any run: {what}", stacklevel=CALLER)
+        if self._has_queued and not self._has_started:
+            warn("no operation started in any run; call driver.finish() after invoke", stacklevel=CALLER)
+
+
+def require_executed(name: str, result: object) -> None:
+    """Raise if the `result` of a test's function shows that its body did not run, or that it found a bug."""
+    if iscoroutine(result) or isgenerator(result) or isasyncgen(result):
+        if iscoroutine(result):
+            result.close()  # otherwise Python also warns that it was never awaited
+        raise TypeError(
+            f"the {name} did not run, because {result.__name__} is a generator or a coroutine; "
+            "write it as a plain function, without async, await or yield"
+        )
+    expect(result is not False, f"the {name} returned False; use assert to say what must be true")
+
+
+def require_own_classes(classes: Iterable[type]) -> None:
+    """Raise if a class comes from another copy of the program under test, since no message would match it."""
+    current = trial()
+    if not (current.is_own_test and isinstance(current.program, LocalProgram)):
+        return
+    loaded = [classes_of(names) for names in namespaces_of(current.program.namespace)]
+    for kind in classes:
+        namesakes = [found[kind.__name__] for found in loaded if kind.__name__ in found]
+        if namesakes and not any(issubclass(one, kind) for one in namesakes):
+            raise TypeError(
+                f"this {kind.__name__} is from another copy of your program, so no message would match it. "
+                f"Call project = load_project() once, pass project to verify, and use project.{kind.__name__}"
+            )
+
+
+def violation_from(source: str, found: object) -> Violation | None:
+    """Validate and return the result of a judge or a monitor. False must not count as a pass."""
+    if found is None or isinstance(found, Violation):
+        return found
+    raise TypeError(f"{source} must return None or a Violation(rule, what), but returned {found!r}")
