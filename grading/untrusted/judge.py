@@ -139,5 +139,6 @@ def _with_problems(verdict: Verdict, program: Judged) -> Verdict:
         return verdict
     problem = program.problems[0]
     place = "the file" if is_in_file(problem) else "a cell"
-    causes = {**verdict.causes, Cause.OMISSION: problem} if isinstance(problem, Omission) else verdict.causes
+    cause = Cause.OMISSION if isinstance(problem, Omission) else Cause.PARTLY_LOADED
+    causes = {**verdict.causes, cause: problem}
     return replace(verdict, what=f"{verdict.what}; {place} did not load: {problem}", causes=causes)

@@ -68,7 +68,10 @@ class SavedNotebook:
             whole = run(self._bundle(order.cells))
             if _points(whole) > _points(report):
                 report, warnings = whole, [order.relies_on_later_change(question)]
-        if not report.passed and (found := without_scratch_code(self._bundle(order.cells))):
+        project_hangs = self._code is not None and report.never_returned  # do not wait for it a second time
+        if not (report.passed or project_hangs) and (
+            found := without_scratch_code(self._bundle(order.cells))
+        ):
             plain = run(found[0])
             if plain.passed:
                 report, warnings = plain, [found[1]]

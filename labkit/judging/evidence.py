@@ -19,6 +19,7 @@ class Cause(StrEnum):
     TIME_LIMIT = auto()
     PROCESS_ENDED = auto()
     NOT_LOADED = auto()
+    PARTLY_LOADED = auto()  # a cell or file failed to load, which may be unrelated to the failure
 
 
 class Outcome(StrEnum):

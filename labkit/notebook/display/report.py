@@ -286,7 +286,8 @@ def look_at(verdict: Verdict) -> str:
     A check's advice is about the property that it tests, so it does not explain an exception. It is still
     given if the exception is in another exercise, since that traceback leads away from the checked code.
     """
-    exercise, frames = verdict.check.exercise, read_exception(verdict.what).frames
+    failure = verdict.what.removesuffix(verdict.causes.get(Cause.PARTLY_LOADED, ""))
+    exercise, frames = verdict.check.exercise, read_exception(failure).frames
     if not frames:
         return verdict.check.look_at
     # A frame is in a file, or in a section such as "exercise 1.2, cell 7".

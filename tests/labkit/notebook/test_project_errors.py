@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+import shutil
+
 import pytest
 
 from labkit import check_project
@@ -11,6 +14,7 @@ from labkit.judging.verdict import Check, Verdict
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.check import CheckFailed, check
 from labkit.notebook.display.report import Report
+from tests.course_files import ROOT
 from tests.labkit.notebook.test_project_programs import file, lab  # noqa: F401 (fixtures)
 from tests.mirror import FILE, RAISING, REFERENCE, line_of
 
@@ -70,6 +74,19 @@ def test_the_later_milestones_are_skipped_and_do_not_pass(file, interrupts, caps
     assert len(interrupts) == 1
     assert SKIPPED in printed
     assert total in printed
+
+
+@pytest.mark.slow
+@pytest.mark.lab("25")
+def test_a_loop_in_a_real_project_is_interrupted_only_once(tmp_path, monkeypatch, interrupts, capsys):
+    folder = shutil.copytree(ROOT / "labs" / "25_raft_project", tmp_path / "labs" / "25_raft_project")
+    raft = (ROOT / "grading" / folder.name / "programs" / "reference.py").read_text(encoding="utf-8")
+    looping = re.sub(r"(    def on_timer\(.*\n)", r"\1        while True:\n            pass\n", raft)
+    (folder / "raft.py").write_text(looping, encoding="utf-8")
+    monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
+    assert main(["check", "25"]) == 1
+    assert len(interrupts) == 1
+    assert "0 of 5 passed (4 not run)" in capsys.readouterr().out
 
 
 @pytest.mark.slow
