@@ -20,6 +20,7 @@ from labkit.judging.watchdog import watched
 from labkit.loading.bundle import Bundle
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.debugging import DebuggableReport, debug, debug_failure
+from labkit.notebook.checking.project_module import latest_bundle
 from labkit.notebook.checking.runner import (
     Executor,
     check_bundle,
@@ -35,7 +36,7 @@ from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program import answers
-from labkit.notebook.program.exercise import CurrentProgram, current_bundle, current_program
+from labkit.notebook.program.exercise import CurrentProgram, current_program
 from labkit.notebook.program.not_run import mark_not_run
 from labkit.notebook.study.help import advice_when_stuck, hint
 
@@ -136,7 +137,7 @@ def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> 
     """
     lab = lab_of(exercise)
     path = failures.path_of(lab, exercise, name, file)
-    bundle = current_bundle(lab)
+    bundle = latest_bundle(lab)
     with Ticker(exercise) as ticker:
         report = check_bundle(lab, bundle, exercise, file=path, ticker=ticker)
     return _with_debugger(replace(mark_not_run(report, lab, bundle), whole=True), lab, bundle, path)

@@ -22,10 +22,10 @@ from labkit.nodes.formatting import cut
 from labkit.nodes.node import Client, Node
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import failures, saved_tests
+from labkit.notebook.checking.project_module import latest_bundle
 from labkit.notebook.course.lab import CourseError, Lab, lab_of
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
-from labkit.notebook.program.exercise import current_bundle
 
 WHAT_MAX = 400
 HIDDEN = "This run is from a hidden check, so only your nodes' own invariants are checked here."
@@ -45,7 +45,7 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
         return _debug_test(Path(file))
     if isinstance(source, str):
         lab = lab_of(source)
-        return debug_failure(lab, current_bundle(lab), source, failures.path_of(lab, source, name, file))
+        return debug_failure(lab, latest_bundle(lab), source, failures.path_of(lab, source, name, file))
     if name or file:
         raise TypeError('`name` and `file` need an exercise, as in debug("9.1", file="feedback.json")')
     if isinstance(source, DebuggableReport):
@@ -61,7 +61,7 @@ def debug_failure(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> Debugg
     def reload(setup: Setup, classes: tuple[type[Node], ...]) -> tuple[Setup, str]:
         if classes:
             raise DebuggerError("a check runs your exercise cells; edit and run them, then call rerun()")
-        again = _reproduced(lab, current_bundle(lab), exercise, path)[0]
+        again = _reproduced(lab, latest_bundle(lab), exercise, path)[0]
         if again.run is None or again.experiment is None:
             raise DebuggerError("the check no longer runs this scenario on your code; run the check again")
         run, judge = again.run, again.experiment.judge

@@ -74,6 +74,10 @@ def _of_exercise(path: Path, exercise: str) -> Path:
     """
     raw = _read_json(path)
     owner = raw.get("check") if isinstance(raw, dict) else None
+    if owner == "":
+        raise CourseError(
+            f"{path.name} is from one of your own tests; open it with debug(file={str(path)!r})"
+        )
     if isinstance(owner, str) and owner != exercise and re.fullmatch(r"\d+\.\w+", owner):
         raise CourseError(f'{path.name} is a failure of {owner}, not of {exercise}; pass "{owner}" instead')
     return path

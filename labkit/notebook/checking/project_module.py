@@ -67,6 +67,14 @@ def project_module(lab: Lab) -> types.ModuleType:
     return import_module(loaded.namespace["__name__"])
 
 
+def latest_bundle(lab: Lab) -> Bundle:
+    """Bundle the program in this kernel or, in a script or a Python prompt, a project's saved program."""
+    if is_in_notebook() or (project := project_of(lab)) is None:
+        return current_bundle(lab)
+    given = Bundle(lab.given_source).load_given().given or types.ModuleType("given")
+    return _saved_bundle(lab, project, given)
+
+
 def _given_module(lab: Lab) -> types.ModuleType:
     """Import the lab's given files as the learner's own code does, and merge them into one module."""
     if "given" not in sys.modules and str(lab.folder) not in sys.path:

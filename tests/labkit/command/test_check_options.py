@@ -9,6 +9,7 @@ import sys
 
 import pytest
 
+from labkit import debug, replay
 from labkit.__main__ import main
 from labkit.notebook.checking import workers
 from tests.course_files import ROOT
@@ -125,14 +126,35 @@ def test_many_seeds_find_a_rare_bug_and_the_printed_commands_repeat_it(terminal,
     assert "12/12" in terminal.err
     assert terminal.run(f"labkit check counter.py --seeds 20 -j {jobs}") == 1
     assert "failed with seed 7, after it passed with 6 other seeds" in terminal.out
-    repeat, replay = terminal.suggested("Repeat"), terminal.suggested("Show all")
+    repeat, show = terminal.suggested("Repeat"), terminal.suggested("Show all")
     assert repeat == "labkit check counter.py 93.1 -k starts_again --seed=7"
-    for command in (repeat, replay, "labkit check counter.py 93.1 --replay"):
+    for command in (repeat, show, "labkit check counter.py 93.1 --replay"):
         assert terminal.run(command) == 1
         assert "this seed is unlucky" in terminal.out
     assert terminal.run("labkit check counter.py --seed 8 --seeds 3") == 0
     terminal.write()
-    assert [terminal.run(repeat), terminal.run(replay)] == [0, 0]
+    assert [terminal.run(repeat), terminal.run(show)] == [0, 0]
+
+
+def test_the_printed_debug_and_replay_lines_work_outside_a_notebook(terminal):
+    terminal.write(count=1, unlucky="public")
+    assert terminal.run("labkit check counter.py -k starts_again") == 1
+    lines = [
+        line.split(None, 1)[1]
+        for line in terminal.out.splitlines()
+        if line.startswith(("  replay", "  debug"))
+    ]
+    report, debugger = (eval(line, {"replay": replay, "debug": debug}) for line in lines)
+    assert "this seed is unlucky" in str(report)
+    assert debugger.state("n1")["count"] == 1
+    terminal.write()
+    assert replay("93.1").passed
+
+
+def test_replay_of_an_own_tests_run_points_to_the_debugger(terminal):
+    (terminal.folder / "own.json").write_text('{"check": ""}')
+    assert terminal.run("labkit check counter.py 93.1 --replay own.json") == 2
+    assert "open it with debug(file='own.json')" in terminal.err
 
 
 def test_the_seed_of_one_run_selects_the_seed_of_its_check(terminal):
