@@ -197,6 +197,7 @@ def test_a_notebook_subpackage_imports_only_from_those_before_it(position: int) 
     assert imported <= set(NOTEBOOK_PACKAGES[: position + 1])
 
 
+@pytest.mark.slow
 def test_the_kit_and_the_grader_import_no_released_alias() -> None:
     """An alias would hide an import from the tests in this file."""
     found = [

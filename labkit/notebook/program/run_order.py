@@ -61,7 +61,9 @@ def without_scratch_code(bundle: Bundle) -> tuple[Bundle, str] | None:
         dropped = [cell.every[n] for n, one in choices.items() if one.run and ANSWER not in one.changed]
         for use in cell.kept:  # also drop unused assignments with side effects: ``last = table.pop()``
             is_unused = isinstance(use.statement, ast.Assign) and use.made and not use.made & selection.needed
-            dropped += [use] if is_unused and mutations.changed(use) & selection.needed else []
+            changed = mutations.changed(use) if is_unused else frozenset()
+            if changed & selection.needed and ANSWER not in changed:  # keep a statement that marks an answer
+                dropped.append(use)
         quotes += [quoted(section.name, source, use.statement.lineno) for use in dropped]
         replacements = {use.statement: "pass" for use in dropped}
         sections.append(Section(section.name, rewritten(section.source, replacements)))

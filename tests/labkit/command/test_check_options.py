@@ -11,6 +11,7 @@ import pytest
 
 from labkit import debug, replay
 from labkit.__main__ import main
+from labkit.command import saved
 from labkit.notebook.checking import workers
 from tests.course_files import ROOT
 
@@ -155,6 +156,14 @@ def test_replay_of_an_own_tests_run_points_to_the_debugger(terminal):
     (terminal.folder / "own.json").write_text('{"check": ""}')
     assert terminal.run("labkit check counter.py 93.1 --replay own.json") == 2
     assert "open it with debug(file='own.json')" in terminal.err
+
+
+def test_a_failing_milestone_runs_once(terminal, monkeypatch):
+    jobs, run_job = [], saved.run_job
+    monkeypatch.setattr(saved, "run_job", lambda job, executor: jobs.append(job) or run_job(job, executor))
+    terminal.write(count=-1)
+    assert terminal.run("labkit check counter.py 93.2") == 1
+    assert len(jobs) == 1
 
 
 def test_the_seed_of_one_run_selects_the_seed_of_its_check(terminal):
