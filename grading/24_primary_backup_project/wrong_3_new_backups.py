@@ -9,6 +9,11 @@ bug(
     edits={
         "reference": [("            self.sessions = dict(transfer.sessions)\n", "")],
         "one_at_a_time": [("                self.replies = dict(message.replies)\n", "")],
+        "pipelined": [("            self.sessions = {client: (sequence, result) for client, sequence, result in transfer.sessions}\n", "")],
+        "batched": [("            self.sessions = dict(transfer.sessions)\n", "")],
+        "ticking": [("add((), tuple(sorted(self._sessions.items())))", "add((), ())")],
+        "full_sync": [("self.store.snapshot(), tuple(self.sessions.values())", "self.store.snapshot(), ()")],
+        "unusual": [("sorted(self.changed_sessions if self.in_sync else self.sessions)", "sorted(self.changed_sessions)")],
     },
 )
 bug(
@@ -18,6 +23,11 @@ bug(
     edits={
         "pipelined": [("{client: (sequence, result) for", "{client: (sequence, None) for")],
         "batched": [("dict(transfer.sessions)", "{client: (session[0], None) for client, session in transfer.sessions}")],
+        "reference": [("dict(transfer.sessions)", "{client: Reply(reply.sequence, None) for client, reply in transfer.sessions}")],
+        "one_at_a_time": [("dict(message.replies)", "{client: Reply(reply.sequence, None) for client, reply in message.replies}")],
+        "ticking": [("tuple(sorted(self._sessions.items()))", "tuple((client, Reply(reply.sequence, None)) for client, reply in self._sessions.items())")],
+        "full_sync": [("tuple(self.sessions.values())", "tuple(Session(s.client, s.sequence, None, s.version) for s in self.sessions.values())")],
+        "unusual": [("(client, self.sessions[client]) for", "(client, self.sessions[client] if self.in_sync else Reply(self.sessions[client].sequence, None)) for")],
     },
 )
 bug(
@@ -27,6 +37,11 @@ bug(
     edits={
         "reference": [("self.store.restore(transfer.data)", "self.store.restore(tuple(pair for pair in transfer.data if pair[1]))")],
         "ticking": [("range(0, len(values), CHUNK_KEYS)", "range(0, min(len(values), WINDOW), CHUNK_KEYS)")],
+        "one_at_a_time": [("self.store.restore(message.data)", "self.store.restore(tuple(pair for pair in message.data if pair[1]))")],
+        "pipelined": [("self.store.restore(transfer.data)", "self.store.restore(transfer.data[:16])")],
+        "batched": [("self.store.restore(transfer.store)", "self.store.restore(tuple(pair for pair in transfer.store if pair[1]))")],
+        "full_sync": [("self.store.snapshot()", "self.store.snapshot()[:16]")],
+        "unusual": [("else self.store.data)", "else filter(self.store.data.get, self.store.data))")],
     },
 )
 bug(
@@ -36,6 +51,11 @@ bug(
     edits={
         "reference": [("Ping(self.me.incarnation, self.synced_view)", "Ping(self.me.incarnation, self.view.number)")],
         "one_at_a_time": [("self.view.number if self.is_serving() else 0", "self.view.number")],
+        "pipelined": [("Ping(self.me.incarnation, self.acknowledged)", "Ping(self.me.incarnation, self.view.number)")],
+        "batched": [("Ping(self.me.incarnation, self.acknowledged)", "Ping(self.me.incarnation, self.view.number)")],
+        "ticking": [("self._view.number if is_ready else 0", "self._view.number")],
+        "full_sync": [("self.view.number if is_ready else 0", "self.view.number")],
+        "unusual": [("if primary == self.me and self.in_sync else 0", "if primary == self.me else 0")],
     },
 )
 bug(
@@ -54,6 +74,11 @@ bug(
     edits={
         "reference": [("if self.view.backup is None or not", "if self.synced_view < self.view.number or self.view.backup is None or not")],
         "pipelined": [("        if self.view.backup is None:\n            self.send(", "        if self.view.backup is None or self.applied == NO_STATE:\n            self.send(")],
+        "one_at_a_time": [("if self.is_serving():\n", "if self.view.primary == self.me:\n"), ("            elif self.view.backup is None:\n", "            elif self.view.backup is None or not self.synchronized:\n                self.executed -= 1\n")],
+        "batched": [("        elif request.sequence > sequence and not", '        elif request.sequence > sequence and self.next_number == 0 and request.command.f != "get":\n            self.execute(request)\n        elif request.sequence > sequence and not')],
+        "ticking": [("if position <= self._sender.acknowledged:", "if position <= self._sender.acknowledged or self._sender.acknowledged < self._transfer_end:")],
+        "full_sync": [("if self.view.backup is None or (self.confirmed is not None and session.version <= self.confirmed):", "if self.view.backup is None or self.confirmed is None or session.version <= self.confirmed:")],
+        "unusual": [("        self.changed_sessions[request.client] =", "        if not self.in_sync:\n            self.send(request.client, self.sessions[request.client])\n        self.changed_sessions[request.client] =")],
     },
 )
 bug(
@@ -63,6 +88,11 @@ bug(
     edits={
         "reference": [("if self.synced_view < transfer.view:", "if transfer.data or self.synced_view < transfer.view:")],
         "batched": [("        if self.next_number == 0:\n            self.store.restore", "        if transfer.store or self.next_number == 0:\n            self.store.restore")],
+        "one_at_a_time": [("self.view.backup == self.me and not self.synchronized:", "self.view.backup == self.me and (message.data or not self.synchronized):")],
+        "pipelined": [("        if self.applied == NO_STATE:\n            self.store.restore(transfer.data)\n", "        if transfer.data:\n            self.store.restore(transfer.data)\n        if self.applied == NO_STATE:\n")],
+        "ticking": [("                for record in self._receiver", "                if message.position == 1 and message.values:\n                    self._install(message)\n                for record in self._receiver")],
+        "full_sync": [("and update.version <= self.version:", "and update.version <= self.version and not (update.is_whole and update.values):")],
+        "unusual": [("if update.serial <= self.received:", "if update.serial <= self.received and not (update.is_complete and update.data):")],
     },
 )
 bug(
@@ -72,6 +102,11 @@ bug(
     edits={
         "reference": [("            self.synced_view = transfer.view\n        self.send(", "            self.synced_view = transfer.view\n            self.send(")],
         "batched": [("            self.next_number = 1\n        self.send(", "            self.next_number = 1\n            self.send(")],
+        "one_at_a_time": [("            self.ping()\n            self.report()\n", "            self.ping()\n            if not self.synchronized:\n                self.report()\n")],
+        "pipelined": [("            self.applied = 0\n        self.drain(", "            self.applied = 0\n            self.drain(")],
+        "ticking": [("                for record in self._receiver", "                if message.position <= self._receiver.position and len(message.sessions) != 1:\n                    return\n                for record in self._receiver")],
+        "full_sync": [("                    self.absorb(message)\n", "                    if message.is_whole and self.installed_view == message.view.number:\n                        return\n                    self.absorb(message)\n")],
+        "unusual": [('        self.arm("confirm", CONFIRM_MS)\n', '        if not (update.is_complete and self.received):\n            self.arm("confirm", CONFIRM_MS)\n')],
     },
 )
 bug(
@@ -113,6 +148,11 @@ bug(
         "one_at_a_time": [
             ("        self.view = view\n        self.synchronized = view.backup is None\n", "        is_same = view.backup and self.view.backup and view.backup.id == self.view.backup.id\n        self.view = view\n        self.synchronized = view.backup is None or bool(is_same)\n"),
         ],
+        "pipelined": [("        self.view = view\n", "        is_same = view.backup and self.view.backup and view.backup.id == self.view.backup.id\n        self.view = view\n"), ("            if view.backup is None:\n", "            if view.backup is None or is_same:\n")],
+        "batched": [("        self.view = view\n", "        is_same = view.backup and self.view.backup and view.backup.id == self.view.backup.id\n        self.view = view\n"), ("            self.transmit()\n        else:\n            self.queue", "            self.finish_batch() if is_same else self.transmit()\n        else:\n            self.queue")],
+        "ticking": [("        self._view = view\n", "        is_same = view.backup and self._view.backup and view.backup.id == self._view.backup.id\n        self._view = view\n"), ("            self._start_transfer()\n", "            self._transfer_end = 0\n            if not is_same:\n                self._start_transfer()\n")],
+        "full_sync": [("            self.view = view\n            self.confirmed = None\n", "            is_same = view.backup and self.view.backup and view.backup.id == self.view.backup.id\n            self.view = view\n            self.confirmed = self.confirmed if is_same else None\n")],
+        "unusual": [("        self.in_sync = view.backup is None\n", "        is_same = view.backup and self.view.backup and view.backup.id == self.view.backup.id\n        self.in_sync = view.backup is None or bool(is_same)\n")],
     },
 )
 bug(

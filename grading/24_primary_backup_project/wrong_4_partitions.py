@@ -80,6 +80,11 @@ bug(
     edits={
         "one_at_a_time": [("case _ if message.view != self.view.number:", "case _ if message.view > self.view.number or (message.view < self.view.number and not isinstance(message, State)):")],
         "pipelined": [("if view == self.view and view.backup == self.me:", "if view.backup == self.view.backup == self.me:")],
+        "reference": [("if message.view != self.view.number:", "if message.view > self.view.number or (message.view < self.view.number and not isinstance(message, Transfer)):")],
+        "batched": [("if transfer.view != self.view or self.view.backup", "if self.view.backup")],
+        "ticking": [("Role.BACKUP and message.view == self._view.number", "Role.BACKUP and (message.view == self._view.number or message.position == 1)")],
+        "full_sync": [("if message.view == self.view and", "if (message.view == self.view or message.is_whole) and")],
+        "unusual": [("if message.view == self.view and", "if (message.view == self.view or message.is_complete) and")],
     },
 )
 bug(
@@ -89,6 +94,11 @@ bug(
     edits={
         "reference": [("            self.store.restore(transfer.data)\n", "            if not self.store.data:\n                self.store.restore(transfer.data)\n")],
         "one_at_a_time": [("self.synchronized = view.backup is None\n", "self.synchronized = view.backup is None or (view.backup == self.me and bool(self.replies))\n")],
+        "pipelined": [("            self.store.restore(transfer.data)\n", "            if not self.store.data:\n                self.store.restore(transfer.data)\n")],
+        "batched": [("            self.store.restore(transfer.store)\n", "            if not self.store.data:\n                self.store.restore(transfer.store)\n")],
+        "ticking": [("        if record.position == 1:\n", "        if record.position == 1 and self._sessions:\n            return\n        if record.position == 1:\n")],
+        "full_sync": [("        if update.is_whole:\n", "        if update.is_whole and self.store.data and self.installed_view != update.view.number:\n            self.installed_view, self.version = update.view.number, update.version\n            return\n        if update.is_whole:\n")],
+        "unusual": [("        self.received = update.serial\n", "        is_first, self.received = not self.received, update.serial\n        if is_first and self.store.data:\n            return\n")],
     },
 )
 bug(
@@ -116,6 +126,10 @@ bug(
     edits={
         "reference": [("        self.view, self.executed, self.log = view, 0, {}\n", "        if (view.primary, view.backup) == (self.view.primary, self.view.backup):\n            self.view, self.synced_view = view, view.number\n            return\n        self.view, self.executed, self.log = view, 0, {}\n")],
         "one_at_a_time": [("        self.view = view\n", "        if (view.primary, view.backup) == (self.view.primary, self.view.backup):\n            self.view = view\n            return\n        self.view = view\n")],
+        "pipelined": [("        self.view = view\n", "        if (view.primary, view.backup) == (self.view.primary, self.view.backup):\n            self.view, self.acknowledged = view, view.number\n            return\n        self.view = view\n")],
+        "batched": [("        self.view = view\n", "        if (view.primary, view.backup) == (self.view.primary, self.view.backup):\n            self.view, self.acknowledged = view, view.number\n            return\n        self.view = view\n")],
+        "ticking": [("        self._view = view\n", "        if (view.primary, view.backup) == (self._view.primary, self._view.backup):\n            self._view, self._sender.view = view, view.number\n            return\n        self._view = view\n")],
+        "unusual": [("        self.in_sync = view.backup is None\n", "        if (view.primary, view.backup) == (self.view.primary, self.view.backup):\n            self.view = view\n            return\n        self.in_sync = view.backup is None\n")],
     },
 )
 bug(
@@ -143,6 +157,10 @@ bug(
     edits={
         "full_sync": [("if self.installed_view == update.view.number and update.version", "if self.installed_view and update.version")],
         "batched": [("        if self.next_number == 0:\n            self.store.restore(transfer.store)\n", "        if self.next_number == 0:\n            if len(transfer.store) > len(self.store.data):\n                self.store.restore(transfer.store)\n")],
+        "reference": [("            self.store.restore(transfer.data)\n", "            if len(transfer.data) > len(self.store.data):\n                self.store.restore(transfer.data)\n")],
+        "one_at_a_time": [("                self.store.restore(message.data)\n", "                if len(message.data) > len(self.store.data):\n                    self.store.restore(message.data)\n")],
+        "pipelined": [("            self.store.restore(transfer.data)\n", "            if len(transfer.data) > len(self.store.data):\n                self.store.restore(transfer.data)\n")],
+        "unusual": [("        if update.is_complete:\n", "        if update.is_complete and len(update.data) < len(self.store.data):\n            return\n        if update.is_complete:\n")],
     },
 )
 bug(
@@ -190,6 +208,7 @@ bug(
     edits={
         "pipelined": [("        self.view = view\n", "        if view.backup == self.view.primary:\n            self.acknowledged = view.number\n        self.view = view\n")],
         "batched": [("        self.view = view\n", "        if view.backup == self.view.primary:\n            self.acknowledged = view.number\n        self.view = view\n")],
+        "reference": [("        self.view, self.executed, self.log = view, 0, {}\n", "        if view.backup == self.view.primary:\n            self.send(VIEW_SERVICE, Ping(self.me.incarnation, view.number))\n        self.view, self.executed, self.log = view, 0, {}\n")],
     },
 )
 bug(
@@ -208,5 +227,51 @@ bug(
     edits={
         "reference": [("if message.view != self.view.number:", "if not 0 <= self.view.number - message.view <= isinstance(message, Transfer):")],
         "one_at_a_time": [("if message.view != self.view.number:", "if not 0 <= self.view.number - message.view <= isinstance(message, State):")],
+        "pipelined": [("if view == self.view and view.backup == self.me:", "if view.number >= self.view.number - 1 and self.view.backup == self.me:")],
+        "batched": [("if transfer.view != self.view or", "if transfer.view.number < self.view.number - 1 or")],
+        "ticking": [("Role.BACKUP and message.view == self._view.number", "Role.BACKUP and 0 <= self._view.number - message.view <= (message.position == 1)")],
+        "full_sync": [("if message.view == self.view and", "if self.view.number - message.view.number <= message.is_whole and")],
+        "unusual": [("if message.view == self.view and", "if self.view.number - message.view.number <= message.is_complete and")],
+    },
+)
+bug(
+    "24.4",
+    misconception="a rejoining server keeps the keys that the state transfer lacks",
+    rejected_by="rejoining",
+    edits={
+        "reference": [("self.store.restore(transfer.data)", "self.store.data.update(transfer.data)")],
+        "one_at_a_time": [("self.store.restore(message.data)", "self.store.data.update(message.data)")],
+        "pipelined": [("self.store.restore(transfer.data)", "self.store.data.update(transfer.data)")],
+        "batched": [("self.store.restore(transfer.store)", "self.store.data.update(transfer.store)")],
+        "full_sync": [("self.store, self.sessions = KeyValueStore(), {}", "self.sessions = {}")],
+        "unusual": [("            self.store.data.clear()\n", "")],
+    },
+)
+bug(
+    "24.4",
+    misconception="a rejoining server keeps the sessions that the state transfer lacks",
+    rejected_by="rejoining",
+    edits={
+        "reference": [("self.sessions = dict(", "self.sessions |= dict(")],
+        "one_at_a_time": [("self.replies = dict(", "self.replies |= dict(")],
+        "pipelined": [("self.sessions = {client:", "self.sessions |= {client:")],
+        "batched": [("self.sessions = dict(", "self.sessions |= dict(")],
+        "ticking": [("            self._sessions.clear()\n", "")],
+        "full_sync": [("self.store, self.sessions = KeyValueStore(), {}", "self.store = KeyValueStore()")],
+        "unusual": [("            self.sessions.clear()\n", "")],
+    },
+)
+bug(
+    "24.4",
+    misconception="a rejoining server keeps both the keys and the sessions that the state transfer lacks",
+    rejected_by="rejoining",
+    edits={
+        "reference": [("self.store.restore(transfer.data)", "self.store.data.update(transfer.data)"), ("self.sessions = dict(", "self.sessions |= dict(")],
+        "one_at_a_time": [("self.store.restore(message.data)", "self.store.data.update(message.data)"), ("self.replies = dict(", "self.replies |= dict(")],
+        "pipelined": [("self.store.restore(transfer.data)", "self.store.data.update(transfer.data)"), ("self.sessions = {client:", "self.sessions |= {client:")],
+        "batched": [("self.store.restore(transfer.store)", "self.store.data.update(transfer.store)"), ("self.sessions = dict(", "self.sessions |= dict(")],
+        "ticking": [("if record.position == 1:", "if False:")],
+        "full_sync": [("if update.is_whole:", "if False:")],
+        "unusual": [("if update.is_complete:", "if False:")],
     },
 )

@@ -164,6 +164,8 @@ class Driver(labkit.Driver):
         try:
             super().reach(goal, condition, within_ms)
         except GoalMissed:
+            for id in self.servers:
+                self.run.resume(id)  # progress is not required while a server is paused
             self.recover_and_audit()
             raise
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from itertools import product
 
 from given import Ping
 
@@ -83,6 +84,37 @@ def interrupted_transfer(driver: Driver, cause: str, *losses: str) -> None:
             lost.lift()
     driver.reach("the primary crashes right after it acknowledges", lambda: crash.node)
     driver.drop_link(primary, backup)
+    driver.wait(20)
+    audit_before_retries(driver)
+
+
+def idle_transfer(driver: Driver, cause: str) -> None:
+    """Lose the new backup's messages for a while. No operation follows that could stand in for them."""
+    warm_up(driver)
+    replace_server(driver, cause)
+    driver.drop_link(driver.backup, driver.primary)
+    driver.wait(300, 450)
+    driver.recover()
+    driver.fail_over()
+
+
+def operations_behind_transfer(driver: Driver, cause: str) -> None:
+    """The new backup gets the state, but no later operation. Its confirmation arrives after those."""
+    warm_up(driver)
+    replace_server(driver, cause)
+    primary, backup = driver.primary, driver.backup
+    crash = crash_on_acknowledgement(driver)
+    late = driver.hold(backup, primary, what=f"{backup} → {primary}")
+    driver.wait(300)
+    lost = driver.drop_link(primary, backup)
+    for client in WRITERS[:2]:
+        driver.invoke(client, "append", "x")
+    driver.wait(200)
+    late.release()
+    driver.wait(200)
+    if crash.node is None:
+        lost.lift()
+    driver.reach("the primary crashes right after it acknowledges", lambda: crash.node)
     driver.wait(20)
     audit_before_retries(driver)
 
@@ -268,6 +300,8 @@ def disturbed_state_transfer(program: Program) -> None:
         with_restarts(program, silence_after_acknowledgement, cause, servers=servers, runs=3)
         with_restarts(program, lossy_transfer, cause, servers=servers, runs=6)
         with_restarts(program, duplicate_transfer, cause, servers=servers, runs=3)
+    for cause, scenario in product(CAUSES, (idle_transfer, operations_behind_transfer)):
+        with_restarts(program, scenario, cause, servers=2 if "restarts" in cause else 3, runs=1)
 
 
 @checks(

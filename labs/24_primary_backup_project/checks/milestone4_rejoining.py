@@ -10,6 +10,7 @@ from given import VIEW_SERVICE
 
 from checks.driver import AUDITOR, WRITERS, Driver
 from checks.milestone2_backup import audit_before_retries, warm_up
+from checks.milestone4_diverged import SEQUELS, rejoin_diverged, rejoin_under_spare
 from checks.milestone4_fencing import BELIEVERS, suspect, with_partitions
 from checks.milestone4_leftovers import rejoin_after_gap
 from labkit import NodeId, checks
@@ -252,6 +253,12 @@ def rejoining(program: Program) -> None:
         with_partitions(program, rejoin_after_gap, role, "backup", servers=2, runs=3)
     with_partitions(program, rejoin, 5, servers=2, runs=24)
     with_partitions(program, rejoin, 5, servers=3, runs=9)
+    for first, sequel in product(("c1", "c2"), SEQUELS):
+        for role, misses_view, servers in product(("backup", "primary"), (True, False), (2, 3)):
+            with_partitions(
+                program, rejoin_diverged, role, first, misses_view, sequel, servers=servers, runs=1
+            )
+        with_partitions(program, rejoin_under_spare, first, sequel, servers=3, runs=2)
 
 
 @checks(
