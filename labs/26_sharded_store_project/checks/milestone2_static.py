@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from functools import partial
 
-from given import CONTROLLER, SHARDS
+from given import CONTROLLER, SHARDS, GroupId
 
 from checks.driver import ADMIN, Driver, drive
 from checks.faults import expect_fast, expect_idle, queue_operations, random_faults
 from checks.limits import ATTRIBUTE_GROWTH_BYTES, IDLE_MS, PROGRESS_MS, STORAGE_GROWTH_BYTES, text_of
 from checks.milestone1_controller import DUPLICATING, SESSIONS
 from checks.retries import EVENTS, SNAPSHOT_DUE_MS, Call, old_requests, retry_after
+from checks.slow_commits import await_step, commit_behind
 from labkit import NodeId, checks, expect
 from labkit.nodes.program import Program
 
@@ -208,7 +209,21 @@ def operations_under_faults(driver: Driver, *, rounds: int) -> None:
     driver.read_back()
 
 
+def slow_first_join(driver: Driver, *, group: GroupId, step: int) -> None:
+    """Appends and further copies of configuration 1 enter the log while a commit of `group` is slow."""
+    driver.invoke(ADMIN, "join", None, ("g1",))
+    await_step(driver, group, step)
+    commit_behind(driver, group, [("append@g1a", "x0", None)] * 4)
+    driver.finish(when=f"after the log of {group} was slow to commit during the first Join")
+    driver.call("append", "x0")
+    driver.read_back()
+
+
 @checks("26.2", "the store is linearizable under random faults", points=2, source="26.2.1 and 26.2.3")
 def store_under_faults(program: Program) -> None:
     scenario = partial(operations_under_faults, rounds=7)
     drive(program, scenario, groups=(3, 1), clients="c1 c2 c3", runs=4)
+    for group, steps in ("g1", 7), (CONTROLLER, 3):
+        for step in range(steps):
+            scenario = partial(slow_first_join, group=group, step=step)
+            drive(program, scenario, groups=(3,), controller=3, clients="c1 c2 c3 c4 c5 c6")

@@ -12,8 +12,10 @@ from checks.milestone3_handover import (
     CLIENTS,
     COMMIT_MS,
     NEW,
+    OLD,
     SNAPSHOT_WAIT_MS,
     Archive,
+    Handover,
     no_transfers,
     probe,
     read_at_owners,
@@ -36,6 +38,7 @@ from checks.milestone3_sweep_steps import (
     restore_and_lead,
     step_sweep,
 )
+from checks.slow_commits import Call, sweep_slow_commits, sweep_timeouts
 from labkit import checks
 from labkit.nodes.program import Program
 
@@ -74,6 +77,19 @@ def tour_with_duplicates(driver: Driver, route: Sequence[GroupId]) -> None:
         driver.repair()
 
 
+def slow_migration(driver: Driver, *, group: GroupId) -> None:
+    """Commands reach both owners during a slow commit of `group`, at each of its steps and timeouts."""
+    handover = Handover(driver)
+
+    def commands() -> list[Call]:
+        owners = driver.leader(OLD), driver.leader(NEW)
+        return [(f"append@{leader}", handover.key, None) for leader in (*owners, *owners[::-1])]
+
+    sweep_slow_commits(driver, group, handover.start, commands, handover.complete_and_return)
+    if group != CONTROLLER:
+        sweep_timeouts(driver, group, handover.start, handover.complete_and_return)
+
+
 def restart_after_long_uptime(driver: Driver) -> None:
     """A counter that restarts from zero must not make a server's new messages look like old ones."""
     driver.join("g1")
@@ -98,6 +114,9 @@ def one_owner_at_a_time(program: Program) -> None:
     for fault in next_configuration, early_return:
         drive_sweeps(program, fault, 1)
     drive(program, partial(step_sweep, group=NEW, fault=new_owner_leaves), groups=(1, 1, 1), clients=CLIENTS)
+    for group, sizes in (OLD, (3, 1)), (NEW, (1, 3)):
+        drive(program, partial(slow_migration, group=group), groups=sizes, clients=CLIENTS)
+    drive(program, partial(slow_migration, group=CONTROLLER), controller=3, clients=CLIENTS)
 
 
 @checks(

@@ -9,6 +9,7 @@ from given import CONTROLLER, SHARDS, ClientReply, GroupId, shard_of
 from checks.driver import ADMIN, Driver, drive
 from checks.faults import random_faults
 from checks.milestone5_basics import FIVE_CLIENTS, FOUR_CLIENTS, LOCKSTEP, queue_banking
+from checks.milestone5_slow_commits import slow_transaction
 from checks.milestone5_stale_routes import (
     half_finished_move,
     missed_move,
@@ -292,3 +293,5 @@ def transactions_under_faults(program: Program) -> None:
     scenario = partial(everything_at_once, rounds=8)
     drive(program, scenario, groups=(1, 1, 1), clients=FOUR_CLIENTS, runs=3)
     drive(program, scenario, groups=(3, 3, 1), controller=3, clients=FOUR_CLIENTS)
+    for group, sizes in ("g1", (3, 1)), ("g2", (1, 3)):
+        drive(program, partial(slow_transaction, group=group), groups=sizes, clients="c1 c2 c3 c4 c5 c6")
