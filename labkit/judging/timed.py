@@ -241,6 +241,7 @@ def _described(
         "progress": progress_line(run, excerpt),
         "state": state_lines(run, excerpt, watched.final),
         "focus": excerpt.focus.number,
+        "ranking": [step.number for step in excerpt.ranked],
     }
     if outcome.omitted:
         setup["omitted"] = [list(omission) for omission in outcome.omitted]

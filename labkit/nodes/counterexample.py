@@ -257,8 +257,21 @@ class Counterexample:
         return [(label, str(text)) for label, text in rows if text]
 
     def numbered(self, last: int | None = None) -> list[tuple[int, FormattedStep]]:
-        """Return (number, step) pairs for all steps, or for only the final `last` steps."""
-        return list(enumerate(self.steps, 1))[-(last or 0) :]
+        """Return (number, step) pairs for all steps, or for only the final `last` steps.
+
+        If the steps have a ``ranking``, the `last` most relevant steps are returned instead, in order.
+        """
+        numbered = list(enumerate(self.steps, 1))
+        if relevant := self.ranking[: last or None]:
+            return [(number, step) for number, step in numbered if step.number in relevant]
+        return numbered[-(last or 0) :]
+
+    @property
+    def ranking(self) -> list[int]:
+        """For an excerpt, the steps' positions in the run, with the most relevant step first. Else empty."""
+        summary = self.setup.get("summary")
+        ranking = summary.get("ranking") if isinstance(summary, dict) else None
+        return ranking if isinstance(ranking, list) else []
 
     def heading(self, last: int | None = None) -> str:
         """Return the heading, which gives the step counts of the counterexample and the original run."""
@@ -266,7 +279,8 @@ class Counterexample:
         if len(self.steps) < self.events:
             how = "shrunk from" if self.setup.get("kind", "schedule") == "schedule" else "an excerpt of"
             heading += f" ({how} {self.events:,})"
-        return f"{heading}, showing the last {last}" if last and last < len(self.steps) else heading
+        shown = f"the {last} most relevant" if self.ranking else f"the last {last}"
+        return f"{heading}, showing {shown}" if last and last < len(self.steps) else heading
 
 
 def _lines(head: str, formatted: FormattedStep, width: int, details: int) -> list[str]:

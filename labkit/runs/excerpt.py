@@ -3,9 +3,8 @@
 A *subject value* is a value that the failure is about, such as a lost write (see ``subjects``). It *moves*
 when it enters or leaves a server's attribute, or when a client submits or receives it.
 
-Steps are chosen in this order of priority: the step that violated an invariant, the steps around the last
-fault, the steps that move a subject value, the causal chains of the client operations involved, the steps
-around the other faults, and the steps that causally precede the failure.
+The excerpt begins with the symptom: the step that violated an invariant, the last fault, the moves and the
+client operations involved. The cause is usually an earlier change of state, which ``suspicion`` looks for.
 """
 
 from __future__ import annotations
@@ -13,17 +12,20 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain, islice, zip_longest
+from itertools import chain, islice
 
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.history import Operation
-from labkit.nodes.trace import ENDS
+from labkit.nodes.trace import ENDS, Event
 from labkit.runs.scripted import FAULTS, MESSAGE_FAULTS, Injected, ScriptedSimulation
-from labkit.runs.step_recorder import RunStep
+from labkit.runs.step_recorder import RunStep, interleaved
 from labkit.runs.subjects import NOTHING, Subjects
+from labkit.runs.suspicion import Suspicion
 
+EXCERPT_MAX = 25
+"""The maximum number of steps in an excerpt."""
 NODES_MAX = 7
-"""The maximum number of nodes in an excerpt. A space-time diagram with more nodes is unreadable."""
+"""The maximum number of nodes in the SHOWN most relevant steps. A diagram with more nodes is unreadable."""
 PATH_MAX = 60
 FEW_FAULTS = 4
 """The steps around a fault get priority only if the run has at most this many faults.
@@ -35,6 +37,7 @@ In a run with more faults, any single fault is probably irrelevant.
 class Excerpt:
     """The ``steps`` that a failure report shows, out of ``all`` steps of the run.
 
+    ``ranked`` lists the same steps with the most relevant first, for a report that cannot show all of them.
     ``focus`` is the step to look at first, and ``moves`` lists every step that moves a subject value.
     """
 
@@ -44,13 +47,18 @@ class Excerpt:
         # If the servers did nothing but boot, analyze the clients' states too.
         if not any(step.previous for step in steps if step.node in self.servers):
             self.servers = frozenset(run.trace.nodes)
-        self._chosen: set[RunStep] = set()
-        self._lanes: set[str] = set()
         self.moves = self._moves()
         self.violating = self.step_at(run.violation.at) if run.violation else None
         self.operations = subjects.operations or ([] if run.violation or self.moves else self._stalled())
-        self.focus = self._choose()
-        self.steps = sorted(self._chosen, key=lambda step: step.number)
+        self._paths = [path for operation in self.operations if (path := self.path_of(operation))]
+        faults = list({one.time_us: one for one in run.injected_of(FAULTS)}.values())
+        self._faults = faults if len(faults) <= FEW_FAULTS else []
+        self._decisive = self._around_last_fault()
+        self._symptom = self._find_symptom()
+        self.focus = self.violating or next(iter(self._decisive), self._symptom)
+        self.ranked: list[RunStep] = []
+        self._choose()
+        self.steps = sorted(self.ranked, key=lambda step: step.number)
 
     def step_at(self, row: int) -> RunStep:
         """Return the last step that began at or before index `row` of the trace."""
@@ -81,7 +89,7 @@ class Excerpt:
             (s for s in later if any(e.kind in ENDS and e.id == operation.id for e in s.effects)), None
         )
         if last is not None and operation.outcome == "ok":
-            causes = {first, *first.deliveries[:1], *(s for s in _causes(last) if s.number > first.number)}
+            causes = {first, *first.deliveries[:1], *(s for s in last.causes() if s.number > first.number)}
             return sorted(causes, key=lambda step: step.number)
         reached = [first]
         for step in reached:
@@ -89,169 +97,82 @@ class Excerpt:
             reached += (step.timeouts if is_silent else step.deliveries)[: PATH_MAX - len(reached)]
         return sorted(reached, key=lambda step: step.number)
 
-    def _choose(self) -> RunStep:
-        faults = list({one.time_us: one for one in self._run.injected_of(FAULTS)}.values())
-        decisive = self._around(faults[-1]) if 0 < len(faults) <= FEW_FAULTS else []
-        paths = [self.path_of(operation) for operation in self.operations]
-        if self.violating:
-            self._add([self.violating, *self._first_statement()])
-        if self.moves and not any(map(self._involves_value, decisive)):
-            decisive = []
-        self._add(decisive, 3)
-        self._reserve_lanes(step for path in paths[:3] for step in islice(self._ends_first(path), 1))
-        self._add(self._varied(self._key_moves(decisive), 3), 4 if paths else 8)
-        self._add(_interleaved(map(self._ends_first, paths)), 7)
-        self._add(self._restarts(), 2)
-        if decisive and not (self.moves or paths):  # show what the faulty node did next
-            self._add((step for step in self.all[decisive[0].number :] if step.node == decisive[0].node), 3)
-        near = chain.from_iterable(self._around(one)[:2] for one in faults if len(faults) <= FEW_FAULTS)
-        self._add((step for step in near if not self.moves or self._involves_value(step)), 4)
-        self._add(self._varied(self._carriers(), 2), 3)
-        if paths and not self.violating and (self.all[-1].event.time_us or 0) < self._run.now_us * 3 // 4:
-            self._add(reversed(self.all), 3)  # the run went idle early, so show its last steps
-        self._add(_interleaved(map(self._ends_first, paths)))
-        remaining = (step for step in reversed(self.moves) if step.previous and step.node in self._lanes)
-        self._add(self._varied(remaining, 2), 4)
-        active = [step for step in self.all if step.changes_state and step.node in self.servers]
-        named = [step for step in active if step.node in self.subjects.nodes]
-        last = max(self._chosen, key=lambda step: step.number, default=None)
-        if self.violating or not (self.moves or paths):
-            last = self.violating or (named or active or self.all)[-1]
-        if last and (self.violating or len(self._chosen) < 3 or not (self.moves or paths)):
-            self._add(_causes(last), 3)
-            self._add(
-                _causal_past(last), SHOWN if self.violating or not (self.moves or paths or decisive) else 3
-            )
+    def _choose(self) -> None:
+        """Fill ``ranked``. Each line takes a few steps from one source, in order of priority."""
+        suspicion = Suspicion(self.all, self.servers, self._suspects(), self.subjects, self._horizon())
+        suspicious = suspicion.ranked(self.ranked)
+        # The symptom, and the likeliest causes. Most reports show at least these.
+        self._add([self.focus, *self._violation(), *self._decisive[:2]], 4)
+        self._add(self._path_steps(), 2)
+        self._add(self._varied(self._key_moves(), 3), 3)
+        self._add(suspicious, 3)
+        self._add(self._path_steps(), 1)
+        self._add(self._restarts(), 1)
+        self._add(self._final_loop(suspicion), 2)
+        self._add(self._symptom.causes() if self.violating else (), 3)
+        # More from the same sources.
+        self._add(suspicious, 3)
+        self._add(self._near_faults(), 2)
+        self._add(self._path_steps(), 2)
+        self._add(self._varied(self._key_moves(), 3), 2)
+        self._add(self._final_loop(suspicion), 4)
+        self._add(suspicious, EXCERPT_MAX)
+        # Context, if the excerpt is still short.
+        self._add(self._symptom.causal_past(), SHOWN - len(self.ranked))
         if len(self.all) <= SHOWN + len(self._run.system.members):
-            self._add(step for step in reversed(self.all) if step.previous or step.deliveries)
-        return self.violating or next(iter(decisive), None) or last or self.all[-1]
+            self._add((step for step in reversed(self.all) if step.previous or step.deliveries), SHOWN)
 
-    def _add(self, steps: Iterable[RunStep], limit: int = SHOWN) -> None:
-        limit = min(SHOWN, len(self._chosen) + limit)
-        for step in steps:
-            if len(self._chosen) >= limit:
-                return
-            lanes = self._lanes | {step.node, step.event.peer or step.node}
-            if len(lanes) <= NODES_MAX:
-                self._lanes = lanes
-                self._chosen.add(step)
+    def _add(self, steps: Iterable[RunStep], limit: int) -> None:
+        """Append up to `limit` more of `steps` to ``ranked``."""
+        limit = max(0, min(limit, EXCERPT_MAX - len(self.ranked)))
+        for step in islice(filter(self._fits, steps), limit):
+            self.ranked.append(step)  # one by one, because a source may look at the steps chosen so far
 
-    def _reserve_lanes(self, steps: Iterable[RunStep]) -> None:
-        """Reserve a diagram lane for each node involved in `steps`, up to a total of NODES_MAX lanes."""
-        for step in steps:
-            if len(lanes := self._lanes | {step.node, step.event.peer or step.node}) <= NODES_MAX:
-                self._lanes = lanes
+    def _fits(self, step: RunStep) -> bool:
+        """Whether `step` is new and, if the diagram would show it, leaves the diagram readable."""
+        lanes = {node for one in (*self.ranked, step) for node in (one.node, one.event.peer) if node}
+        return step not in self.ranked and (len(self.ranked) >= SHOWN or len(lanes) <= NODES_MAX)
 
     def _varied(self, steps: Iterable[RunStep], limit: int) -> Iterator[RunStep]:
         """Yield `steps`, but skip a step if `limit` similar ones are already chosen."""
 
         def form(step: RunStep) -> tuple[object, ...]:
-            return (
-                step.event.kind,
-                type(step.event.data),
-                step.node in self.servers,
-                bool(step.lost),
-                step.cut,
-            )
+            is_server = step.node in self.servers
+            return step.event.kind, type(step.event.data), is_server, bool(step.lost), step.cut
 
-        return (step for step in steps if list(map(form, self._chosen)).count(form(step)) < limit)
+        return (step for step in steps if list(map(form, self.ranked)).count(form(step)) < limit)
 
-    def _involves_value(self, step: RunStep) -> bool:
-        return step in self.moves or bool(self._carried([step.event, *step.effects]))
+    # -- where and when the failure appeared ----------------------------------------------------
 
-    def _first_statement(self) -> list[RunStep]:
-        """If the violation contradicts an earlier fact, return the step that asserted the fact, in a list."""
-        row = self._run.violation.earlier if self._run.violation else None
-        return [] if row is None else [self.step_at(row)]
+    def _find_symptom(self) -> RunStep:
+        """Return the last step that shows the failure or, if there is none, the last change of state."""
+        if self.violating:
+            return self.violating
+        ends = [(self._on_servers(path) or path)[-1] for path in self._paths] + self.moves[-1:]
+        if ends:
+            return max(ends, key=lambda step: step.number)
+        active = [step for step in self.all if step.changes_state and step.node in self.servers]
+        named = [step for step in active if step.node in self.subjects.nodes]
+        return (named or active or self.all)[-1]
 
-    def _around(self, fault: Injected) -> list[RunStep]:
-        """The steps that a fault affected directly."""
-        event = self._run.trace[fault.row]
-        if fault.kind in MESSAGE_FAULTS:
-            sender = self.step_at(fault.row)
-            arrivals = [step for step in sender.deliveries if step.event.id == event.id]
-            before = [step.previous for step in arrivals if step.previous and fault.kind == "late"]
-            return [*reversed(arrivals), sender, *before]
-        later = self.all[bisect_right(self._rows, fault.row) :]
-        if fault.kind == "crash":
-            restart = list(islice((step for step in later if step.node == event.node), 1))
-            own = [step for step in self.all[: len(self.all) - len(later)] if step.node == event.node]
-            return [*islice((s for s in reversed(own) if s.changes_state or s.cut is not None), 1), *restart]
-        if fault.kind == "partition":
-            losses = [step for step in later if step.lost]
-            return [step for step in losses if self._carried(step.lost)][:1] or losses[:1]
-        return []
+    def _horizon(self) -> RunStep:
+        """Return the last step that can have contributed to the failure.
 
-    def _moves(self) -> list[RunStep]:
-        """Return the steps that move a subject value, and discard the values that move too often."""
-        if not self.subjects.values:
-            return []
-        has_states, counts, moves = any(step.after for step in self.all), Counter[object](), []
-        kinds = ("invoke", "ok") if has_states else ("invoke", "ok", "deliver", "send")
-        for step in self.all:
-            moved = NOTHING
-            if step.node not in self.servers or not has_states:
-                events = [step.event, *step.effects]
-                moved = self._carried(e for e in events if e.kind in kinds)
-            elif step.before != step.after:
-                had, has = self.subjects.held_in(step.before), self.subjects.held_in(step.after)
-                moved = NOTHING.union(
-                    *(had.get(name, NOTHING) ^ has.get(name, NOTHING) for name in had | has)
-                )
-            if moved:
-                counts.update(moved)
-                moves.append((step, moved))
-        rarest = {value for value, count in counts.items() if count <= 3 * min(counts.values())}
-        self.subjects.keep(rarest)  # a value that moves all the time does not point to the failure
-        return [step for step, moved in moves if moved & rarest]
-
-    def _key_moves(self, decisive: Sequence[RunStep]) -> Iterator[RunStep]:
-        moves = [step for step in self.moves if step.previous] or self.moves
-        on_servers = [step for step in moves if step.node in self.servers]
-        drops = [step for step in on_servers if self.dropped_by(step)]
-        losses = [step for step in self.all if step.lost and self._carried(step.lost)] if moves else []
-        to_named = [step for step in losses if any(e.node in self.subjects.nodes for e in step.lost)]
-        after = [step for step in on_servers if decisive and step.number > decisive[0].number]
-        crashes = [step for step in on_servers if step.cut is not None or step.is_restart]
-        crashes = sorted(crashes, key=lambda step: step.node in self.subjects.nodes)[-2:]
-        if crashes and (crashed := crashes[0].previous) and crashed.cut is not None:
-            crashes.insert(0, crashed)  # show the crash as well as the restart
-        yield from (*drops[-1:], *on_servers[:1], *crashes, *(to_named or losses)[-1:], *after[:1])
-        receipts = (step for step in self.all if step.changes_state and self._carried([step.event]))
-        repeated = [step for step in receipts if step.node in self.servers and step not in on_servers]
-        yield from repeated[:1]
-        if moves and moves[-1].node not in self.servers and moves[-1].cause:
-            yield moves[-1].cause  # the step that gave the value to a client
-        yield from _interleaved([reversed(on_servers), on_servers, drops])
-        yield from reversed(moves)
-
-    def _carriers(self) -> Iterator[RunStep]:
-        """Yield the steps in which a node of the excerpt handles an event that contains a subject value.
-
-        The value need not move: the event may be a retry. Steps that change the node's state come first, and
-        later steps come before earlier ones.
+        A wrong result may depend on an operation that overlaps with it, and that ends much later.
         """
-        if self.moves:
-            steps = [step for step in self.all if step.node in self._lanes and self._carried([step.event])]
-            yield from sorted(steps, key=lambda step: (not step.changes_state, -step.number))
+        ends = [operation.returned for operation in self.operations if operation.returned is not None]
+        if self.violating or not (ends and self.subjects.is_safety):
+            return self.violating or self.all[-1]
+        overlapping = {operation.id for operation in self._run.history if operation.invoked < max(ends)}
+        endings = (s for s in self.all if any(e.kind in ENDS and e.id in overlapping for e in s.effects))
+        return max(endings, key=lambda step: step.number, default=self.all[-1])
 
-    def _restarts(self) -> list[RunStep]:
-        """Return the restarts of the nodes involved, sorted by their relevance to the chosen steps."""
-        numbers = [step.number for step in self._chosen]
-        last = max(numbers, default=len(self.all))
-        nodes = {step.node for step in self._chosen} | set(self.subjects.nodes)
-        restarts = [step for step in self.all if step.is_restart and step.node in nodes]
-        losers = {step.node for step in self._chosen if step.lost}
-        return sorted(restarts, key=lambda s: (s.node not in losers, s.number > last, abs(last - s.number)))
-
-    def _ends_first(self, path: Sequence[RunStep]) -> Iterator[RunStep]:
-        """Yield a path's server steps, alternating from its two ends towards the middle.
-
-        Client steps are left out, because the server steps already show the request and the reply.
-        """
-        inner = [step for step in path if step.node in self.servers] or path
-        half = len(inner) // 2
-        return _interleaved([reversed(inner[half:]), inner[:half]])
+    def _suspects(self) -> frozenset[str]:
+        """Return the servers that the failure names, and those that worked on the operations involved."""
+        named = self.servers.intersection(self.subjects.nodes)
+        paths = self._paths if self.subjects.operations or not named else []
+        involved = [*self._violation(), *chain.from_iterable(map(self._on_servers, paths))]
+        return named | self.servers.intersection(step.node for step in involved)
 
     def _stalled(self) -> list[Operation]:
         """Return a list of at most one stalled operation: a client's last operation, if it got no result.
@@ -262,34 +183,135 @@ class Excerpt:
         clients = [id for id in self.subjects.nodes if id in latest] or list(latest)
         return [latest[id] for id in clients if latest[id].outcome == "info"][:1]
 
-    def _carried(self, events: Iterable[tuple[object, ...]]) -> frozenset[object]:
-        return NOTHING.union(*(self.subjects.within(event[4]) for event in events))
+    # -- sources of steps, each with the most relevant step first -------------------------------
+
+    def _violation(self) -> list[RunStep]:
+        """Return the step that violated an invariant, and the step that asserted the contradicted fact."""
+        violation = self._run.violation
+        rows = (violation.at, violation.earlier) if violation else ()
+        return [self.step_at(row) for row in rows if row is not None]
+
+    def _path_steps(self) -> Iterator[RunStep]:
+        return interleaved(map(self._ends_first, self._paths))
+
+    def _ends_first(self, path: Sequence[RunStep]) -> Iterator[RunStep]:
+        """Yield a path's server steps, alternating from its two ends towards the middle."""
+        inner = self._on_servers(path) or path
+        half = len(inner) // 2
+        return interleaved([reversed(inner[half:]), inner[:half]])
+
+    def _on_servers(self, path: Sequence[RunStep]) -> list[RunStep]:
+        """Return a path's last server step, and the earlier ones that are more than polling or a redirect.
+
+        Client steps are left out, because the server steps already show the request and the reply.
+        """
+        steps = [step for step in path if step.node in self.servers]
+        return [
+            step for step in steps if step.changes_state or step.lost or not step.after or step is steps[-1]
+        ]
+
+    def _final_loop(self, suspicion: Suspicion) -> Iterable[RunStep]:
+        """If the run did not make progress, return what the servers kept doing instead."""
+        return () if self.violating or self.subjects.is_safety else suspicion.final_loop()
+
+    def _restarts(self) -> list[RunStep]:
+        """Return the restarts of the nodes involved, sorted by their relevance to the chosen steps."""
+        numbers = [step.number for step in self.ranked]
+        last = max(numbers, default=len(self.all))
+        nodes = {step.node for step in self.ranked} | set(self.subjects.nodes)
+        restarts = [step for step in self.all if step.is_restart and step.node in nodes]
+        losers = {step.node for step in self.ranked if step.lost}
+        return sorted(restarts, key=lambda s: (s.node not in losers, s.number > last, abs(last - s.number)))
+
+    def _around_last_fault(self) -> list[RunStep]:
+        """Return the steps around the last fault, unless they have nothing to do with the subject values."""
+        steps = self._around(self._faults[-1]) if self._faults else []
+        return steps if any(map(self._is_relevant, steps)) else []
+
+    def _near_faults(self) -> Iterator[RunStep]:
+        near = chain(self._decisive, *(self._around(fault)[:2] for fault in self._faults))
+        return filter(self._is_relevant, near)
+
+    def _around(self, fault: Injected) -> list[RunStep]:
+        """Return the steps that a fault affected directly."""
+        if fault.kind in MESSAGE_FAULTS:
+            return self._around_message(fault)
+        position = bisect_right(self._rows, fault.row)
+        earlier, later = self.all[:position], self.all[position:]
+        if fault.kind == "crash":
+            return _around_crash(self._run.trace[fault.row].node, earlier, later)
+        losses = [step for step in later if step.lost] if fault.kind == "partition" else []
+        return [step for step in losses if self._carried(step.lost)][:1] or losses[:1]
+
+    def _around_message(self, fault: Injected) -> list[RunStep]:
+        sender, id = self.step_at(fault.row), self._run.trace[fault.row].id
+        arrivals = [step for step in sender.deliveries if step.event.id == id]
+        overtaking = [step.previous for step in arrivals if step.previous and fault.kind == "late"]
+        return [*reversed(arrivals), sender, *overtaking]
+
+    # -- subject values -------------------------------------------------------------------------
+
+    def _moves(self) -> list[RunStep]:
+        """Return the steps that move a subject value, and discard the values that move too often."""
+        if not self.subjects.values:
+            return []
+        has_states = any(step.after for step in self.all)
+        moves = [(step, moved) for step in self.all if (moved := self._moved_by(step, has_states))]
+        counts = Counter(value for _, moved in moves for value in moved)
+        rarest = {value for value, count in counts.items() if count <= 3 * min(counts.values())}
+        self.subjects.keep(rarest)  # a value that moves all the time does not point to the failure
+        return [step for step, moved in moves if moved & rarest]
+
+    def _moved_by(self, step: RunStep, has_states: bool) -> frozenset[object]:
+        """Return the values that `step` moves. If no states were recorded, messages count instead."""
+        if step.node not in self.servers or not has_states:
+            kinds = ("invoke", "ok") if has_states else ("invoke", "ok", "deliver", "send")
+            return self._carried(event for event in (step.event, *step.effects) if event.kind in kinds)
+        if step.before == step.after:
+            return NOTHING
+        had, has = self.subjects.held_in(step.before), self.subjects.held_in(step.after)
+        return NOTHING.union(*(had.get(name, NOTHING) ^ has.get(name, NOTHING) for name in had | has))
+
+    def _key_moves(self) -> Iterator[RunStep]:
+        """Yield the turning points in the history of the subject values, and then their other moves."""
+        moves = [step for step in self.moves if step.previous] or self.moves
+        if not moves:
+            return
+        on_servers = [step for step in moves if step.node in self.servers]
+        drops = [step for step in on_servers if self.dropped_by(step)]
+        yield from (*drops[-1:], *on_servers[:1], *self._crashes_among(on_servers), *self._losses()[-1:])
+        if self._decisive:
+            yield from [step for step in on_servers if step.number > self._decisive[0].number][:1]
+        receipts = (step for step in self.all if step.changes_state and self._carried([step.event]))
+        yield from islice((s for s in receipts if s.node in self.servers and s not in on_servers), 1)
+        if moves[-1].node not in self.servers and moves[-1].cause:
+            yield moves[-1].cause  # the step that gave the value to a client
+        yield from interleaved([reversed(on_servers), on_servers, drops])
+        yield from reversed(moves)
+
+    def _crashes_among(self, steps: Iterable[RunStep]) -> list[RunStep]:
+        """Return the last two crashes or restarts among `steps`, preferring nodes that the failure names."""
+        crashes = [step for step in steps if step.cut is not None or step.is_restart]
+        crashes = sorted(crashes, key=lambda step: step.node in self.subjects.nodes)[-2:]
+        if crashes and (crashed := crashes[0].previous) and crashed.cut is not None:
+            crashes.insert(0, crashed)  # show the crash as well as the restart
+        return crashes
+
+    def _losses(self) -> list[RunStep]:
+        """Return the steps that sent a subject value in a lost message, to a named node if there are any."""
+        losses = [step for step in self.all if step.lost and self._carried(step.lost)]
+        return [step for step in losses if any(e.node in self.subjects.nodes for e in step.lost)] or losses
+
+    def _is_relevant(self, step: RunStep) -> bool:
+        """Whether `step` involves a subject value. If no value moves, every step is relevant."""
+        return not self.moves or step in self.moves or bool(self._carried([step.event, *step.effects]))
+
+    def _carried(self, events: Iterable[Event]) -> frozenset[object]:
+        return NOTHING.union(*(self.subjects.within(event.data) for event in events))
 
 
-def _causes(step: RunStep | None) -> Iterator[RunStep]:
-    while step is not None:
-        yield step
-        step = step.cause
-
-
-def _causal_past(last: RunStep) -> Iterator[RunStep]:
-    """Yield `last`, then the steps that precede it in Lamport's happens-before order, breadth first.
-
-    An earlier step is included only if it changed state, sent a message that was lost, or was a restart.
-    """
-    reached, seen = [last], {last}
-    for step in reached:
-        if step is last or (step.previous and (step.changes_state or step.lost or step.is_restart)):
-            yield step
-        previous = step.previous
-        while previous and previous not in seen and not (previous.changes_state or previous.is_restart):
-            seen.add(previous)
-            previous = previous.previous
-        for earlier in (step.cause, previous):
-            if earlier and earlier not in seen:
-                seen.add(earlier)
-                reached.append(earlier)
-
-
-def _interleaved(lists: Iterable[Iterable[RunStep]]) -> Iterator[RunStep]:
-    return (step for row in zip_longest(*lists) for step in row if step is not None)
+def _around_crash(node: str, earlier: Sequence[RunStep], later: Sequence[RunStep]) -> list[RunStep]:
+    """Return the node's last change of state among the `earlier` steps, and its restart."""
+    changes = (s for s in reversed(earlier) if s.node == node and (s.changes_state or s.cut is not None))
+    restarts = (step for step in later if step.node == node)
+    return [*islice(changes, 1), *islice(restarts, 1)]

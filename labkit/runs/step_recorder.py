@@ -5,8 +5,9 @@ Runs are deterministic, so states are recorded only when a failed run is repeate
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import zip_longest
 from typing import Any
 
 from labkit.nodes.handle import Handle
@@ -121,6 +122,42 @@ class RunStep:
     def changes_state(self) -> bool:
         """Whether this step changed an attribute or wrote to stable storage."""
         return self.before != self.after or any(effect.kind == "save" for effect in self.effects)
+
+    @property
+    def changed(self) -> frozenset[str]:
+        """The names of the attributes that this step changed."""
+        before = self.before
+        return frozenset(name for name, value in self.after.items() if before.get(name, ...) != value)
+
+    def causes(self) -> Iterator[RunStep]:
+        """Yield this step, its cause, the cause of that step, and so on."""
+        step: RunStep | None = self
+        while step is not None:
+            yield step
+            step = step.cause
+
+    def causal_past(self) -> Iterator[RunStep]:
+        """Yield this step, then the steps that precede it in Lamport's happens-before order, breadth first.
+
+        An earlier step is included only if it changed state, sent a message that was lost, or was a restart.
+        """
+        reached, seen = [self], {self}
+        for step in reached:
+            if step is self or (step.previous and (step.changes_state or step.lost or step.is_restart)):
+                yield step
+            previous = step.previous
+            while previous and previous not in seen and not (previous.changes_state or previous.is_restart):
+                seen.add(previous)
+                previous = previous.previous
+            for earlier in (step.cause, previous):
+                if earlier and earlier not in seen:
+                    seen.add(earlier)
+                    reached.append(earlier)
+
+
+def interleaved(lists: Iterable[Iterable[RunStep]]) -> Iterator[RunStep]:
+    """Yield the first step of each list, then the second step of each list, and so on."""
+    return (step for row in zip_longest(*lists) for step in row if step is not None)
 
 
 def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:

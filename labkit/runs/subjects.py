@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -33,7 +33,7 @@ class Subjects:
         ids, about = run.trace.nodes, violation.about
         self.nodes = [one for one in about if isinstance(one, str) and one in ids]
         self.nodes = self.nodes or _mentioned(ids, violation.what)
-        self.is_safety = violation.safety
+        self.is_safety, self.what = violation.safety, violation.what
         self.operations = [one for one in about if isinstance(one, Operation)]
         values = (
             [one for one in about if not isinstance(one, Operation)] if about else _quoted(violation.what)
@@ -94,6 +94,48 @@ def _mentioned(ids: Iterable[str], what: str) -> list[str]:
     """Return the node ids that occur in the message `what` as whole words, in order of occurrence."""
     matches = (re.search(rf"(?<![\w@]){re.escape(id)}(?![\w@]|[.:/-]\w)", what) for id in ids)
     return [id for _, id in sorted((found.start(), found[0]) for found in matches if found)]
+
+
+class Mentions:
+    """Finds the keys and values of the failing operations, and the strings that the failure message quotes.
+
+    Unlike ``Subjects.within``, this also looks inside longer strings, such as the result of several appends
+    or the ``repr`` of a store, and it notices when the value that is stored under a key changes.
+    """
+
+    def __init__(self, subjects: Subjects) -> None:
+        given = [(operation.key, operation.value) for operation in subjects.operations]
+        words = set(_strings((*given, *subjects.values, *_quoted(subjects.what)))) - {""}
+        self._words = frozenset(words)
+        any_word = "|".join(map(re.escape, sorted(words, key=lambda word: (-len(word), word)))) or "(?!)"
+        # The second group is the value that follows a key in the repr of a dict.
+        self._pattern = re.compile(rf"(?<!\w)({any_word})(?:(?<=\W)|(?!\w))(': '[^']*'|': \w+)?")
+        self._known: dict[int, tuple[Any, frozenset[Any]]] = {}
+
+    def within(self, value: Any) -> frozenset[Any]:
+        """Return the mentions in `value`, as (word, what is stored under that word or "") pairs."""
+        if type(value) not in (str, tuple, frozenset) and not is_message(value):
+            return NOTHING
+        if id(value) not in self._known:
+            self._known[id(value)] = value, self._search(value)  # holding the value keeps its id unique
+        return self._known[id(value)][1]
+
+    def _search(self, value: Any) -> frozenset[Any]:
+        if type(value) is str:
+            return frozenset(self._pattern.findall(value))
+        if is_message(value):
+            value = [getattr(value, name) for name in value.__message_fields__]
+        elif type(value) is tuple and len(value) == 2 and type(value[0]) is str and value[0] in self._words:
+            return frozenset((value,))
+        return NOTHING.union(*map(self.within, value))
+
+
+def _strings(value: Any) -> Iterator[str]:
+    if type(value) is str:
+        yield value
+    elif type(value) is tuple:
+        for part in value:
+            yield from _strings(part)
 
 
 def _quoted(what: str) -> list[Any]:

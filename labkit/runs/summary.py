@@ -145,7 +145,7 @@ def state_lines(run: ScriptedSimulation, excerpt: Excerpt, final: dict[str, Stat
     """
     subjects, servers = excerpt.subjects, [id for id in run.trace.nodes if id in excerpt.servers]
     holders = [id for id in servers if run.is_up(id) and subjects.held_in(final.get(id, {}))]
-    involved = [*subjects.nodes[:2], excerpt.focus.node, *holders[:1], *(s.node for s in excerpt.steps[::-1])]
+    involved = [*subjects.nodes[:2], excerpt.focus.node, *holders[:1], *(s.node for s in excerpt.ranked)]
     nodes = [id for id in dict.fromkeys(involved) if id in servers and id in final]
     lines = []
     if excerpt.moves:
@@ -171,9 +171,9 @@ def _state_line(run: ScriptedSimulation, excerpt: Excerpt, id: str, state: State
 
 
 def _by_relevance(state: State, excerpt: Excerpt) -> list[str]:
-    """Order attribute names: those with a subject value, then the most recently changed, then the rest."""
+    """Order attribute names: those with a subject value, then those that the excerpt changes, then others."""
     names = list(excerpt.subjects.held_in(state))
-    for step in reversed(excerpt.steps):
+    for step in excerpt.ranked:
         if step.previous:
             names += [name for name in step.after if step.before.get(name) != step.after[name]]
     return list(dict.fromkeys([*names, *state]))

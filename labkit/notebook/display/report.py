@@ -100,9 +100,12 @@ class Report:
     def __str__(self) -> str:
         """Format the report as text. If it is too long, drop the details of steps, and then whole steps."""
         above, below = self._halves()
+        found = self._drawn.counterexample if self._drawn and not self.whole else None
+        # Any step of an excerpt may be the cause, so show as many of them as fit.
+        more_steps = [(last, DETAILS_MAX) for last in range(len(found.ranking) if found else 0, SHOWN, -1)]
         fewer_details = [(self._last, details) for details in range(DETAILS_MAX, 0, -1)]
         fewer_steps = [(last, 1) for last in range(SHOWN - 1, 2, -1)]
-        for last, details in [*fewer_details, *fewer_steps]:
+        for last, details in [*more_steps, *fewer_details, *fewer_steps]:
             text = "\n".join(
                 str(replace(row, last=last, details=details) if isinstance(row, Steps) else row)
                 for row in (*above, *below)

@@ -1,0 +1,215 @@
+"""Rank the steps of a failed run by how likely they are to be its cause.
+
+The ranking knows nothing about the protocol. Steps have the same *form* if they handle the same kind of
+event, change the same attributes, and have the same kinds of effect. A frequent form, such as a heartbeat, is
+routine. A rare form is a change of state that matters, such as a view change or a state transfer. A *suspect*
+is a server that the failure names, or that handled one of the operations involved.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import accumulate
+from statistics import median
+from typing import NamedTuple
+
+from labkit.nodes.trace import Event
+from labkit.runs.step_recorder import RunStep, interleaved
+from labkit.runs.subjects import Mentions, Subjects
+
+# A step's score is the sum of the weights that apply, minus the logarithm of its form's frequency.
+# ``python -m grading.authoring.excerpt_quality`` measures the effect of changing them.
+ON_SUSPECT = 2.0
+WITH_SUSPECT = 1.0  # another server handles a message from a suspect
+CHANGES_SUBJECT = 2.0  # it changes what is stored about a failing key or value
+CARRIES_SUBJECT = 1.0  # its message contains such a key or value
+NAMED_MESSAGE = 1.5  # it receives or sends a class of message that the failure names
+LAST_CHANGE = 1.5  # no later step changes the same attribute
+LAST_SAVE = 2.5  # a restart reads what it saves
+LAST_RECEIPT = 1.0  # no later step of the node receives the same class of message
+UNTIMELY = 2.0  # it acts on a duplicated or late message
+INTERRUPTED = 1.0  # it is a restart, or a crash cuts it short
+RECENT = 3.0  # in full for the last step, and not at all for the first
+# These are subtracted for each step that is already chosen and has the same form, changes or trigger.
+SAME_FORM, SAME_CHANGES, SAME_TRIGGER = 2.0, 0.7, 0.4
+INHERITED = 0.5
+"""The share by which a step catches up with the score of its cause, or of a step that it caused."""
+LATE_FACTOR = 5
+"""A message is late if it took this many times as long as the median message."""
+GAIN_MIN = 0.0
+"""A step with a lower score is routine, or repeats the steps already chosen."""
+CANDIDATES_MAX, CANDIDATES_PER_FORM = 400, 3
+
+
+class Form(NamedTuple):
+    """What a step did, without the values involved."""
+
+    trigger: str
+    changed: frozenset[str]
+    effects: frozenset[str]
+    has_losses: bool
+
+
+class Suspicion:
+    """Scores the servers' steps up to `horizon`, the last step that can have contributed to the failure."""
+
+    def __init__(
+        self,
+        steps: Sequence[RunStep],
+        servers: frozenset[str],
+        suspects: frozenset[str],
+        subjects: Subjects,
+        horizon: RunStep,
+    ) -> None:
+        self._steps = [step for step in steps[: horizon.number] if step.previous and step.node in servers]
+        self._suspects, self._horizon = suspects or servers, horizon
+        self._mentions, self._words = Mentions(subjects), frozenset(re.findall(r"\w+", subjects.what))
+        self._forms = {step: _form(step) for step in self._steps}
+        self._counts = Counter(self._forms.values())
+        delays = [_delay_us(step) for step in steps if step.event.kind == "deliver"]
+        self._late_us = LATE_FACTOR * median(delays or [0])
+        self._last_changes, self._last_receipts = self._find_last_changes(), self._find_last_receipts()
+        self._last_saves, self._recency = self._find_last_saves(), self._find_recency()
+
+    def ranked(self, chosen: Sequence[RunStep]) -> Iterator[RunStep]:
+        """Yield steps that are unlike those in `chosen`, most suspicious first. `chosen` may grow."""
+        scores = _spread({step: self._score(step) for step in self._steps})
+        candidates = self._best_of_each_form(scores)
+        while candidates:
+            forms = [self._forms[step] for step in chosen if step in self._forms]
+            gains = {step: scores[step] - _redundancy(self._forms[step], forms) for step in candidates}
+            best = max(candidates, key=gains.__getitem__)
+            if gains[best] < GAIN_MIN:
+                return
+            candidates.remove(best)
+            yield best
+
+    def final_loop(self) -> Iterator[RunStep]:
+        """Yield the steps that repeat in the last quarter of the run, and the timers that stopped before."""
+        start_us = (self._horizon.event.time_us or 0) * 3 // 4
+        tail = [s for s in self._steps if (s.event.time_us or 0) >= start_us and self._closeness(s)]
+        timeouts = [step for step in tail if step.event.kind == "timer" and step.node in self._suspects]
+        return interleaved([self._retries(tail), self._stopped_timers(start_us), self._repeated(timeouts)])
+
+    def _retries(self, tail: Sequence[RunStep]) -> list[RunStep]:
+        """Return a step of each form that repeats in `tail`. Routine began early, so it comes last."""
+        counts = Counter(self._forms[step] for step in tail)
+        first = {self._forms[step]: step.number for step in reversed(self._steps)}
+        latest = {self._forms[step]: step for step in sorted(tail, key=self._closeness)}
+        return [latest[form] for form in sorted(latest, key=lambda form: -first[form]) if counts[form] > 1]
+
+    def _stopped_timers(self, before_us: int) -> list[RunStep]:
+        """Return the steps in which a timer fired for the last time at its node, and had no effects."""
+        last = {self._source(step): step for step in self._steps if step.event.kind == "timer"}
+        idle = [step for step in last.values() if not step.effects and (step.event.time_us or 0) < before_us]
+        return list({self._forms[step].trigger: step for step in sorted(idle, key=self._closeness)}.values())
+
+    def _repeated(self, steps: Sequence[RunStep]) -> list[RunStep]:
+        """Return the last step for each node and trigger, most frequent first."""
+        latest = {self._source(step): step for step in steps}
+        return [latest[source] for source, _ in Counter(map(self._source, steps)).most_common()]
+
+    def _source(self, step: RunStep) -> tuple[str, str]:
+        return step.node, self._forms[step].trigger
+
+    def _best_of_each_form(self, scores: dict[RunStep, float]) -> list[RunStep]:
+        """Return the few best steps of each form, so that routine does not crowd out the other forms."""
+        taken, best = Counter[Form](), []
+        for step in sorted(scores, key=lambda step: -scores[step]):
+            taken[self._forms[step]] += 1
+            if taken[self._forms[step]] <= CANDIDATES_PER_FORM:
+                best.append(step)
+        return best[:CANDIDATES_MAX]
+
+    def _score(self, step: RunStep) -> float:
+        form = self._forms[step]
+        return (
+            self._closeness(step)
+            + CHANGES_SUBJECT * self._changes_subject(step)
+            + CARRIES_SUBJECT * bool(self._mentions.within(step.event.data))
+            + NAMED_MESSAGE * bool(self._words & {form.trigger, *form.effects})
+            + LAST_CHANGE * (step in self._last_changes)
+            + LAST_SAVE * (step in self._last_saves)
+            + LAST_RECEIPT * (step in self._last_receipts)
+            + UNTIMELY * (self._is_untimely(step) and bool(form.changed or form.effects))
+            + INTERRUPTED * (step.cut is not None or step.is_restart)
+            + RECENT * self._recency[step]
+            - math.log(self._counts[form])
+        )
+
+    def _closeness(self, step: RunStep) -> float:
+        if step.node in self._suspects:
+            return ON_SUSPECT
+        return WITH_SUSPECT * (step.event.peer in self._suspects)
+
+    def _changes_subject(self, step: RunStep) -> bool:
+        """Whether the step changed what its node stores about the failing keys and values."""
+        within, before = self._mentions.within, step.before
+        return any(within(before.get(name)) != within(step.after[name]) for name in self._forms[step].changed)
+
+    def _is_untimely(self, step: RunStep) -> bool:
+        """Whether the step handles a message that was duplicated, delayed or held back."""
+        return step.event.kind == "deliver" and (step.is_duplicate or _delay_us(step) > self._late_us)
+
+    def _find_recency(self) -> dict[RunStep, float]:
+        """Place each step between 0 and 1, on a scale on which routine steps take up almost no room."""
+        totals = list(accumulate(1 / self._counts[form] for form in self._forms.values()))
+        return {step: total / totals[-1] for step, total in zip(self._steps, totals, strict=True)}
+
+    def _find_last_changes(self) -> set[RunStep]:
+        """Return the steps that last changed each attribute of each server."""
+        last = {(step.node, name): step for step, form in self._forms.items() for name in form.changed}
+        return set(last.values())
+
+    def _find_last_saves(self) -> set[RunStep]:
+        """Return the steps that saved the fields from which each server last restarted."""
+        restarts = {step.node: step.number for step in self._steps if step.is_restart}
+        earlier = (step for step in self._steps if step.number < restarts.get(step.node, 0))
+        return set({(step.node, name): step for step in earlier for name in _saved_by(step)}.values())
+
+    def _find_last_receipts(self) -> set[RunStep]:
+        """Return the steps in which each server last received each class of message."""
+        return set(
+            {self._source(step): step for step in self._steps if step.event.kind == "deliver"}.values()
+        )
+
+
+def _spread(scores: dict[RunStep, float]) -> dict[RunStep, float]:
+    """Raise the scores at both ends of a message, so that a transfer is shown with its delivery."""
+    spread = {}
+    for step, score in scores.items():
+        linked = [step.cause if step.event.kind == "deliver" else None, *step.deliveries]
+        best = max((scores[other] for other in linked if other in scores), default=score)
+        spread[step] = score + INHERITED * max(0, best - score)
+    return spread
+
+
+def _form(step: RunStep) -> Form:
+    return Form(_kind(step.event), step.changed, frozenset(map(_kind, step.effects)), bool(step.lost))
+
+
+def _kind(event: Event) -> str:
+    """Return a message's class name, a timer's name without its arguments, or else the event's kind."""
+    if event.kind in ("deliver", "send"):
+        return type(event.data).__name__
+    if event.kind != "timer":
+        return f"({event.kind})"
+    name = event.data[0] if type(event.data) is tuple and event.data else event.data
+    return f"(timer {re.sub(r'[0-9]+', '', name) if type(name) is str else type(name).__name__})"
+
+
+def _redundancy(form: Form, chosen: Sequence[Form]) -> float:
+    same_changes = sum(other.changed == form.changed for other in chosen)
+    same_trigger = sum(other.trigger == form.trigger for other in chosen)
+    return SAME_FORM * chosen.count(form) + SAME_CHANGES * same_changes + SAME_TRIGGER * same_trigger
+
+
+def _delay_us(step: RunStep) -> int:
+    return (step.event.time_us or 0) - (step.cause.event.time_us or 0) if step.cause else 0
+
+
+def _saved_by(step: RunStep) -> list[str]:
+    return [name for effect in step.effects if effect.kind == "save" for name in effect.data]

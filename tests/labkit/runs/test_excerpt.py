@@ -1,0 +1,92 @@
+"""An excerpt shows the change of state that caused a failure, however much routine follows it."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from functools import cache
+
+from labkit import Node, System, checks, expect, message, scenarios
+from labkit.figures.reading import scene_of
+from labkit.judging.reproduce import reproduce
+from labkit.judging.verdict import run_check
+from labkit.nodes.counterexample import Counterexample
+from labkit.nodes.program import LocalProgram
+from labkit.notebook.display.report import LINES_MAX, Report
+
+
+@message
+class Poll:
+    count: int
+
+
+class Poller(Node):
+    """Polls its peers forever. n2 drops its lease when it gets poll 45 from n1."""
+
+    def on_start(self):
+        self.count, self.lease, self.latest = 0, True, {}
+        self.set_timer("poll", 20)
+
+    def on_timer(self, name):
+        self.count += 1
+        self.broadcast(Poll(self.count))
+        self.set_timer("poll", 20)
+
+    def on_message(self, source, message):
+        self.latest[source] = message.count
+        if (source, self.id, message.count) == ("n1", "n2", 45):
+            self.lease = False
+        if (source, self.id) == ("n2", "n3") and message.count <= 50:  # rare but irrelevant changes
+            setattr(self, f"seen{message.count}", True)
+
+
+PROGRAM = LocalProgram.of(Poller)
+
+
+@checks("1.1", "n2 keeps its lease")
+def keeps_its_lease(program):
+    def play(run):
+        expect(run.run(1_600).observe("n2")["lease"], "n2 has no lease")
+
+    scenarios(program, System.of(3, "Poller"), play, runs=1)
+
+
+@cache
+def failure():
+    return run_check(keeps_its_lease, PROGRAM)
+
+
+def test_a_short_report_keeps_the_most_relevant_steps_and_not_the_last_ones():
+    example = failure().counterexample
+    assert 12 < len(example.steps) <= 25
+    assert "lease True→False" in example.text(12)
+    assert {step.number for _, step in example.numbered(4)} == set(example.ranking[:4])
+    assert example.ranking[:4] != [step.number for step in example.steps[::-1]][:4]
+    assert "showing the 12 most relevant" in example.text(12)
+    assert [moment.at for moment in scene_of(example, last=12).moments] == [
+        n for n, _ in example.numbered(12)
+    ]
+
+
+def test_a_text_report_shows_as_many_steps_as_fit():
+    text = str(Report("1.1", (failure(),)))
+    assert text.count(" ms (step ") > 12
+    assert len(text.splitlines()) <= LINES_MAX
+
+
+def test_a_saved_excerpt_keeps_its_ranking_and_opens_at_its_first_ranked_step():
+    example = failure().counterexample
+    saved = Counterexample.from_encoded(json.loads(json.dumps(example.encoded())), PROGRAM.classes)
+    assert saved.text(5) == example.text(5)
+    ((_, first),) = saved.numbered(1)
+    failing = reproduce(None, PROGRAM, saved)
+    event = failing.trace[failing.focus]
+    assert (event.node, round(event.time_us / 1000, 1)) == (first.step.node, first.at_ms)
+
+
+def test_an_excerpt_that_was_saved_without_a_ranking_shows_its_last_steps():
+    example = failure().counterexample
+    summary = {name: value for name, value in example.setup["summary"].items() if name != "ranking"}
+    older = replace(example, setup={**example.setup, "summary": summary})
+    assert [step for _, step in older.numbered(3)] == list(example.steps[-3:])
+    assert "showing the last 3" in older.text(3)
