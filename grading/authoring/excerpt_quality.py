@@ -1,0 +1,103 @@
+"""Measure how often the report of a project's stored bug shows a faulty step (see ``faulty_steps``).
+
+Run ``python -m grading.authoring.excerpt_quality 24``. docs/performance.md has the method and the figures.
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+from collections.abc import Iterator, Sequence
+from hashlib import sha256
+from typing import NamedTuple
+
+from grading.authoring.answers import AnswersError
+from grading.authoring.bugs import Bug, read_bugs
+from grading.authoring.faulty_steps import ComparedProgram, added_attributes
+from grading.authoring.programs import bundle_of, designs, open_project, read_program
+from grading.authoring.project_command import LAB_HELP, positive
+from grading.content.course import CourseLab
+from labkit.judging.reproduce import reproduce
+from labkit.judging.verdict import run_check
+from labkit.nodes.counterexample_summary import SHOWN
+from labkit.nodes.program import LocalProgram
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.display.report import Report
+
+SAMPLE = 20
+
+
+class Measured(NamedTuple):
+    """Whether a faulty step is in the whole excerpt, in the report's text, and in the notebook's diagram."""
+
+    in_excerpt: bool
+    in_text: bool
+    in_diagram: bool
+
+
+def in_sample_order(lab: CourseLab) -> list[Bug]:
+    """Return the bugs that name their rejecting check, in an order that a new bug does not disturb."""
+    bugs = [bug for bug in read_bugs(lab) if bug.rejected_by]
+    return sorted(bugs, key=lambda bug: sha256(str(bug).encode()).digest())
+
+
+def measure(lab: CourseLab, bug: Bug) -> Measured | None:
+    """Run the check that rejects `bug`. Return None if the failure is not reported as an excerpt."""
+    sources = bug.program(lab), read_program(designs(lab)[bug.design])
+    loaded = [bundle_of(lab, source).load() for source in sources]
+    wrong, right = (LocalProgram(one.namespace) for one in loaded)
+    check = next(check for check in lab.checks_over(loaded[0].given) if check.name == bug.rejected_by)
+    verdict = run_check(check, wrong)
+    if not verdict.rejects:
+        raise bug.error(f"{check.name} does not reject it")
+    example = verdict.counterexample
+    if example is None or not example.summary:
+        return None
+
+    excerpt = {step.number for step in example.steps if step.number}
+    compared = ComparedProgram(wrong, right, excerpt, added_attributes(*(one.source for one in sources)))
+    rerun = reproduce(None if "script" in example.setup else check, wrong, example).rerun
+    assert rerun is not None
+    rerun(compared)
+
+    text = str(Report(check.exercise, (verdict,)))
+    printed = {int(number) for number in re.findall(r" ms \(step (\d+)\)", text)}
+    drawn = {step.number for _, step in example.numbered(SHOWN)}
+    return Measured(
+        *(any(number in shown for number in compared.faulty) for shown in (excerpt, printed, drawn))
+    )
+
+
+def _lines(lab: CourseLab, count: int) -> Iterator[str]:
+    """Yield a line for each bug until `count` excerpts are measured, and then the totals."""
+    results: list[Measured] = []
+    for bug in in_sample_order(lab):
+        result = measure(lab, bug)
+        results += [result] if result else []
+        yield f"{'no excerpt' if result is None else 'shown' if result.in_excerpt else 'MISSED':<12}{bug}"
+        if len(results) == count:
+            break
+    yield _totals("first, third, ...", results[::2])
+    yield _totals("second, fourth, ...", results[1::2])
+
+
+def _totals(label: str, results: Sequence[Measured]) -> str:
+    counts = (f"{sum(getattr(one, name) for one in results)} {name}" for name in Measured._fields)
+    return f"{label}: of {len(results)}, {', '.join(counts).replace('_', ' ')}"
+
+
+def main() -> None:
+    """Print the measurements for the project that the command line names."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("lab", metavar="LAB", help=LAB_HELP)
+    parser.add_argument("--count", type=positive, default=SAMPLE, help=f"the sample size (default: {SAMPLE})")
+    given = parser.parse_args()
+    try:
+        for line in _lines(open_project(given.lab), given.count):
+            print(line, flush=True)
+    except (AnswersError, CourseError) as error:
+        parser.error(str(error))
+
+
+if __name__ == "__main__":
+    main()
