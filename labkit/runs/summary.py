@@ -195,3 +195,6 @@ def _some(ids: Sequence[str]) -> str:
     if not ids:
         return "no node"
     return ", ".join(ids) if len(ids) <= 6 else counted(len(ids), "node")
+
+
+told_step = formatted_step  # the released name
