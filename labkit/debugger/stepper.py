@@ -73,6 +73,7 @@ class Stepper(Runtime):
         self._arrivals: dict[int, int] = {}
         self._free_at: dict[NodeId, int] = {}
         self._cuts: frozenset[Ends] = frozenset()
+        self._cuts_shown = self._cuts  # the cuts after the latest step that was taken
         self._counterparts: dict[int, int] = {}
         self._numbering = Numbering()
         self._is_following = False
@@ -98,6 +99,8 @@ class Stepper(Runtime):
 
         `original` maps the message numbers of the recorded run to their ``send`` events.
         """
+        if recorded.cuts is not None:
+            self._cuts = recorded.cuts
         event = self._translated(recorded.event, original)
         if event is None:
             return None
@@ -212,6 +215,8 @@ class Stepper(Runtime):
         ]
         self._taken = step = Step(0, event, effects, detail)
         step.number = self._numbering.next(step)
+        if self._cuts != self._cuts_shown:
+            step.cuts = self._cuts_shown = self._cuts
         if event.node and self.records_state:
             step.before = self.states[event.node]
             step.after = step.before if event.kind == "drop" else self.capture(event.node)

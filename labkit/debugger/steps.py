@@ -6,6 +6,7 @@ steps 120 and 121 are numbered 120a, 120b and so on.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -14,6 +15,7 @@ from typing import Any, NamedTuple
 from labkit.debugger.values import Change, differences, text
 from labkit.nodes.formatting import brief
 from labkit.nodes.message import NodeId
+from labkit.nodes.network_change import Ends, NetworkChange
 from labkit.nodes.plain import counted
 from labkit.nodes.system import Call
 from labkit.nodes.trace import HANDLERS, Event, Trace
@@ -54,6 +56,8 @@ class Step:
     """The event's index in the original trace."""
     before: NodeState = NodeState()  # noqa: RUF009 - immutable
     after: NodeState = NodeState()  # noqa: RUF009
+    cuts: frozenset[Ends] | None = None
+    """The links that are cut after this step, if it or a preceding ``network.heal`` may have changed them."""
 
     @property
     def node(self) -> NodeId:
@@ -205,7 +209,20 @@ def split(trace: Trace, details: Mapping[int, Any]) -> tuple[list[Step], list[in
     numbering = Numbering()
     for step in steps:
         step.number = numbering.next(step)
+    _add_cuts(steps, trace.unlogged_heals)
     return steps, owners
+
+
+def _add_cuts(steps: list[Step], unlogged_heals: Mapping[int, list[Event]]) -> None:
+    """Set ``cuts`` on each network change, and on the first step after a direct call of ``network.heal``."""
+    heals = deque((row, event.data) for row in sorted(unlogged_heals) for event in unlogged_heals[row])
+    cuts: frozenset[Ends] = frozenset()
+    for step in steps:
+        while heals and heals[0][0] <= step.row:
+            rest = NetworkChange("", "cut", cuts).after(heals.popleft()[1])
+            cuts = step.cuts = frozenset() if rest is None else rest.links
+        if step.event.kind == "net" and step.detail:
+            cuts = step.cuts = step.detail[0]
 
 
 def _owner(event: Event, steps: list[Step], latest: Mapping[NodeId, int]) -> int | None:

@@ -47,6 +47,7 @@ class Timeline:
             raise DebuggerError("this run has no steps yet; advance it first, as in run.run(1_000)")
         self._by_node: dict[NodeId, list[int]] = {id: [] for id in ("", *self.nodes)}
         self._by_number: dict[str, int] = {}
+        self._cuts: list[tuple[int, frozenset[Ends]]] = list(prefix._cuts) if prefix else []
         first = len(prefix.steps) if prefix else 0
         if prefix:
             self._by_node = {id: list(indexes) for id, indexes in prefix._by_node.items()}
@@ -55,6 +56,8 @@ class Timeline:
         for index, step in enumerate(self.steps[first:], first):
             self._by_number[str(step.number)] = index
             self._by_node.setdefault(step.node, []).append(index)
+            if step.cuts is not None:
+                self._cuts.append((index, step.cuts))
             for event in step.events:
                 if event.kind == "send":
                     self.sends[event.node, event.id] = index, event
@@ -81,9 +84,8 @@ class Timeline:
 
     def cuts(self, index: int) -> frozenset[Ends]:
         """Return the links that are down after step `index`. The set is empty if cuts were not recorded."""
-        count = bisect_right(self._by_node[""], index)
-        conditions = self.steps[self._by_node[""][count - 1]].detail if count else None
-        return conditions[0] if conditions else frozenset()
+        count = bisect_right(self._cuts, index, key=lambda change: change[0])
+        return self._cuts[count - 1][1] if count else frozenset()
 
     def nodes_near(self, steps: Iterable[Step], limit: int) -> list[NodeId]:
         """Choose the nodes to display for `steps`.
