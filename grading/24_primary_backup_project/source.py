@@ -94,7 +94,7 @@ spacetime(scripted(("vs", "n1", "n2", "c1"), [
 # A **view** has a number, a primary and at most one backup. The other servers are idle. A view names a server as `Server(id, incarnation)`.
 # The **incarnation** tells a restarted server, which has lost its data, from its former self: each server chooses its own, and it must be higher after every restart.
 #
-# Each server sends `Ping(incarnation, acknowledged)` to the view service every 100 ms (`PING_MS`), and gets a `ViewReply` with the current view. Other intervals and extra pings are allowed, if no gap exceeds 150 ms and the server averages at most 25 messages per second. The view service sends nothing unasked.
+# Each server sends `Ping(incarnation, acknowledged)` to the view service every 100 ms (`PING_MS`), and gets a `ViewReply` with the current view. Other intervals and extra pings are allowed, if no gap exceeds 150 ms and, without faults, the server sends the view service at most 25 messages per second on average. The view service sends nothing unasked.
 # It **suspects** an incarnation after 400 to 500 ms without a ping, until it pings again. It suspects an incarnation at once, and for good, when a higher incarnation of the same server pings. A suspected server may well be running.
 #
 # The primary **acknowledges** view *v* with a ping whose `acknowledged` is *v*. This is a promise: *from now on, the backup of view v can take over without losing any completed operation.*

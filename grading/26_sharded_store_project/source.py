@@ -418,7 +418,8 @@ check("26.2")
 #    Every settled configuration also has the independence, latency and idle cost of the first one:
 #    - An operation completes within 5 s while the group that owns its key is available, even if that group has restarted and all others are down. That includes the controller, if the client already knows the configuration.
 #    - Without faults, an operation takes at most 100 ms once the client knows the configuration and the leader.
-#    - With all servers running and no operations, each second has at most 150 messages (not counting the log's) and 30 log entries for each shard group, and 100 of your own timers on each server.
+#    - With all servers running and no operations, the whole system sends at most 150 messages (not counting the log's) and commits at most 30 log entries per second for each shard group. Groups that are not members count too.
+#      No server's own timers fire more than 100 times per second.
 
 # %% check=26.3
 check("26.3")
@@ -659,7 +660,7 @@ assert "3 runs" in output
 assert "3 of 3 goals reached" in output
 
 # %% [markdown]
-# This test passes once you have finished milestone 3. A run that misses a goal of `reach` ends without a failure, so read the count of goals.
+# This test passes once you have finished milestone 3. A run that misses a goal of `reach` ends without a failure, so read the count of goals. The test fails if every run ends that way.
 # To change the schedule, copy the code into a new cell. `driver.depose("g1")` replaces a leader without telling it, and `driver.reboot("g1")` restarts a whole group.
 #
 # Next, a whole group fails. A client puts a value in g1, and all three of g1's replicas crash. The operator removes g1 with a `Leave`, so that g2 owns every shard.
