@@ -6,13 +6,12 @@ check them in one run. Labs 00 to 13 were released without these checks and are 
 
 from __future__ import annotations
 
-import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
-from labkit.released_paths import current_path
+from labkit.released_paths import with_current_imports
 
 FIRST_TYPED_LAB = "14"
 
@@ -40,16 +39,11 @@ def problems_of(lab: Path) -> str:
     folder.mkdir(parents=True)
     for name, path in modules.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(_with_current_imports(path.read_text(encoding="utf-8")), encoding="utf-8")
+        (folder / name).write_text(with_current_imports(path.read_text(encoding="utf-8")), encoding="utf-8")
     report = _failure("mypy", str(folder))
     for name, path in modules.items():
         report = report.replace(str(folder / name), str(path))
     return report + _failure("ruff", "format", "--check", *map(str, modules.values()))
-
-
-def _with_current_imports(source: str) -> str:
-    """Replace the kit's old import paths, which work at run time but are unknown to mypy."""
-    return re.sub(r"(?<=from )labkit[\w.]+(?= import )", lambda found: current_path(found[0]), source)
 
 
 def _failure(*command: str) -> str:

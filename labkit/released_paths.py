@@ -7,6 +7,7 @@ table ``[moved]`` in its ``lab.toml`` lists their old names, which saved noteboo
 from __future__ import annotations
 
 import os
+import re
 import sys
 from collections.abc import Callable
 from importlib import import_module
@@ -84,6 +85,11 @@ def _moved_in_lab(name: str) -> str | None:
 
             return moved_modules(Path(entry)).get(name)
     return None
+
+
+def with_current_imports(source: str) -> str:
+    """Replace the kit's old import paths, which work at run time but are unknown to mypy."""
+    return re.sub(r"(?<=from )labkit[\w.]+(?= import )", lambda found: current_path(found[0]), source)
 
 
 class _Aliases:

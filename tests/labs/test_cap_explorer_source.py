@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import shutil
 import subprocess
 import sys
 
@@ -11,6 +12,7 @@ import pytest
 from grading.content.course import open_lab
 from grading.untrusted.judge import judging
 from labkit.loading.bundle import Section
+from labkit.released_paths import with_current_imports
 from tests.cap_explorer import LAB
 
 pytestmark = pytest.mark.lab("07")
@@ -72,7 +74,10 @@ def test_the_explorer_does_not_import_the_labs_given_code():
 
 
 @pytest.mark.slow
-def test_mypy_accepts_the_explorer():
-    mypy = [sys.executable, "-m", "mypy", str(LAB / "explorer")]
+def test_mypy_accepts_the_explorer(tmp_path):
+    copy = shutil.copytree(LAB / "explorer", tmp_path / "explorer")
+    for path in copy.rglob("*.py"):
+        path.write_text(with_current_imports(path.read_text(encoding="utf-8")), encoding="utf-8")
+    mypy = [sys.executable, "-m", "mypy", str(copy)]
     checked = subprocess.run(mypy, cwd=ROOT, capture_output=True, text=True, check=False)
     assert checked.returncode == 0, checked.stdout
