@@ -26,7 +26,7 @@ from grading.lms.gradescope import write_results
 from grading.lms.layouts import Upload
 from grading.untrusted import sandbox
 from labkit.command.update.folder import learners_files
-from labkit.notebook.course.lab import CourseError
+from labkit.notebook.course.lab import PACKED, CourseError
 
 PACKAGES = ("altair", "cryptography", "msgpack", "nbformat", "pandas", "pyyaml", "tzdata")
 SETUP = """\
@@ -62,9 +62,8 @@ def write_autograder(lab: CourseLab, settings: Settings, file: Path, folder: Pat
         raise CourseError(f"{folder} already exists. Delete it, or name a new folder.")
     if not settings.is_secret:
         raise CourseError("An autograder needs the course's secret. Create it with: labkit-grader init")
-    unwanted = shutil.ignore_patterns("__pycache__", "course", "course.toml", "[0-9][0-9]_*", ".*")
-    shutil.copytree(Path(labkit.__file__).parent, folder / "labkit", ignore=unwanted)
-    shutil.copytree(GRADING, folder / "grading", ignore=unwanted)
+    shutil.copytree(Path(labkit.__file__).parent, folder / "labkit", ignore=_unwanted)
+    shutil.copytree(GRADING, folder / "grading", ignore=_unwanted)
     # Copy every lab, because validating course.toml needs each lab that the file mentions.
     for id in all_labs(lab.lab.root):
         own = open_lab(id, lab.lab.root).own
@@ -109,6 +108,12 @@ def run(id: str, budget: str, base: Path) -> int:
     print(summary(record))  # only the instructor sees the log
     write_results(record, base / "results" / "results.json")
     return 0
+
+
+def _unwanted(folder: str, names: list[str]) -> set[str]:
+    """Select the entries of a package's folder that are not copied with it, such as the packed course."""
+    ignored = shutil.ignore_patterns("__pycache__", "course.toml", "[0-9][0-9]_*", ".*")(folder, names)
+    return ignored | {PACKED.name} if Path(folder).resolve() == PACKED.parent else ignored
 
 
 def _pinned(package: str) -> str:
