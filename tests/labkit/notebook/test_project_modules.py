@@ -59,10 +59,12 @@ def failure(milestone="91.2"):
 @pytest.mark.parametrize("style", STYLES)
 def test_ordinary_imports_work(lab, style):
     save(lab, STYLES[style] | {"test_mirror.py": "raise SystemExit"})
+    names = ("accounts", "protocol", "mirror")
+    before = [sys.modules.get(name) for name in names]  # pytest collects tests/mirror.py as "mirror"
     report = check("91.2")
     assert (report.passed, report.warnings) == (True, ()), report
     assert {one.name for one in current_bundle(lab).modules} == STYLES[style].keys() - {FILE}
-    assert sys.modules.keys().isdisjoint({"accounts", "protocol", "mirror"})
+    assert [sys.modules.get(name) for name in names] == before
 
 
 @pytest.mark.parametrize("answer", [NODES, "from nodes import Mirror, Server", "from nodes import *"])
