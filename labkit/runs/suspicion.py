@@ -45,7 +45,7 @@ CANDIDATES_MAX, CANDIDATES_PER_FORM = 400, 3
 
 
 class Form(NamedTuple):
-    """What a step did, without the values involved."""
+    """The kind of action in a step, without the values involved."""
 
     trigger: str
     changed: frozenset[str]

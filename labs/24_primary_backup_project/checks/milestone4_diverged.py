@@ -16,7 +16,7 @@ from labkit import NodeId
 REPLICATION_MS = 100
 """Enough for a request to reach the backup, even if the primary collects a batch first."""
 SEQUELS = ("retries", "reads", "another write")
-"""What the clients do between the server's return and its promotion."""
+"""The clients' possible activities between the server's return and its promotion."""
 
 
 def warm_up_without_c1(driver: Driver) -> None:

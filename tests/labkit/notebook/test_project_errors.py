@@ -1,4 +1,4 @@
-"""What a project's reports say about an exception, and about code that never returns."""
+"""A project's reports on an exception, and on code that never returns."""
 
 from __future__ import annotations
 
