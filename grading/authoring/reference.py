@@ -73,6 +73,7 @@ HELPERS = {
     "judging.randomized_testing": "portfolio Liveness Small",
     "judging.driver": "Condition Parties",
     "judging.goals": "GoalMissed",
+    "judging.uptime": "Uptime",
     "judging.rules": "subjects_of",
     "judging.watchdog": "watched",
     "consistency": "check_bounded_staleness check_causal check_convergence check_sequential check_sessions"

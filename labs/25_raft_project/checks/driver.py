@@ -17,7 +17,7 @@ import labkit
 from checks.election_invariants import ElectionMonitor
 from checks.limits import PROGRESS_MS, KeyValueModel
 from checks.service_invariants import MachineMonitor, SessionMonitor
-from checks.uptime import Uptime
+from checks.uptime import MajorityUptime
 from labkit import Link, NodeId, Operation, Simulation, System, expect, linearizable, reach
 from labkit.judging.driver import Condition
 from labkit.judging.verdict import NotExercised
@@ -62,13 +62,13 @@ class Driver(labkit.Driver):
     ) -> bool:
         """Run until `condition()` is true. Return False only if a healthy majority missed the time limit.
 
-        That majority is `group`, or any majority by default; see `Uptime.is_healthy` for the arguments.
+        That majority is `group`, or any majority by default; see `MajorityUptime` for the arguments.
         If the trace shows none, repair the cluster and wait again. The rest of the scenario depends on the
         faults that were repaired, so a success then ends the run with a missed goal.
         """
 
         def limit_applied(row: int) -> bool:
-            uptime = Uptime(self.run, row)
+            uptime = MajorityUptime(self.run, row)
             if group:
                 return uptime.is_healthy(group, clients, despite)
             return uptime.has_healthy_majority(clients)
