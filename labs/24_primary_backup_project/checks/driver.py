@@ -14,14 +14,17 @@ from given import VIEW_SERVICE, Ping, Reply, ViewReply, roles
 import labkit
 from checks.consistency import judge_history
 from checks.monitor import Monitor, described
+from checks.stability import Stability
 from labkit import NodeId, Simulation, System, expect, scenarios
 from labkit.judging.goals import GoalMissed
+from labkit.judging.verdict import NotExercised
 from labkit.nodes.program import Program
 from labkit.runs.interception import Predicate, Rule
 
 RECOVERY_MS = 1_500
 LATE_MS = 300
 POLL_MS = 25
+REPAIRS_MAX = 3
 WRITERS = ("c1", "c2", "c3", "c4")
 AUDITOR = "c5"
 """The client that reads the keys back. It takes no part in the random load."""
@@ -38,8 +41,11 @@ class Driver(labkit.Driver):
         self._monitor = Monitor(run)
         self.servers = list(self._monitor.servers)
         self._is_lossy, self._values = False, 0
+        self._old_views: Rule | None = None
+        self._repairs = 0
         if milestone in (2, 3):
-            run.drop(self._monitor.is_from_old_view, "messages from old views (until milestone 4)")
+            what = "messages from old views (until milestone 4)"
+            self._old_views = run.drop(self._monitor.is_from_old_view, what)
 
     @property
     def state(self) -> Monitor:
@@ -102,6 +108,7 @@ class Driver(labkit.Driver):
         """Deliver the messages that `rule` holds. If it has none, the check reports a missed goal."""
         self.run.goals.append(("earlier messages arrive late", bool(rule.messages)))
         rule.release()
+        self.stable_since_ms = max(self.stable_since_ms, self.run.now_ms)
 
     def drop_link(self, source: NodeId, destination: NodeId) -> Rule:
         """Lose the messages on one link."""
@@ -125,11 +132,15 @@ class Driver(labkit.Driver):
         """Keep these nodes from learning a new view."""
         return self.drop(to=ids, kinds=ViewReply, what=f"views to {', '.join(ids)}")
 
+    def lose_reply(self, client: NodeId, f: str) -> None:
+        """Queue a write to x, and drop the replies to `client` until `calm`. Wait for one that it needs."""
+        lost = self.drop(to=client, kinds=Reply, what=f"replies to {client}")
+        self.invoke(client, f, "x")
+        self.reach("a reply is lost", lambda: any(self.state.is_awaited(*sent[1:]) for sent in lost.messages))
+
     def strand(self, client: NodeId) -> None:
         """Execute an append whose reply is lost, and keep the idle `client` from retrying until `calm`."""
-        lost = self.drop(to=client, kinds=Reply, what=f"replies to {client}")
-        self.invoke(client, "append", "x")
-        self.reach("a reply is lost", lambda: lost.messages)
+        self.lose_reply(client, "append")
         self.mute(client)
 
     def degrade(self, loss: float = 0.15) -> None:
@@ -191,12 +202,40 @@ class Driver(labkit.Driver):
 
     # -- properties of a stable period ----------------------------------------------------------
 
+    def _repair_unless_stable(self, since_ms: float) -> bool:
+        """Call this before reporting a missed time limit, which applies only to a stable system.
+
+        Return False if the trace shows a stable system after `since_ms`. Otherwise end all faults and return
+        True; the caller then allows the full time again.
+        """
+        run = self.run
+        stability = Stability(run, since_ms, self._old_views.messages if self._old_views else ())
+        if stability.is_stable():
+            return False
+        self._repairs += 1
+        if self._repairs > REPAIRS_MAX:
+            raise NotExercised(
+                f"the scenario could not keep the system stable for {RECOVERY_MS:,} ms, so it cannot judge "
+                "progress. This is a fault in the check; please tell your instructor"
+            )
+        run.goals.append(("the system is stable whenever progress is required", False))
+        self._is_lossy = True  # the scenario may have changed links without `degrade`
+        self.calm()
+        run.heal()
+        for id in self.servers:
+            run.resume(id)
+        for id in sorted(stability.inaccurate):
+            run.crash(id)  # correcting the clock would leave its pending timers at the wrong speed
+        return True
+
     def expect_settled(self) -> None:
-        """Property 2.2. The caller has made the system stable."""
-        self.until(
-            lambda: self.state.is_settled() or self.state.is_stuck(),
-            max(0, self.stable_since_ms - self.run.now_ms) + RECOVERY_MS,
-        )
+        """Property 2.2: run until the view is acknowledged."""
+        while True:
+            since_ms = max(self.stable_since_ms, self.run.now_ms)
+            within_ms = since_ms + RECOVERY_MS - self.run.now_ms
+            is_done = self.until(lambda: self.state.is_settled() or self.state.is_stuck(), within_ms)
+            if is_done or not self._repair_unless_stable(since_ms):
+                break
         state = self.state
         expect(
             state.is_settled() or state.is_stuck(),
@@ -208,7 +247,7 @@ class Driver(labkit.Driver):
         )
 
     def expect_progress(self) -> None:
-        """Property 1.2: run until the clients have finished. The caller has made the system stable."""
+        """Property 1.2: run until the clients have finished."""
         invoked = -1
         while self.run.violation is None and (self.state.pending or self.state.invoked > invoked):
             state, now_ms = self.state, self.run.now_ms
@@ -216,6 +255,8 @@ class Driver(labkit.Driver):
             id, (_, invoked_ms) = next(iter(state.pending.items()), (0, ("", now_ms)))
             deadline_ms = max(invoked_ms, self.stable_since_ms) + RECOVERY_MS
             if now_ms > deadline_ms - 0.001:
+                if not state.is_stuck() and self._repair_unless_stable(deadline_ms - RECOVERY_MS):
+                    continue
                 operation = next(operation for operation in self.run.history if operation.id == id)
                 expect(
                     state.is_stuck(),
@@ -230,12 +271,17 @@ class Driver(labkit.Driver):
     def expect_replies(self, count: int, clients: Iterable[NodeId] = WRITERS) -> None:
         """Run more operations in a stable system. Not even an impatient client has to give up on them."""
         self.expect_progress()
-        first = self.state.invoked
-        self.load(count, clients)
-        self.expect_progress()
-        for operation in list(self.run.history)[first:]:
+        while True:
+            first, since_ms = self.state.invoked, self.run.now_ms
+            self.load(count, clients)
+            self.expect_progress()
+            abandoned = [one for one in list(self.run.history)[first:] if one.outcome != "ok"]
+            if not abandoned or not self._repair_unless_stable(since_ms):
+                break
+            self.wait(LATE_MS + RECOVERY_MS)
+        for operation in abandoned:
             expect(
-                operation.outcome == "ok",
+                False,
                 f"property 1.2 (progress): {operation.client} gave up on its {operation.f} of "
                 f"{operation.key!r} although nothing had failed; expected a reply",
                 "what happens to a request whose client has abandoned its previous one",

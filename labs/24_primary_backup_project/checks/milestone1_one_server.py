@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from given import Reply, Request
+from given import Request
 
 from checks.driver import WRITERS, Driver, run_scenario
 from checks.limits import expect_within_limits, memory_figures, ping_figures
@@ -33,9 +33,7 @@ def every_command(driver: Driver) -> None:
 
 
 def lost_replies(driver: Driver) -> None:
-    lost = driver.drop(where=lambda _, b, m: b == "c1" and isinstance(m, Reply), what="replies to c1")
-    driver.invoke("c1", driver.random.choice(("append", "put")), "x")
-    driver.reach("a reply is lost", lambda: lost.messages)
+    driver.lose_reply("c1", driver.random.choice(("append", "put")))
     driver.load(3, WRITERS[1:])
     driver.wait(150, 400)
 

@@ -49,7 +49,7 @@ def crash_after_reply(driver: Driver) -> None:
     driver.load(5)
     driver.wait(0, 60)
     primary, backup = driver.primary, driver.backup
-    driver.crash_after_sending(primary, lambda _a, _b, m: isinstance(m, Reply))
+    driver.crash_after_sending(primary, lambda _, to, m: driver.state.is_awaited(to, m))
     replies = driver.state.replies
     driver.reach("a server replies", lambda: driver.state.replies > replies)
     driver.run.crash(primary)  # in some designs, the backup replies

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import Any
 
-from given import INITIAL_VIEW, VIEW_SERVICE, Ping, Server, View, ViewReply
+from given import INITIAL_VIEW, VIEW_SERVICE, Ping, Reply, Server, View, ViewReply
 
 from labkit import NodeId, Simulation, expect
 from labkit.nodes.message import is_message
@@ -42,8 +43,10 @@ class Monitor:
         self.running: dict[NodeId, Server] = {}  # each server that has pinged since it last started
         self.told = dict.fromkeys(self.servers, 0)  # the latest view that the view service has told it
         self.pending: dict[int, tuple[NodeId, float]] = {}  # by operation id: who invoked it, and when
-        self.invoked = self.replies = 0
+        self.invoked = 0
+        self.replies = 0  # how many replies were sent that a client was waiting for
         self.acknowledgements: dict[NodeId, int] = {}  # the view in each server's latest ping
+        self._sequences = Counter[NodeId]()
         self._sent_in: dict[tuple[NodeId, NodeId, Any], int] = {}
         self._highest: dict[NodeId, int] = {}
         self._stored: dict[NodeId, dict[str, int]] = {id: {} for id in self.servers}
@@ -61,7 +64,7 @@ class Monitor:
                     self._sent_in[node, peer, data] = told[node]
                 elif peer == VIEW_SERVICE and isinstance(data, Ping):
                     self._on_ping(node, data)
-                elif peer != VIEW_SERVICE:
+                elif self.is_awaited(peer, data):
                     self.replies += 1
             elif kind == "deliver":
                 if peer == VIEW_SERVICE and isinstance(data, ViewReply):
@@ -78,6 +81,14 @@ class Monitor:
         if source not in self.told or destination not in self.told:
             return False
         return self.update()._sent_in[source, destination, message] < self.told[destination]
+
+    def is_awaited(self, client: NodeId, message: Any) -> bool:
+        """Whether this is the reply to the client's pending operation. Servers may repeat earlier replies."""
+        return (
+            isinstance(message, Reply)
+            and message.sequence == self._sequences[client]
+            and any(id == client for id, _ in self.pending.values())
+        )
 
     def is_running(self, server: Server | None) -> bool:
         """Whether this incarnation has not crashed."""
@@ -102,6 +113,7 @@ class Monitor:
         if kind == "invoke":
             self.pending[id] = node, time_us / 1000
             self.invoked += 1
+            self._sequences[node] += 1
         elif kind in ("ok", "fail", "info"):
             self.pending.pop(id, None)
         elif kind == "save" and node == VIEW_SERVICE:
