@@ -18,7 +18,7 @@ from grading.authoring.mutants import survivors
 from grading.authoring.new import write_skeleton
 from grading.authoring.programs import is_project, open_project, open_unbuilt
 from grading.authoring.project_command import BUDGET_HELP, LAB_HELP
-from grading.authoring.project_soak import SEEDS, soak_project
+from grading.authoring.project_soak import SEEDS, soak_project, soak_variants
 from grading.authoring.reference import reference
 from grading.authoring.revisions import declarations
 from grading.authoring.soak import kills, late, matrix, soaked
@@ -144,7 +144,8 @@ def _soak(given: argparse.Namespace) -> int:
     lab, seeds = open_lab(given.lab, given.root), 200 if given.seeds is None else given.seeds
     if given.jobs > 1:
         raise CourseError(f"--jobs is only for projects, and lab {lab.id} is not one")
-    return int(bool(soaked(lab, seeds, given.budget or "soak")))
+    found = soaked(lab, seeds, given.budget or "soak")
+    return int(bool(found + soak_variants(lab, seeds, given.budget or "public")))
 
 
 def _parser() -> argparse.ArgumentParser:

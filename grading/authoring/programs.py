@@ -121,8 +121,8 @@ class Result:
 class Runner:
     """A loaded program, with the checks bound to its classes. Raises AnswersError if it does not load."""
 
-    def __init__(self, lab: CourseLab, program: Section) -> None:
-        loaded = bundle_of(lab, program).load()
+    def __init__(self, lab: CourseLab, program: Section | Bundle) -> None:
+        loaded = (program if isinstance(program, Bundle) else bundle_of(lab, program)).load()
         if loaded.problems:
             raise AnswersError(loaded.problems[0])
         self.warnings = [*loaded.omissions, *(f"undefined name {name}" for name in loaded.missing_names())]

@@ -1,7 +1,7 @@
 """``python -m grading project``: run a project's checks on one program, or on all its wrong answers.
 
 A project is a lab in which the student writes one whole program. Each of its wrong answers ("bugs") is an
-edit of a correct program.
+edit of a correct program. ``python -m grading variant`` runs the checks on a variant of a correct program.
 """
 
 from __future__ import annotations
@@ -25,8 +25,10 @@ from grading.authoring.programs import (
     goals_in,
     milestones,
     open_project,
+    open_unbuilt,
     read_program,
 )
+from grading.authoring.variants import Variant, Variants
 from grading.content.course import CourseLab
 from labkit.judging.verdict import BUDGETS, Check
 from labkit.nodes.plain import counted
@@ -41,7 +43,7 @@ BUDGET_HELP = "scales the number of runs per check: " + ", ".join(f"{k} by {v:g}
 
 
 def add_to(commands: Any) -> None:
-    """Add ``project`` to the grader's commands."""
+    """Add ``project`` and ``variant`` to the grader's commands."""
     project = commands.add_parser("project", help="test a project's checks with right and wrong programs")
     actions = project.add_subparsers(required=True, metavar="ACTION")
 
@@ -60,6 +62,12 @@ def add_to(commands: Any) -> None:
     )
     one.add_argument("--design", action="append", default=[], help="only bugs in this program from programs/")
     one.set_defaults(run=_bugs)
+
+    one = _action(commands, "variant", "run the public and hidden checks on a variant of a correct program")
+    one.add_argument("variant", metavar="DESIGN+CHANGE+...", help="changes from the lab's variants.py")
+    one.add_argument("--check", action="append", default=[], metavar="NAME", help="only this check function")
+    one.add_argument("--source", action="store_true", help="only print the program (projects only)")
+    one.set_defaults(run=_variant, hidden=True)
 
 
 def _action(actions: Any, name: str, help: str) -> Any:
@@ -125,8 +133,22 @@ def _program_file(lab: CourseLab, name: str) -> Path:
 
 
 def _try(given: argparse.Namespace) -> int:
-    lab, seeds = open_project(given.lab, given.root), _seeds(given)
+    lab = open_project(given.lab, given.root)
     checks, runner = _checks(lab, given), Runner(lab, read_program(_program_file(lab, given.program)))
+    return _run_checks(checks, runner, given)
+
+
+def _variant(given: argparse.Namespace) -> int:
+    lab = (open_project if given.source else open_unbuilt)(given.lab, given.root)
+    variants, variant = Variants(lab), Variant.parse(given.variant)
+    if given.source:
+        print(variants.source(variant), end="")
+        return 0
+    return _run_checks(_checks(lab, given), Runner(lab, variants.bundle(variant)), given)
+
+
+def _run_checks(checks: Sequence[Check], runner: Runner, given: argparse.Namespace) -> int:
+    seeds = _seeds(given)
     for warning in runner.warnings:
         print(f"warning: {warning}")
     results: list[Result] = []

@@ -1,0 +1,165 @@
+"""Metamorphic tests of a lab's checks: a harmless change of a correct program must not change its verdicts.
+
+A lab's ``variants.py`` lists the changes that its page allows, as ``ALLOWED = Allowed(...)``. A *variant* is
+a correct program with some of those changes. Its source text is a program that a student could hand in.
+"""
+
+from __future__ import annotations
+
+import random
+import re
+import runpy
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from grading.authoring import rewrites
+from grading.authoring.answers import Answer
+from grading.authoring.edits import EditError, apply_edits
+from grading.authoring.programs import REFERENCE, all_checks, bundle_of, designs, is_project, read_program
+from grading.authoring.stored import answers_in
+from grading.content.course import CourseLab
+from labkit.judging.verdict import Check
+from labkit.loading.bundle import Bundle, Section
+from labkit.notebook.course.lab import CourseError
+
+HANDLERS = ("on_start", "on_message", "on_timer")
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """A change that a lab's page allows: a `rewrite`, which fits every design, or a change of some designs.
+
+    `edits` maps a design to (old text, new text) pairs, and `constants` maps a design to new values of its
+    constants. A variant has at most one change of each `group`. A `costly` change may exceed a cost limit.
+    """
+
+    rewrite: rewrites.Rewrite | None = None
+    edits: Mapping[str, Sequence[tuple[str, str]]] = field(default_factory=dict)
+    constants: Mapping[str, Mapping[str, object]] = field(default_factory=dict)
+    group: str = ""
+    costly: bool = False
+
+    def fits(self, design: str) -> bool:
+        """Whether this change can be applied to the design."""
+        return self.rewrite is not None or design in self.edits or design in self.constants
+
+
+@dataclass(frozen=True, slots=True)
+class Allowed:
+    """A lab's changes by name, the node `classes` that rewrites apply to, and the checks of cost limits."""
+
+    classes: Sequence[str] = ()
+    changes: Mapping[str, Change] = field(default_factory=dict)
+    cost_checks: Sequence[str] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Variant:
+    """A design and the names of the changes to apply to it."""
+
+    design: str
+    changes: tuple[str, ...] = ()
+
+    def __str__(self) -> str:
+        return "+".join([self.design, *self.changes])
+
+    @classmethod
+    def parse(cls, text: str) -> Variant:
+        """The inverse of ``str``."""
+        design, *changes = text.split("+")
+        return cls(design, tuple(changes))
+
+
+class Variants:
+    """The variants of a lab's correct programs. A lab without ``variants.py`` allows no changes.
+
+    In a lab with exercises, the designs are the reference solutions and each answer in ``right.py``.
+    """
+
+    def __init__(self, lab: CourseLab) -> None:
+        self.lab, path = lab, lab.own / "variants.py"
+        self.allowed: Allowed = runpy.run_path(str(path))["ALLOWED"] if path.exists() else Allowed()
+        self._answers = {} if is_project(lab) else _right_answers(lab)
+        self.designs = list(designs(lab) or self._answers)
+        for name, change in self.allowed.changes.items():
+            if unknown := sorted({*change.edits, *change.constants} - {*self.designs}):
+                raise CourseError(f"{path}: {name} changes {unknown[0]!r}, which is not a design")
+
+    def fitting(self, design: str) -> list[str]:
+        """Return the names of the changes that can be applied to a design."""
+        return [name for name, change in self.allowed.changes.items() if change.fits(design)]
+
+    def singles(self) -> Iterator[Variant]:
+        """Yield every variant that has one change."""
+        return (Variant(design, (name,)) for design in self.designs for name in self.fitting(design))
+
+    def drawn(self, design: str, seed: str) -> Variant:
+        """Return a random combination of changes, which depends only on the design and the seed."""
+        generator, names = random.Random(f"{design}/{seed}"), self.fitting(design)
+        chosen = [name for name in generator.sample(names, len(names)) if generator.random() < 0.5]
+        by_group = {self.allowed.changes[name].group or name: name for name in chosen}
+        return Variant(design, tuple(name for name in names if name in by_group.values()))
+
+    def checks(self, variant: Variant) -> list[Check]:
+        """Return the public and hidden checks that the variant's design can affect."""
+        exercises = set(self._answers[variant.design].exercises if self._answers else ())
+        checks = all_checks(self.lab)
+        return [one for one in checks if not exercises or exercises & self.lab.exercises_of(one.exercise)]
+
+    def tolerated(self, variant: Variant) -> tuple[str, ...]:
+        """Return the names of the checks that may reject the variant. It must pass all others."""
+        is_costly = any(change.costly for change in self._changes(variant))
+        return tuple(self.allowed.cost_checks) if is_costly else ()
+
+    def source(self, variant: Variant) -> str:
+        """Return a variant of a project's design, as the text of a student's file."""
+        changes = self._changes(variant)
+        text = read_program(designs(self.lab)[variant.design]).source
+        try:
+            for change in changes:
+                if variant.design in change.edits:
+                    text = apply_edits(text, change.edits[variant.design])
+                for name, value in change.constants.get(variant.design, {}).items():
+                    if not re.search(rf"\b{name}\b", text):
+                        raise EditError(f"the design has no constant {name}")
+                    text += f"\n{name} = {value!r}\n"
+        except EditError as error:
+            raise CourseError(f"lab {self.lab.id}, variant {variant}: {error}") from error
+        return text + self._rewriting_code(changes)
+
+    def bundle(self, variant: Variant) -> Bundle:
+        """Return a variant with the lab's given code."""
+        if is_project(self.lab):
+            return bundle_of(self.lab, Section(f"{variant.design}.py", self.source(variant)))
+        code = self._rewriting_code(self._changes(variant))
+        bundle = self._answers[variant.design].bundle(self.lab)
+        return replace(bundle, sections=(*bundle.sections, Section("variant", code)))
+
+    def _changes(self, variant: Variant) -> list[Change]:
+        if variant.design not in self.designs:
+            raise CourseError(f"there is no design {variant.design!r}; use one of {', '.join(self.designs)}")
+        fitting = self.fitting(variant.design)
+        if unknown := [name for name in variant.changes if name not in fitting]:
+            known = ", ".join(fitting) or "none"
+            raise CourseError(f"{variant.design} has no change {unknown[0]!r}; its changes are {known}")
+        return [self.allowed.changes[name] for name in variant.changes]
+
+    def _rewriting_code(self, changes: Sequence[Change]) -> str:
+        """Return the code that applies the changes' rewrites to every handler of the lab's node classes."""
+        chosen = tuple(change.rewrite for change in changes if change.rewrite)
+        if not chosen:
+            return ""
+        handlers = [f"{cls}.{handler}" for cls in self.allowed.classes for handler in HANDLERS]
+        lines = [f"{handler} = rewriting({handler}, REWRITES)" for handler in handlers]
+        library = Path(rewrites.__file__).read_text(encoding="utf-8")
+        return "\n".join(["", "", library, "", f"REWRITES = {chosen!r}", *lines, ""])
+
+
+def _right_answers(lab: CourseLab) -> dict[str, Answer]:
+    """Name each correct answer by its exercise and its position among that exercise's answers: "27.3-1"."""
+    found = {REFERENCE: Answer(REFERENCE, (), "", ())}
+    for answer in (one for path in lab.files("right") for one in answers_in(lab, path)):
+        earlier = sum(other.exercises[:1] == answer.exercises[:1] for other in found.values())
+        found[f"{answer.exercises[0]}-{earlier + 1}"] = answer
+    return found
