@@ -229,8 +229,12 @@ def _subfolders(folder: Path) -> list[Path]:
 def _read_file(
     path: Path, owner: int | None, limit: int = NOTEBOOK_BYTES_MAX, is_start: bool = False
 ) -> bytes:
+    # The file may be replaced with a link or a named pipe at any moment. Windows lacks these flags.
+    no_race = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0)
     try:
-        with open(os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as file:
+        if path.is_symlink():
+            raise ValueError("it is a link")
+        with open(path, "rb", opener=lambda name, flags: os.open(name, flags | no_race)) as file:
             status = os.fstat(file.fileno())
             if not stat.S_ISREG(status.st_mode):
                 raise ValueError("it is not a regular file")
