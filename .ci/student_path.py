@@ -2,12 +2,14 @@
 
 Usage: python .ci/student_path.py [ENVIRONMENT]
 
-ENVIRONMENT is a virtual environment in which the course is already installed. Without it, one is created.
+ENVIRONMENT is a virtual environment in which the course is already installed. Without it, one is created, and
+the last steps install the grader and grade lab 01 without a sandbox, as on an instructor's laptop.
 Clusters must be real processes, not recordings.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import sys
@@ -64,6 +66,16 @@ def follow(folder: Path, environment: Path | None) -> None:
     step("check lab 01 unsolved", "labkit", "check", lab_01, status=1)
     step("solve lab 01", "python", "-c", SOLVE_LAB_01, lab_01, ROOT)
     step("check lab 01 solved", "labkit", "check", lab_01)
+    if environment is None:
+        pip = ("python", "-m", "pip", "install", "--quiet", "-c", ROOT / "constraints.txt")
+        step("install the grader", *pip, ROOT / "grading" / "package")
+        step("hand in lab 01", "labkit", "hand-in", lab_01, "--to", folder / "download" / "ada.zip")
+        step("collect lab 01", "labkit-grader", "collect", "download", "--lab", "01")
+        host = "local" if IS_WINDOWS else "process"
+        step("grade lab 01", "labkit-grader", "grade", "submitted", "--out", "grades", "--host", host)
+        (record,) = json.loads((folder / "grades" / "grades.json").read_bytes())
+        if record["score"] != record["max_score"]:
+            sys.exit(f"FAILED: the reference solution earned {record['score']} of {record['max_score']}")
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +19,7 @@ from grading.classroom.workers import Worker
 from grading.content.course import all_labs, open_lab
 from grading.untrusted import sandbox
 from grading.untrusted.judge import HOSTS
+from grading.untrusted.launch import require_fork
 from labkit.judging.verdict import BUDGETS
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
@@ -77,6 +79,10 @@ def _grade(given: argparse.Namespace) -> int:
         # Validate the settings before the sandbox, so that invalid settings are reported even on a machine
         # that has no sandbox.
         sandbox.require()
+    if given.host == "process" and not given.ray:
+        require_fork()
+        if sys.platform == "darwin":
+            print("macOS cannot limit the memory of submitted code, and time limits count elapsed time.")
     private = [given.submissions, given.out, given.root / "grading", given.root / ".labkit"]
     grading = Grading(settings, given.out, given.host, given.budget, given.nbval)
     with exclusive_run(given.out):

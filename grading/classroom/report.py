@@ -52,8 +52,10 @@ def append(record: Record, out: Path) -> int:
     out.mkdir(parents=True, exist_ok=True)
     with (out / STORE).open("a+b") as file:
         # If a killed run left an incomplete last line, terminate it before appending.
-        if file.tell() and os.pread(file.fileno(), 1, file.tell() - 1) != b"\n":
-            file.write(b"\n")
+        if file.tell():
+            file.seek(-1, os.SEEK_END)
+            if file.read(1) != b"\n":
+                file.write(b"\n")
         offset = file.tell()
         file.write(json.dumps(record, sort_keys=True).encode() + b"\n")
     return offset

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import shutil
+import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import IO
 
 from grading.classroom.identity import Origin, identifiers
 from grading.classroom.record import Record
@@ -91,10 +92,10 @@ def exclusive_run(out: Path) -> Iterator[None]:
         raise CourseError(f"Grades cannot be written to {out}: {error.strerror}") from error
     with lock:
         try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            _lock(lock)
         except BlockingIOError:
             raise CourseError(f"Another run is grading into {out}. Wait for it, or stop it.") from None
-        except OSError:  # some network file systems have no locks
+        except (OSError, ImportError):  # some platforms and network file systems have no locks
             pass
         lock.seek(0)
         if (left := lock.read()).startswith(SCRATCH_PREFIX) and os.sep not in left:
@@ -111,3 +112,19 @@ def exclusive_run(out: Path) -> Iterator[None]:
             shutil.rmtree(scratch, ignore_errors=True)
             with suppress(OSError):
                 lock.truncate(0)
+
+
+def _lock(file: IO[str]) -> None:
+    """Lock a file until it is closed. Raises BlockingIOError if another process holds the lock."""
+    if sys.platform == "win32":
+        import msvcrt
+
+        file.seek(0)
+        try:
+            msvcrt.locking(file.fileno(), msvcrt.LK_NBLCK, 1)
+        except PermissionError as error:
+            raise BlockingIOError from error
+    else:
+        import fcntl
+
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -22,6 +22,7 @@ from grading.untrusted.launch import (
     kill_group,
     launch,
     processes_allowed,
+    require_fork,
 )
 from grading.untrusted.limits import ASLEEP, NOT_LOADED, SAMPLE_S, Meter, usage_of
 from labkit.loading.bundle import Bundle
@@ -146,34 +147,33 @@ class Pipe:
 
     def open(self, command: bytes) -> Pipe:
         """Send `command` and one end of a new socket pair to the other process. Return the local end."""
-        own, theirs = socket.socketpair()
-        with theirs:
-            try:
-                socket.send_fds(self._socket, [command], [theirs.fileno()])
-            except OSError as error:
-                own.close()
-                raise ProcessGone(str(error)) from error
-        return Pipe(own)
+        return Pipe(self._hand_over(command)[0])
 
     def fork(self) -> Pipe:
-        """Fork the other process, and return a pipe to its child. Raises ProcessGone if the fork fails.
+        """Fork the other process, and return a pipe to its child. Raises ProcessGone if the fork fails."""
+        return Pipe(*self._hand_over(wire.FORK))
 
-        The child reports its pid. On Linux, the pid comes from the kernel (SCM_CREDENTIALS) instead, because
-        the child knows only its pid inside the sandbox's namespace.
+    def _hand_over(self, command: bytes) -> tuple[socket.socket, int]:
+        """Send `command` with a new socket. Return the local end, and the pid of the process that serves it.
+
+        That process acknowledges the socket with its pid. On Linux, the pid comes from the kernel
+        (SCM_CREDENTIALS) instead, because a process knows only its pid inside the sandbox's namespace.
         """
         if hasattr(socket, "SO_PASSCRED"):
             self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
-        child = self.open(wire.FORK)
-        try:
-            self._await_control(CALL_S if self.pid else START_S)
-            data, credentials, _, _ = self._socket.recvmsg(4, socket.CMSG_SPACE(12))
-            if not data:
-                raise OSError("it ended")
-        except OSError as error:
-            child.close()
-            raise ProcessGone(str(error)) from error
-        child.pid = int.from_bytes(credentials[0][2][:4] if credentials else data, sys.byteorder)
-        return child
+        own, theirs = socket.socketpair()
+        # Keep their end open until the acknowledgement: macOS can lose a descriptor that is closed in flight.
+        with theirs:
+            try:
+                socket.send_fds(self._socket, [command], [theirs.fileno()])
+                self._await_control(CALL_S if self.pid else START_S)
+                data, credentials, _, _ = self._socket.recvmsg(4, socket.CMSG_SPACE(12))
+                if not data:
+                    raise OSError("it ended")
+            except OSError as error:
+                own.close()
+                raise ProcessGone(str(error)) from error
+        return own, int.from_bytes(credentials[0][2][:4] if credentials else data, sys.byteorder)
 
     def _await_control(self, allowed_s: float) -> None:
         """Wait for data from the template or a zygote. Raises TimeoutError.
@@ -198,6 +198,7 @@ class Template:
     """A submission's template process. All other processes of the submission descend from it."""
 
     def __init__(self, *, hash_seed: int = 0, in_sandbox: bool = False) -> None:
+        require_fork()
         self._hash_seed, self._in_sandbox = hash_seed, in_sandbox
         self._launched: Launched | None = None
         self._given: Bundle | None = None

@@ -109,7 +109,8 @@ def _become_node(
 def fork_on_request(control: socket.socket, then: Callable[[socket.socket], NoReturn]) -> NoReturn:
     """For each socket received on `control`, fork a child that closes `control` and calls ``then(socket)``.
 
-    The ``LOAD_GIVEN`` command instead replaces the lab-provided code in this process.
+    The ``LOAD_GIVEN`` command instead replaces the lab-provided code in this process. The process that serves
+    the socket first acknowledges it, by sending its pid on `control`.
     """
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # reap the children automatically
     while True:
@@ -118,11 +119,16 @@ def fork_on_request(control: socket.socket, then: Callable[[socket.socket], NoRe
             os._exit(0)
         with socket.socket(fileno=received[0]) as channel:
             if command == wire.LOAD_GIVEN:
+                _acknowledge(control)
                 _given.replace(channel)
             elif os.fork() == 0:
-                control.sendall(os.getpid().to_bytes(4, sys.byteorder))
+                _acknowledge(control)
                 control.close()
                 then(channel)
+
+
+def _acknowledge(control: socket.socket) -> None:
+    control.sendall(os.getpid().to_bytes(4, sys.byteorder))
 
 
 def limit(processes: int) -> None:
@@ -131,6 +137,8 @@ def limit(processes: int) -> None:
         "RLIMIT_AS": MEMORY_BYTES, "RLIMIT_FSIZE": FILE_BYTES, "RLIMIT_NOFILE": FILES_MAX,
         "RLIMIT_CPU": PROCESS_CPU_S, "RLIMIT_CORE": 0, "RLIMIT_NPROC": processes,
     }  # fmt: skip
+    if sys.platform == "darwin":  # macOS rejects a limit below the hundreds of GiB that every process maps
+        del limits["RLIMIT_AS"]
     for name, wanted in limits.items():
         kind = getattr(resource, name, None)
         if kind is not None:

@@ -13,6 +13,7 @@ import secrets
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 from collections.abc import Sequence
 from contextlib import ExitStack
@@ -20,6 +21,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from grading.untrusted.sandbox import forbidding, sandboxed
+from grading.untrusted.sandbox_advice import ON_WINDOWS
+from labkit.notebook.course.lab import CourseError
 
 MARK = "LABKIT_SUBMISSION"
 OUTPUT_BYTES_MAX = 64 << 10
@@ -53,6 +56,12 @@ class Launched:
             for pid in stragglers:
                 _kill(pid)
         shutil.rmtree(self.scratch, ignore_errors=True)
+
+
+def require_fork() -> None:
+    """Raise CourseError on Windows, which cannot fork a submission's processes."""
+    if sys.platform == "win32":
+        raise CourseError(ON_WINDOWS)
 
 
 def launch(

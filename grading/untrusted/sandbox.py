@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import IO
 
 import labkit
-from grading.untrusted.sandbox_advice import advice, read_system
+from grading.untrusted.sandbox_advice import ON_WINDOWS, advice, read_system
 from grading.untrusted.seccomp import FORBIDDEN, MACHINES, filter_for
 from labkit.notebook.course.lab import SOLUTIONS, CourseError
 
@@ -54,6 +54,8 @@ def lacking() -> str:
 
 def require() -> None:
     """Raise CourseError, with the cause and the remedy, if this machine cannot create a sandbox."""
+    if sys.platform == "win32":
+        raise CourseError(ON_WINDOWS)
     if why := lacking():
         raise CourseError(
             f"Submissions cannot be sandboxed on this machine ({why}).\n{advice(why, read_system())}\n"

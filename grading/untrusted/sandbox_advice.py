@@ -33,6 +33,11 @@ CONTAINERS = {
     "Podman": "Use: podman run --security-opt seccomp=unconfined --security-opt label=disable",
     "Kubernetes": "Set seccompProfile.type and appArmorProfile.type to Unconfined in its securityContext",
 }
+ON_WINDOWS = (
+    "On Windows, submitted code can run neither in a sandbox nor in separate processes. Run this command on "
+    "Linux, for example in WSL2 or a virtual machine.\n"
+    "For code that you trust, pass --host local. That code can then read and change everything that you can."
+)
 APPARMOR_PROFILE = "abi <abi/4.0>,\n  profile bwrap /usr/bin/bwrap flags=(unconfined) { userns, }"
 
 
