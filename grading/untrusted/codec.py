@@ -107,7 +107,7 @@ class Codec:
             return int(parts[0], 16)
         cls = self._classes.get(parts[0])
         if code == MESSAGE and cls is not None and hasattr(cls, "__message_checks__"):
-            return cls(*parts[1:])
+            return cls.__message_restore__(*parts[1:])
         if code == ENUM and cls is not None and issubclass(cls, Enum):
             return cls[parts[1]]
         raise ValueError(f"there is no message class or Enum named {str(parts[0])[:100]!r}")

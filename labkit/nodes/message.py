@@ -12,28 +12,20 @@ from __future__ import annotations
 import base64
 import binascii
 import json
-import typing
 from collections.abc import Callable, Mapping
-from dataclasses import MISSING, fields
+from dataclasses import field
 from enum import Enum
-from functools import lru_cache
-from types import CodeType
-from typing import Any, dataclass_transform
+from typing import Any, TypeVar, dataclass_transform, overload
 
-from labkit.nodes.frozen_dataclass import frozen_dataclass
+from labkit.nodes.message_class import message_class
 from labkit.nodes.plain import (
     DEPTH_MAX,
     INT_BITS_MAX,
-    WORD,
-    Fits,
     NotPlainData,
     check_plain,
-    compile_annotation,
     is_message,
-    options_of,
     plain,
     refusal,
-    words,
 )
 
 __all__ = [
@@ -52,31 +44,29 @@ NodeId = str
 """The id of a node or client, such as ``"n1"``."""
 
 
-@dataclass_transform(frozen_default=True)
-def message(cls: type) -> type:
+T = TypeVar("T")
+
+
+@overload
+def message(cls: type[T], **options: bool) -> type[T]: ...
+@overload
+def message(**options: bool) -> Callable[[type[T]], type[T]]: ...
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
+def message(cls: Any = None, **options: bool) -> Any:
     """Class decorator that defines a message: an immutable, hashable dataclass, compared by value.
 
     Fields must hold plain data (None, bool, int, float, str, bytes, Enum, tuple, frozenset or other
     messages) and match their annotations. Both are checked when a message is created, so a type error
     shows up at the sender: NotPlainData names the field and suggests a replacement.
 
+    Everything else works as with ``@dataclass(frozen=True)``, including its `options`, such as
+    ``@message(order=True)``. Only ``frozen=False`` and ``eq=False`` are refused.
+
     Reports abbreviate large messages. To customize the text, define ``short_form()`` to return a string.
     """
-    if "__post_init__" in cls.__dict__:
-        raise TypeError(f"message {cls.__name__} defines __post_init__; compute its fields beforehand")
-    made = frozen_dataclass(cls)
-    made.__message_checks__ = ()
-    made.__message_fields__ = tuple(field.name for field in fields(made))
-    made.__repr__ = _named_fields
-
-    def __init__(self: Any, *given: Any, **named: Any) -> None:  # noqa: N807 - replaced on first use
-        # Annotations are resolved on first use, because they may name classes that are defined later.
-        made.__message_checks__ = _field_checks(made)
-        made.__init__ = _compiled_init(made)
-        made.__init__(self, *given, **named)
-
-    made.__init__ = __init__
-    return made
+    if cls is None:
+        return lambda cls: message_class(cls, options)
+    return message_class(cls, options)
 
 
 def encode(value: Any) -> Any:
@@ -126,60 +116,6 @@ def classes_of(namespace: Mapping[str, Any]) -> dict[str, type]:
     }
 
 
-def _named_fields(self: Any) -> str:
-    named = ", ".join(f"{name}={words(getattr(self, name))}" for name in self.__message_fields__)
-    return f"{type(self).__name__}({named})"
-
-
-def _compiled_init(cls: Any) -> Any:
-    """Generate an ``__init__`` with inline type checks, because creating messages is a hot path."""
-    scope: dict[str, Any] = {"check_fields": _check_fields}
-    heads, sets, tests = ["self"], [], []
-    for field, (name, leaves, fits, wanted) in zip(fields(cls), cls.__message_checks__, strict=True):
-        scope |= {f"set_{name}": getattr(cls, name).__set__, f"leaves_{name}": leaves, f"fits_{name}": fits}
-        scope[f"default_{name}"] = field.default
-        heads.append(name if field.default is MISSING else f"{name}=default_{name}")
-        sets.append(f"set_{name}(self, {name})")
-        takes_int = int in options_of(wanted)
-        whole = f"{name}.__class__ is int and {-WORD} < {name} < {WORD} or " if takes_int else ""
-        tests.append(
-            f"({whole}{name}.__class__ in leaves_{name}{f' or fits_{name}({name})' if fits else ''})"
-        )
-    lines = [*sets, f"if not ({' and '.join(tests) or True}): check_fields(self)"]
-    exec(_compiled(f"def __init__({', '.join(heads)}):\n " + "\n ".join(lines)), scope)
-    init = scope["__init__"]
-    # Copy the code object: CPython's inline caches are faster if only one class uses the bytecode.
-    init.__code__ = init.__code__.replace()
-    return init
-
-
-@lru_cache(maxsize=1024)
-def _compiled(source: str) -> CodeType:
-    return compile(source, "<string>", "exec")
-
-
-def _check_fields(self: Any) -> None:
-    for name, leaves, fits, wanted in type(self).__message_checks__:
-        value = getattr(self, name)
-        if type(value) not in leaves and not (fits and fits(value)):
-            _refuse_field(self, name, value, wanted)
-
-
-def _field_checks(cls: type) -> tuple[tuple[str, frozenset[type], Fits | None, Any], ...]:
-    try:
-        hints = typing.get_type_hints(cls)
-    except (NameError, TypeError):
-        hints = {}  # an annotation that cannot be resolved is not checked
-    return tuple((f.name, *compile_annotation(hints.get(f.name, Any))) for f in fields(cls))
-
-
-def _refuse_field(message: Any, name: str, value: Any, wanted: Any) -> None:
-    what = f"{type(message).__name__}.{name}"
-    check_plain(value, what, 0)
-    declared = wanted.__name__ if isinstance(wanted, type) else wanted
-    raise NotPlainData(f"{what} is {value!r}, but it is declared as {declared}. Pass a value of that type.")
-
-
 def _decode(encoded: Any, classes: Mapping[str, type], depth: int) -> Any:
     if depth > 2 * DEPTH_MAX:
         raise ValueError("nested too deeply")
@@ -198,7 +134,7 @@ def _decode_message(body: Any, classes: Mapping[str, type], depth: int) -> Any:
     cls = classes.get(name)
     if cls is None or not hasattr(cls, "__message_checks__"):
         raise ValueError(f"no message class is named {name!r}")
-    return cls(*(_decode(value, classes, depth) for value in values))
+    return cls.__message_restore__(*(_decode(value, classes, depth) for value in values))
 
 
 def _decode_enum(body: Any, classes: Mapping[str, type], _depth: int) -> Any:

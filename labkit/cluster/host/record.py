@@ -201,7 +201,7 @@ def _built(classes: Mapping[str, type], tagged: dict[str, Any]) -> Any:
     cls = classes[body[0]]
     if not hasattr(cls, "__message_checks__"):
         raise ValueError(f"{body[0]} is not a message class")
-    return cls(*body[1:])
+    return cls.__message_restore__(*body[1:])
 
 
 # Released names.

@@ -21,8 +21,8 @@ def vote_class(decorator: Any = message, default: Any = 1) -> Any:
 
 
 def test_a_message_matches_a_frozen_dataclass() -> None:
-    ours, standard = vote_class(), vote_class(dataclass(frozen=True, slots=True))
-    for name in ("__doc__", "__slots__", "__match_args__", "__qualname__"):
+    ours, standard = vote_class(), vote_class(dataclass(frozen=True))
+    for name in ("__doc__", "weight", "__match_args__", "__qualname__"):
         assert getattr(ours, name) == getattr(standard, name)
     assert hash(ours(3)) == hash(standard(3))
     assert ours(3) == copy.deepcopy(ours(3)) == replace(ours(4), term=3) != ours(3, 2)

@@ -129,17 +129,6 @@ def test_decode_rejects_excessive_nesting():
         decode(raw, CLASSES)
 
 
-def test_a_message_with_its_own_post_init_is_rejected():
-    with pytest.raises(TypeError, match="__post_init__"):
-
-        @message
-        class Odd:
-            x: int
-
-            def __post_init__(self):
-                pass
-
-
 def test_a_message_is_formatted_identically_in_every_process():
     tags = frozenset({"b", "a", "c"})
     assert str(Parcel("n1", colour=Colour.RED, tags=tags, path=(Point(1, 2),))) == (
