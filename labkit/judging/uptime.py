@@ -15,14 +15,20 @@ from labkit.runs.simulation import Simulation
 
 
 class Uptime:
-    """The state of the nodes and links from row `start` of a run's trace until now.
+    """The state of the nodes and links from row `start` of a run's trace up to row `end`, or until now.
 
     A healthy link delivers each message once, within `healthy_delay_ms`. `exempt` has the messages whose loss
     the specification does not count as a fault, each as (source, destination, message).
     """
 
     def __init__(
-        self, run: Simulation, start: int, healthy_delay_ms: float, exempt: Container[Any] = ()
+        self,
+        run: Simulation,
+        start: int,
+        healthy_delay_ms: float,
+        exempt: Container[Any] = (),
+        *,
+        end: int | None = None,
     ) -> None:
         self.stopped: set[NodeId] = set()
         """The nodes that were down or paused at some point."""
@@ -32,6 +38,7 @@ class Uptime:
         """The links that were cut, or that lost, delayed or duplicated a message, also to a stopped node."""
         self.used: set[tuple[NodeId, NodeId]] = set()
         """The links that delivered a message."""
+        self._end = len(run.trace) if end is None else end
         self._read_faults(run, start)
         self._read_messages(run, start, healthy_delay_ms * 1000, exempt)
 
@@ -45,7 +52,7 @@ class Uptime:
             self.faulty.update(cuts)
             self.inaccurate.update(id for id, (_, drift_ppm) in clocks.items() if drift_ppm)
 
-        for row, (_, kind, node, *_) in enumerate(run.trace.rows):
+        for row, (_, kind, node, *_) in enumerate(run.trace.rows[: self._end]):
             if row >= start:
                 record()
             if kind in ("crash", "pause"):
@@ -58,7 +65,8 @@ class Uptime:
 
     def _read_messages(self, run: Simulation, start: int, limit_us: float, exempt: Container[Any]) -> None:
         """Match sends with deliveries. This also finds the messages that a scenario drops or holds back."""
-        rows = run.trace.rows[start:]
+        rows = run.trace.rows[start : self._end]
+        end_us = run.trace.rows[self._end][0] if self._end < len(run.trace) else run.now_us
         arrivals: dict[int, list[int]] = defaultdict(list)
         for time_us, kind, _, _, _, number in rows:
             if kind == "deliver":
@@ -68,6 +76,6 @@ class Uptime:
                 continue
             if arrivals[number]:
                 self.used.add((source, destination))
-            times = arrivals[number] or [run.now_us]  # a message that is still in flight can be late already
+            times = arrivals[number] or [end_us]  # a message that is still in flight can be late already
             if len(times) > 1 or times[0] > time_us + limit_us:
                 self.faulty.add((source, destination))

@@ -1,7 +1,8 @@
 """The public checks of lab 26.
 
 The `milestone*` files hold the checks. `driver` and `faults` control a simulated system. `monitor`, `configs`
-and `histories` hold the invariants, and `limits` has the limits of the specification.
+and `histories` hold the invariants. `limits` has the limits of the specification, and `guarantees` decides
+from a trace whether they applied.
 """
 
 # Saved notebooks import these names from `checks`.

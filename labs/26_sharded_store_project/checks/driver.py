@@ -14,7 +14,8 @@ and *reaches* every other state: if a design avoids that state, the run ends wit
 
     drive(program, scenario, groups=(1, 3), clients="c1 c2")
 
-The monitor's invariants and the judge of the store's history apply to every run.
+The monitor's invariants and the judge of the store's history apply to every run. Missing progress is reported
+only if the trace shows that the specification guaranteed it; see `Driver.is_overdue`.
 """
 
 from __future__ import annotations
@@ -23,16 +24,18 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any
 
-from given import CONTROLLER, Config, GroupId, group_of, is_log_message
+from given import CONTROLLER, ClientReply, Config, GroupId, group_of, is_log_message
 
 import labkit
+from checks.guarantees import Guarantees, Period, Settling
 from checks.histories import judge_store
 from checks.limits import ADMIN_OPERATIONS, HEALTHY, PROGRESS_MS, SETTLING_MS_PER_CONFIG, kind_of, text_of
 from checks.monitor import Monitor, mentions
-from labkit import Link, NodeId, Simulation, System, expect
+from labkit import Link, NodeId, Simulation, System, expect, reach
 from labkit.judging.driver import Condition, Parties
+from labkit.judging.verdict import NotExercised, trial
 from labkit.nodes.program import Program
-from labkit.runs.interception import Predicate
+from labkit.runs.interception import Predicate, Rule
 
 ADMIN = "a1"
 """The client that `Driver.admin` uses. Every system has it."""
@@ -56,7 +59,9 @@ class Driver(labkit.Driver):
         self.clients = [id for id in run.system.client_ids if id != ADMIN]
         self.keys: dict[str, None] = {}
         """The keys that operations have used so far."""
-        self._settled = self._tokens = 0
+        self.settlings: list[Settling] = []
+        """The calls of `settle` so far."""
+        self._tokens = 0
 
     # -- time --------------------------------------------------------------------------------------
 
@@ -69,7 +74,8 @@ class Driver(labkit.Driver):
     @property
     def settling_ms(self) -> int:
         """The settling time, given the configurations since the last call of `settle`."""
-        return PROGRESS_MS + SETTLING_MS_PER_CONFIG * (self.config.number - self._settled)
+        settled = self.settlings[-1].number if self.settlings else 0
+        return PROGRESS_MS + SETTLING_MS_PER_CONFIG * (self.config.number - settled)
 
     @property
     def progress_ms(self) -> float:
@@ -79,8 +85,60 @@ class Driver(labkit.Driver):
     def settle(self) -> None:
         """Wait until the latest configuration is settled. The system must be healthy."""
         self.finish(ADMIN)
+        start_ms = self.run.now_ms
         self.wait(self.settling_ms)
-        self._settled = self.config.number
+        self.settlings.append(Settling(self.config.number, start_ms, self.run.now_ms))
+
+    def is_overdue(
+        self,
+        condition: Condition,
+        deadline: Callable[[Guarantees], float | None],
+        start_ms: float,
+        clients: Sequence[NodeId] = (),
+    ) -> bool:
+        """Whether the program is to blame that `condition()` is false, after a wait that began at `start_ms`.
+
+        `deadline` selects the guarantee. If the trace shows that it expires later, wait until then. If faults
+        have suspended it, repair the system, resume `clients`, and wait for the full limit again. The rest of
+        the scenario depends on those faults, so a success then ends the run with a missed goal.
+        """
+        is_repaired = False
+        while not condition():
+            deadline_ms = deadline(Guarantees(self.run, self.monitor.configs, self.settlings, start_ms))
+            if deadline_ms is not None:
+                if round(deadline_ms * 1000) <= self.run.now_us:
+                    return True
+                self.until(condition, deadline_ms - self.run.now_ms)
+            elif is_repaired:
+                if trial().is_own_test:
+                    return True  # for example, it has crashed its client, or no group has joined
+                raise NotExercised(
+                    "the scenario could not keep the system healthy, so it cannot judge progress. "
+                    "This is a fault in the check; please tell your instructor"
+                )
+            else:
+                self._end_all_faults(clients)
+                is_repaired, start_ms = True, self.run.now_ms
+                self.until(condition, PROGRESS_MS)
+        if is_repaired:
+            reach(self.run, "progress before the faults are repaired", bool, within_ms=0)
+        return False
+
+    def is_stuck(self, condition: Condition, clients: Sequence[NodeId], start_ms: float) -> bool:
+        """Like `is_overdue`, for a condition that holds once one of these clients has its answer."""
+        if not any(self.in_flight(id) for id in clients) and all(map(self._is_running, clients)):
+            return not condition()  # the minimizer has omitted the operation
+        return self.is_overdue(condition, lambda limits: limits.completion(clients), start_ms, clients)
+
+    def _is_running(self, id: NodeId) -> bool:
+        return id not in Period(self.run, self.run.now_ms).uptime.stopped
+
+    def _end_all_faults(self, clients: Sequence[NodeId]) -> None:
+        for rule in list(self.run._rules):  # `repair` knows only the rules that were tracked
+            rule.lift()
+        self.repair()
+        for client in clients:
+            self.run.resume(client)
 
     # -- groups and configurations -----------------------------------------------------------------
 
@@ -148,11 +206,25 @@ class Driver(labkit.Driver):
     def finish_contended(self, *clients: NodeId, within_ms: float, when: str = "") -> None:
         """Like `finish`, but require only that *some* operation completes every `within_ms`."""
         clients = clients or tuple(self.clients)
+
+        def has_progressed() -> bool:
+            return self.pending(*clients) < left
+
         while left := self.pending(*clients):
-            if not self.until(lambda: self.pending(*clients) < left, within_ms):
-                self._fail_progress(
-                    clients, f"waited for {within_ms:,.0f} ms, and no operation completed", when
-                )
+            start_ms = self.run.now_ms
+            if self.until(has_progressed, within_ms):
+                continue
+            if within_ms < PROGRESS_MS or self.is_stuck(has_progressed, clients, start_ms):
+                what = f"waited for {within_ms:,.0f} ms, and no operation completed"
+                self._fail_progress(clients, what, when)
+
+    def _ends_operation(self, client: NodeId, start_ms: float, limit_ms: float) -> bool:
+        """A limit below those of the specification is a test's own, and applies whatever the faults."""
+        left = self.pending(client)
+        return super()._ends_operation(client, start_ms, limit_ms) or (
+            limit_ms >= PROGRESS_MS
+            and not self.is_stuck(lambda: self.pending(client) < left, [client], start_ms)
+        )
 
     def _fail_stuck(self, client: NodeId, limit_ms: float, when: str) -> None:
         self._fail_progress([client], f"did not complete within {limit_ms:,.0f} ms", when)
@@ -194,6 +266,19 @@ class Driver(labkit.Driver):
         self.reach("a group changes its leader", lambda: self.leader(group) != old, 0)
         return old
 
+    def drop_replies(self, client: NodeId) -> Rule:
+        """Drop the results of the get, put, append or transaction that `client` is waiting for.
+
+        Any server may repeat the reply to an earlier command, so the class of a message is not enough.
+        """
+        return self.drop(
+            self.groups,
+            client,
+            kinds=ClientReply,
+            where=lambda source, _, reply: self.monitor.command_of(source, client, reply) is not None,
+            what=f"replies to {client}",
+        )
+
     def selection(
         self, source: Parties = None, to: Parties = None, *, marker: str = "", **filters: Any
     ) -> tuple[Predicate, str]:
@@ -214,8 +299,9 @@ class Driver(labkit.Driver):
         return text_of(tuple(self.monitor.storage[server].values()))
 
     def attributes_text(self, server: NodeId) -> str:
-        """Return a running server's attributes as JSON. They include its store, but not its log."""
-        return text_of(tuple(self.run.handle(server).attributes().values()))
+        """Return a server's attributes as JSON. They include its store, but not its log."""
+        attributes = self.run.handle(server).attributes() if self.run.is_up(server) else {}
+        return text_of(tuple(attributes.values()))
 
 
 def system_of(groups: Sequence[int], controller: int, clients: Sequence[NodeId]) -> System:

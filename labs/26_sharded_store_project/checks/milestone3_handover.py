@@ -7,9 +7,10 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from given import CONTROLLER, SHARDS, ClientReply, GroupId, group_of
+from given import CONTROLLER, SHARDS, GroupId, group_of
 
 from checks.driver import ADMIN, Driver
+from checks.guarantees import Guarantees
 from labkit import NodeId, expect
 from labkit.runs.interception import Rule
 
@@ -46,11 +47,15 @@ def write_every_shard(driver: Driver, when: str = "") -> None:
 def require_arrival(driver: Driver, when: str = "") -> None:
     """Require that every shard is in its owner's store within the settling time."""
     driver.finish(ADMIN, when=when)
+    start_ms = driver.run.now_ms
     driver.until(lambda: _missing_shard(driver) is None, driver.settling_ms)
-    expect_arrived(driver, f"{driver.settling_ms:,} ms {when or 'after the last change'}")
+    expect_arrived(driver, f"{driver.settling_ms:,} ms {when or 'after the last change'}", start_ms)
 
 
-def expect_arrived(driver: Driver, when: str) -> None:
+def expect_arrived(driver: Driver, when: str, start_ms: float | None = None) -> None:
+    """Require that the shards have arrived, after a wait since `start_ms`, by default in `settle`."""
+    start_ms = driver.settlings[-1].start_ms if start_ms is None else start_ms
+    driver.is_overdue(lambda: _missing_shard(driver) is None, Guarantees.settlement, start_ms)
     if (shard := _missing_shard(driver)) is not None:
         owner = driver.config.shards[shard]
         holders = [group for group in driver.groups if shard in driver.monitor.holdings[group]]
@@ -73,10 +78,14 @@ def _missing_shard(driver: Driver) -> int | None:
 
 def lose_reply(driver: Driver, client: NodeId, f: str, key: str) -> None:
     """Require that a healthy system executes a write, lose its reply, and pause the client until `retry`."""
-    lost = driver.drop(driver.groups, client, kinds=ClientReply)
+    lost, start_ms = driver.drop_replies(client), driver.run.now_ms
     driver.invoke(client, f, key)
+
+    def is_answered() -> bool:
+        return bool(lost.messages) or not driver.pending(client)  # a repair lifts the rule
+
     expect(
-        driver.until(lambda: lost.messages, driver.settling_ms),  # until then, nothing has been lost
+        driver.until(is_answered, driver.settling_ms) or not driver.is_stuck(is_answered, [client], start_ms),
         f"progress: {f}({key!r}) got no reply within {driver.settling_ms:,} ms in a healthy system",
         "whether the owner is stuck in an earlier migration",
         about=driver.operations(client)[-1:],

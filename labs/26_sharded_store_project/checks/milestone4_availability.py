@@ -100,7 +100,8 @@ def busy_during_changes(driver: Driver, changes: Sequence[Change]) -> None:
             busy = [client for client, group in clients.items() if unmoved_shards(driver, group)]
             for client in busy:
                 key = f"x{driver.random.choice(unmoved_shards(driver, clients[client]))}"
-                driver.invoke(client, driver.random.choice(("get", "put")), key)
+                f = driver.random.choice(("get", "put"))
+                driver.invoke(client, f"{f}@{driver.leader(clients[client])}", key)
             if not driver.pending("c3"):
                 driver.invoke("c3", "get", f"x{driver.random.choice(moving)}")
             driver.wait(10)

@@ -7,6 +7,7 @@ from functools import partial
 from given import SHARDS, GroupId, group_of
 
 from checks.driver import ADMIN, Driver, drive
+from checks.guarantees import Guarantees
 from checks.milestone3_handover import CLIENTS, NEW, OLD, SNAPSHOT_WAIT_MS, Handover, require_arrival
 from checks.milestone3_sweep_messages import Fate, long_outage, lost, sweep_messages
 from checks.milestone3_sweep_steps import (
@@ -43,9 +44,11 @@ class MarkedShards:
     def value(shard: int) -> str:
         return f"a value in shard {shard}"
 
-    def expect_deleted(self, when: str) -> None:
-        """Require that only the owners have copies now. All servers must be running."""
-        if leftover := self._in_stores() or self._in_servers():
+    def expect_deleted(self, when: str, start_ms: float | None = None) -> None:
+        """Require that only owners have copies, after a wait since `start_ms`, by default in `settle`."""
+        start_ms = self.driver.settlings[-1].start_ms if start_ms is None else start_ms
+        is_overdue = self.driver.is_overdue(lambda: not self._leftover(), Guarantees.deletion, start_ms)
+        if is_overdue and (leftover := self._leftover()):
             server, shard, place = leftover
             config = self.driver.config
             expect(
@@ -59,13 +62,17 @@ class MarkedShards:
     def require_deletion(self, when: str) -> None:
         """Like `expect_deleted` in the settled configuration, but stop waiting once the copies are gone."""
         driver = self.driver
-        end_ms = driver.run.now_ms + driver.settling_ms
+        start_ms = driver.run.now_ms
         driver.until(lambda: not self._in_stores(), driver.settling_ms)
-        while driver.run.now_ms < end_ms:
+        while driver.run.now_ms < start_ms + driver.settling_ms:
             driver.wait(SNAPSHOT_WAIT_MS)
-            if not (self._in_stores() or self._in_servers()):
+            if not self._leftover():
                 return
-        self.expect_deleted(f"{driver.settling_ms:,} ms {when}")
+        self.expect_deleted(f"{driver.settling_ms:,} ms {when}", start_ms)
+
+    def _leftover(self) -> tuple[str, int, str] | None:
+        """Return a server, a shard that it should not have, and where it keeps that shard."""
+        return self._in_stores() or self._in_servers()
 
     def _in_stores(self) -> tuple[str, int, str] | None:
         owners = self.driver.config.shards

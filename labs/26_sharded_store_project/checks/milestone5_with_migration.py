@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from functools import partial
 
-from given import CONTROLLER, SHARDS, ClientReply, GroupId, shard_of
+from given import CONTROLLER, SHARDS, GroupId, shard_of
 
 from checks.driver import ADMIN, Driver, drive
 from checks.faults import random_faults
+from checks.guarantees import Guarantees
 from checks.milestone5_basics import FIVE_CLIENTS, FOUR_CLIENTS, LOCKSTEP, queue_banking
 from checks.milestone5_slow_commits import slow_transaction
 from checks.milestone5_stale_routes import (
@@ -132,7 +133,7 @@ def retry_after_moves(driver: Driver, *, first: int, to: GroupId = "g3") -> None
     homes = {key: owner_of(driver, key) for key in (x, y)}
     for keys, moved in ((x, y), (x,)), ((x, y), (x, y)), ((x, y), (y,)), ((x,), (x,)):
         copies = record(driver, "c2", each("append", keys))
-        replies = driver.drop(driver.groups, "c1", kinds=ClientReply)
+        replies = driver.drop_replies("c1")
         transact(driver, "c1", each("append", keys))
         driver.reach("a transaction's reply is lost", lambda: replies.messages)  # noqa: B023
         with stopped(driver):
@@ -217,11 +218,11 @@ def leave_under_load(driver: Driver, *, first: int) -> None:
             driver.invoke(client, "txn", None, each("put", [f"{client}-{key}" for key in keys]))
         driver.wait(5)
     goal = driver.leave("g1").shards
-    end_ms = driver.run.now_ms + driver.settling_ms
+    start_ms, end_ms = driver.run.now_ms, driver.run.now_ms + driver.settling_ms
     while not has_moved() and driver.run.now_ms < end_ms:
         driver.wait(min(10, end_ms - driver.run.now_ms + 0.001))
     expect(
-        has_moved(),
+        not driver.is_overdue(has_moved, Guarantees.settlement, start_ms),
         f"migration continues: {driver.settling_ms:,} ms after g1 left, under a load of transactions, shards "
         f"{[s for s, group in enumerate(goal) if s not in driver.monitor.holdings[group]]} have not arrived",
         "whether a shard that has to move still grants new locks",

@@ -115,6 +115,11 @@ class Monitor:
 
     # -- messages ----------------------------------------------------------------------------------
 
+    def command_of(self, server: NodeId, client: NodeId, answer: ClientReply | Aborted) -> Any:
+        """Return the command that a message answers, or None if the client is no longer waiting for it."""
+        command = self._outstanding.get((client, group_of(server) == CONTROLLER))
+        return command if command is not None and command.sequence == answer.sequence else None
+
     def _on_send(self, source: NodeId, destination: NodeId, message: Any) -> None:
         kind = type(message)
         if source in self._clients:
@@ -124,12 +129,7 @@ class Monitor:
                 if is_admin:
                     self._controller.on_request(message.command)
         elif destination in self._clients:
-            command = self._outstanding.get((destination, group_of(source) == CONTROLLER))
-            if (
-                kind in (ClientReply, Aborted)
-                and command is not None
-                and command.sequence == message.sequence
-            ):
+            if kind in (ClientReply, Aborted) and (command := self.command_of(source, destination, message)):
                 self._on_answer(source, command, message)
         elif kind is VRPrepare or kind is VRCommit or kind is VRStartView:
             group = group_of(source)
