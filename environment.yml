@@ -15,6 +15,7 @@ dependencies:
       - cryptography>=50; sys_platform != 'darwin' or platform_machine != 'x86_64'
       - cryptography>=48,<49; sys_platform == 'darwin' and platform_machine == 'x86_64'
       - edn-format>=0.8,<1
+      - ipykernel>=7.4,<8
       - ipywidgets>=8.1,<9
       - jupyterlab>=4.6,<5
       - msgpack>=1.2,<2
