@@ -21,7 +21,7 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent
 ADDRESSES = ("192.0.2.1", "192.0.2.2", "192.0.2.3")  # reserved for documentation by RFC 5737
-HEAD = ADDRESSES[0]
+HEAD, OUTSIDER = ADDRESSES[0], "192.0.2.9"
 RAY_ADDRESS = f"{HEAD}:6379"
 TEMPORARY = "/run"
 TIMEOUT_S = 300
@@ -107,6 +107,7 @@ class RayHosts:
             "RAY_worker_niceness": "0",
             "RAY_raylet_start_wait_time_s": str(TIMEOUT_S),
         }
+        self.environment = environment
         self._switch = Host("switch", 0, environment)
         stack.callback(self._switch.power_off)
         self._switch.run("ip", "link", "add", "bridge0", "up", "type", "bridge")
@@ -118,6 +119,17 @@ class RayHosts:
             role = ["--head", "--include-dashboard=false"] if address == HEAD else ["--address", RAY_ADDRESS]
             options = [f"--node-ip-address={address}", "--num-cpus=1", "--object-store-memory=80000000"]
             host.run(Path(sys.executable).with_name("ray"), "start", *role, *options)
+
+    @contextmanager
+    def outsider(self) -> Iterator[Host]:
+        """Add a host to the network that has not joined the Ray cluster, and does not know its token."""
+        settings = {name: value for name, value in self.environment.items() if "_AUTH_" not in name}
+        host = Host("outsider", 0, settings | {"PATH": f"{Path(sys.executable).parent}:{settings['PATH']}"})
+        try:
+            self._connect(host, OUTSIDER)
+            yield host
+        finally:
+            host.power_off()
 
     def _connect(self, host: Host, address: str) -> None:
         cable = ["link", "add", host.name, "type", "veth", "peer", "name", "eth0", "netns", host.network]

@@ -32,7 +32,7 @@ from labkit.cluster.limits import cores
 from labkit.cluster.process import LOOPBACK, ClusterError, Spares, Unreachable
 from labkit.cluster.ray_actors import ACTOR, RayProcess, RemoteMachine, live_nodes
 from labkit.cluster.ray_actors import END_S as END_S  # re-exported for compatibility
-from labkit.cluster.ray_refusals import WITHOUT, explained, look_before, stop
+from labkit.cluster.ray_refusals import WITHOUT, explained, look_before, require_membership, stop
 from labkit.cluster.session import Session, end, users_of
 
 UV_HOOK = "RAY_ENABLE_UV_RUN_RUNTIME_ENV"
@@ -215,6 +215,7 @@ def _joined(address: str) -> Any:
 
         _silence_deaths()
         if not ray.is_initialized():
+            require_membership(address)
             ray.init(address=address, log_to_driver=False, logging_level=logging.ERROR)
     return ray
 

@@ -26,12 +26,13 @@ def live_nodes() -> dict[str, str]:
     """Map the id of each live machine in the Ray cluster to its IP address, with the head node first.
 
     The workers are rotated by this process's pid, to spread different students' nodes over the machines.
+    A worker without CPUs is omitted: it has joined only to run a kernel, possibly another student's.
     """
     import ray
 
     nodes = sorted((node for node in ray.nodes() if node["Alive"]), key=lambda node: node["NodeID"])
     heads = [node for node in nodes if HEAD in node["Resources"]]
-    workers = [node for node in nodes if HEAD not in node["Resources"]]
+    workers = [node for node in nodes if HEAD not in node["Resources"] and node["Resources"].get("CPU")]
     first = os.getpid() % max(1, len(workers))
     return {node["NodeID"]: node["NodeManagerAddress"] for node in heads + workers[first:] + workers[:first]}
 

@@ -25,7 +25,8 @@ _KNOWN = (
     (r"Version mismatch: ?(.*?)This process",
      "at that address runs different versions ({0}). Install the same versions here."),
     (r"(?i)failed to connect|auth\w* token|unauthenticated",
-     "refused the connection. Set RAY_AUTH_TOKEN to its token, and restart the kernel."),
+     "refused the connection. Set RAY_AUTH_TOKEN to its token, check that this machine has joined that "
+     "cluster, and restart the kernel."),
     (r"(?i)could not find any running ray", "is not running here. Start it, or omit the address."),
     (r"(?i)permission denied|read-only file",
      "cannot write its files ({0}). Make that folder writable."),
@@ -84,6 +85,19 @@ def _require_reachable(address: str) -> None:
             f"and is the address right?",
             alternative=WITHOUT,
         ) from None
+
+
+def require_membership(address: str) -> None:
+    """Fail fast if this machine runs no raylet, which a driver needs. Ray itself would wait for a minute."""
+    from ray._private import services
+
+    local_nodes = getattr(services, "find_node_ids", None)
+    if address != "auto" and not address.startswith("ray://") and local_nodes and not local_nodes():
+        raise ClusterError(
+            f"This machine has not joined the Ray cluster at {address}. Export RAY_AUTH_MODE=token and "
+            f"RAY_AUTH_TOKEN, run `ray start --address={address} --num-cpus=0` here, and restart the kernel.",
+            alternative=WITHOUT,
+        )
 
 
 def _refuse_foreign_ray() -> None:

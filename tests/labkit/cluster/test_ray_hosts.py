@@ -16,6 +16,7 @@ from tests.ray_hosts import (
     ADDRESSES,
     HEAD,
     RAY_ADDRESS,
+    ROOT,
     Kernel,
     RayHosts,
     can_create_hosts,
@@ -123,6 +124,25 @@ def test_a_class_is_graded_on_all_hosts(network: RayHosts, tmp_path: Path) -> No
     assert (sorted(counts), sum(counts.values())) == (["host1", "host2", "host3"], 12), printed
     records = json.loads((tmp_path / "out" / "grades.json").read_text())
     assert {one["student"]: one["score"] for one in records} == dict(zip(students, [6, 3] * 6, strict=True))
+
+
+def test_another_machine_joins_with_the_commands_in_the_manual(tmp_path: Path) -> None:
+    recipe = (ROOT / "docs" / "machines.md").read_text().partition("## Several machines")[2]
+    commands = re.findall(r"```sh\n(.*?)```", recipe, re.DOTALL)[0]
+    with ray_hosts(tmp_path) as network, network.outsider() as host:
+        commands = commands.replace("=TOKEN", f"={network.environment['RAY_AUTH_TOKEN']}")
+        *exports, join = commands.replace("HEAD", HEAD).splitlines()
+        shell = [*host.prefix(), "sh", "-ec", "\n".join([*exports, 'exec "$@"']), "sh"]
+        with kernel_on(shell) as kernel:
+            kernel(SETUP)
+            kernel("cluster = start_cluster(Beat, nodes=3)")
+            assert "This machine has not joined the Ray cluster" in kernel.printed
+        host.run("sh", "-ec", "\n".join([*exports, join]))
+        with kernel_on(shell) as kernel:
+            kernel(SETUP)
+            kernel("cluster = start_cluster(Beat, nodes=3)")
+            kernel('until(lambda: all(seen.get("got", 0) > 5 for seen in cluster.observations().values()))')
+            assert sorted(kernel("placement()").values()) == list(ADDRESSES)
 
 
 def test_raft_survives_a_link_cut_and_the_loss_of_a_host(network: RayHosts, kernel: Kernel) -> None:
