@@ -36,6 +36,8 @@ class Origin:
     """Warnings about the submission time. They are kept until the timestamp is replaced."""
     history_notes: str = ""
     """Warnings from comparing the submission with an earlier one."""
+    due: str = ""
+    """The student's own due date, as the LMS writes it."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "known_as", tuple(self.known_as))  # JSON decodes this field as a list

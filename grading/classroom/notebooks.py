@@ -100,8 +100,22 @@ def choose(lab: CourseLab, folder: Path) -> tuple[list[Notebook], list[str]]:
             f"{best.path.name} was graded; {other.path.name} is the same notebook with different answers"
             for other in found
             if not other.content.written.items() <= best.content.written.items()
+            or (other.content.written and not own_work(lab, other) <= own_work(lab, best))
+            or (other.path.name == names[other.number] and _is_displaced(other, best))
         ]
     return chosen, flags
+
+
+def own_work(lab: CourseLab, notebook: Notebook) -> set[str]:
+    """Return a notebook's answers, and the other code cells that the student added or changed."""
+    cells = (cell.source for cell in notebook.content.cells if cell.cell_type == "code")
+    own = {source.strip() for source in cells if cell_digest(source) not in lab.ids_by_digest}
+    return {*own, *map(repr, notebook.content.written)} - {""}
+
+
+def _is_displaced(notebook: Notebook, best: Notebook) -> bool:
+    """Return True if a notebook has answers, but lost to a copy that has more."""
+    return 0 < len(notebook.content.written) < len(best.content.written)
 
 
 def notebook_files(folder: Path, suffixes: Container[str] = (".ipynb",)) -> list[Path]:
