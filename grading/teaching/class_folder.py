@@ -3,18 +3,44 @@
 from __future__ import annotations
 
 import os
+import re
 import secrets
 from collections.abc import Iterator
 from pathlib import Path
 
-from grading.classroom.settings import named_secret
-from grading.content.course import GRADING
-from labkit.notebook.course.lab import CourseError
+from grading.classroom.settings import Settings, named_secret, read_settings, settings_file
+from grading.content.course import GRADING, sources_of
+from labkit.notebook.course.lab import PACKED, CourseError
+
+SECRET_LINE = re.compile(r"(?m)^([ \t]*(?:grading\.)?secret[ \t]*=).*$")
 
 
-def initialise(root: Path, file: Path) -> Iterator[str]:
+def initialise_here(root: Path, *, new_secret: bool = False) -> Iterator[str]:
+    """Make the current folder a class folder, and yield status messages.
+
+    Without a ``course.toml``, a folder uses the settings and the secret of the grader's clone. Both are
+    copied, so that a class that relied on them keeps its due dates and, unless `new_secret`, its seeds.
+    """
+    file, shared = Path("course.toml"), sources_of(root) / "course.toml"
+    if root == PACKED or not shared.is_file():
+        yield from initialise(root, file)
+        return
+    if Path.cwd().resolve() in (root.resolve(), shared.parent.resolve()):
+        yield from initialise(root, settings_file(root))  # the clone itself is the class folder
+        return
+    earlier = read_settings(root, file=shared)
+    if not file.exists():
+        file.write_text(_with_own_secret(shared), encoding="utf-8")
+        yield f"Created {file}. Add the due dates and your late policy there."
+        if earlier != Settings(earlier.secret):
+            yield f"It has the settings of {shared}, which applied here until now. Check that they still fit."
+    yield from initialise(root, file, earlier.secret_file if earlier.is_secret and not new_secret else None)
+
+
+def initialise(root: Path, file: Path, earlier_secret: Path | None = None) -> Iterator[str]:
     """Create the settings `file` and the secret file that it refers to, and yield status messages.
 
+    The secret is a copy of `earlier_secret`, or else random.
     Existing settings and an existing non-empty secret are never overwritten.
     """
     try:
@@ -29,17 +55,25 @@ def initialise(root: Path, file: Path) -> Iterator[str]:
             yield f"{secret} already exists and was kept, because another secret could change grades."
             return
         secret.parent.mkdir(parents=True, exist_ok=True)
+        content = earlier_secret.read_bytes() if earlier_secret else f"{secrets.token_hex(32)}\n".encode()
         secret.unlink(missing_ok=True)
-        with open(
-            secret, "x", encoding="ascii", opener=lambda path, flags: os.open(path, flags, 0o600)
-        ) as new:
-            new.write(secrets.token_hex(32) + "\n")
+        with open(secret, "xb", opener=lambda path, flags: os.open(path, flags, 0o600)) as new:
+            new.write(content)
     except OSError as error:
         raise CourseError(f"{error.filename} cannot be created: {error.strerror}") from error
     yield f"Created {secret}. Do not share it with students, and keep it until all grades are final."
+    if earlier_secret:
+        yield (
+            f"It is a copy of {earlier_secret}, so a class that was graded with that secret keeps its seeds. "
+            f"If this is a new class, delete {secret} and run: labkit-grader init --new-secret"
+        )
 
 
 def default_settings() -> str:
     """Return the text of a new ``course.toml``, with comments that explain every setting."""
-    text = (GRADING / "course.toml").read_text(encoding="utf-8")
-    return text.replace('".labkit/course-secret"', '"course-secret"')
+    return _with_own_secret(GRADING / "course.toml")
+
+
+def _with_own_secret(file: Path) -> str:
+    """Return the text of a settings file, changed to name a secret in the same folder."""
+    return SECRET_LINE.sub(r'\1 "course-secret"', file.read_text(encoding="utf-8-sig"))

@@ -9,11 +9,11 @@ from typing import Any
 
 from grading.classroom.report import replacing
 from grading.classroom.results import RunDetails, one_student, read_results, students_of
-from grading.classroom.settings import read_hint_policy, settings_file
+from grading.classroom.settings import read_hint_policy
 from grading.content.course import open_lab
 from grading.lms.roster import Roster
 from grading.teaching import feedback
-from grading.teaching.class_folder import initialise
+from grading.teaching.class_folder import initialise, initialise_here
 from grading.teaching.handout import hand_out, release_solutions
 from grading.teaching.sample import write_sample
 from labkit.nodes.plain import counted
@@ -34,6 +34,7 @@ def add_to(commands: Any) -> None:
     """Add this module's commands to a parser's subcommands."""
     parser = commands.add_parser("init", help="create course.toml and the course's secret")
     parser.add_argument("--settings", type=Path, metavar="FILE", help="the course.toml to use or create")
+    parser.add_argument("--new-secret", action="store_true", help="do not copy the secret of the clone")
     parser.set_defaults(run=_init)
 
     parser = commands.add_parser("handout", help="create or update the folder that students get")
@@ -86,7 +87,8 @@ def add_to(commands: Any) -> None:
 
 
 def _init(given: argparse.Namespace) -> int:
-    for line in initialise(given.root, given.settings or settings_file(given.root)):
+    root, file = given.root, given.settings
+    for line in initialise(root, file) if file else initialise_here(root, new_secret=given.new_secret):
         print(line)
     return 0
 
