@@ -14,7 +14,7 @@ from grading.classroom.fingerprints import digest
 from grading.classroom.identity import Directory
 from grading.classroom.lateness import Lateness
 from grading.classroom.policy_entries import PER_STUDENT, Entries
-from grading.classroom.policy_flags import adjustment_flags, may_be_late, submitted_at, time_flags
+from grading.classroom.policy_flags import adjustment_flags, due_in_lms, may_be_late, submitted_at, time_flags
 from grading.classroom.record import (
     Record,
     add_policy_flags,
@@ -39,6 +39,7 @@ class Policy:
         self._submissions: dict[str, dict[str, tuple[datetime | None, float]]] = {}
         """The time and the earned score of each submission seen so far, by lab and student."""
         self._has_unknown_slip_days: dict[tuple[str, str], bool] = {}
+        self._due_in_lms: dict[tuple[str, str], datetime | None] = {}
 
     @property
     def notes(self) -> list[str]:
@@ -106,14 +107,17 @@ class Policy:
     def _adjusted(self, record: Record) -> Record:
         lab, student = lab_of(record), record["student"]
         result = _with_adjustment(without_policy(record), self._entries.adjustment(lab, student))
-        self._submissions.setdefault(lab, {})[student] = submitted_at(result), earned_score(result)
+        zone = self._settings.timezone
+        self._submissions.setdefault(lab, {})[student] = submitted_at(result, zone), earned_score(result)
+        self._due_in_lms[lab, student] = due_in_lms(record, zone)
         self._has_unknown_slip_days[lab, student] = record.get("failed", False) or may_be_late(record)
         return result
 
     def _due(self, lab: str, student: str) -> datetime | None:
-        """Return the student's deadline. An extension never shortens a deadline or creates one."""
-        due, extension = self._settings.due(lab), self._entries.extension(lab, student)
-        return max(due, extension) if due and extension else due
+        """Return the student's deadline. A date of their own never shortens a deadline or creates one."""
+        due = self._settings.due(lab)
+        own = (self._entries.extension(lab, student), self._due_in_lms.get((lab, student)))
+        return max([due, *filter(None, own)]) if due else None
 
     def _labs_before(self, lab: str) -> list[str]:
         """Return the labs that allow slip days and are due before `lab`, ordered by due date."""

@@ -10,6 +10,7 @@ from datetime import datetime
 from importlib import metadata
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import Any
 
 import labkit
 from grading.classroom.grade import Grading
@@ -24,7 +25,9 @@ from grading.lms.collect import Collection
 from grading.lms.download import files_in
 from grading.lms.gradescope import write_results
 from grading.lms.layouts import Upload
+from grading.lms.times import moment
 from grading.untrusted import sandbox
+from grading.untrusted.limits import Limits
 from labkit.command.update.folder import learners_files
 from labkit.notebook.course.lab import PACKED, CourseError
 
@@ -50,12 +53,18 @@ RUN = """\
 #!/usr/bin/env bash
 set -euo pipefail
 cd "$(dirname "$0")/source"
-exec venv/bin/python -m grading.lms.autograder {lab} {budget} ..
+exec venv/bin/python -m grading.lms.autograder {lab} {budget} .. {timeout}
 """
 STUDENT = "submission"
+TIMEOUT, TIMEOUT_MAX = 10, 40
+"""Gradescope's default and largest timeout, in minutes. When it expires, the submission gets no points."""
+CHECKING_SHARE = 0.8
+"""The share of the timeout that the checks may use. The rest is for starting, stopping and reporting."""
 
 
-def write_autograder(lab: CourseLab, settings: Settings, file: Path, folder: Path, budget: str) -> Path:
+def write_autograder(
+    lab: CourseLab, settings: Settings, file: Path, folder: Path, budget: str, timeout: int = TIMEOUT
+) -> Path:
     """Write the autograder to a new folder, zip it as ``FOLDER.zip``, and return the archive's path."""
     archive = folder.resolve().with_name(f"{folder.resolve().name}.zip")
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
@@ -74,14 +83,15 @@ def write_autograder(lab: CourseLab, settings: Settings, file: Path, folder: Pat
     (folder / "course.toml").write_bytes(file.read_bytes() if file.exists() else b"")
     (folder / "course-secret").write_bytes(settings.secret)
     (folder / "requirements.txt").write_text("".join(map(_pinned, PACKAGES)), encoding="utf-8")
-    for name, text in {"setup.sh": SETUP, "run_autograder": RUN.format(lab=lab.id, budget=budget)}.items():
+    script = RUN.format(lab=lab.id, budget=budget, timeout=timeout)
+    for name, text in {"setup.sh": SETUP, "run_autograder": script}.items():
         (folder / name).write_text(text, encoding="utf-8", newline="\n")
         (folder / name).chmod(0o755)
     shutil.make_archive(str(archive)[: -len(".zip")], "zip", folder)
     return archive
 
 
-def run(id: str, budget: str, base: Path) -> int:
+def run(id: str, budget: str, base: Path, timeout: float = TIMEOUT) -> int:
     """Grade ``submission/`` and write ``results/results.json``. If the grader fails, write no results."""
     lab, about = open_lab(id), json.loads((base / "submission_metadata.json").read_bytes())
     settings = read_settings(ROOT, ROOT / "course-secret", ROOT / "course.toml")
@@ -91,6 +101,9 @@ def run(id: str, budget: str, base: Path) -> int:
         settings = replace(settings, labs=tuple(labs.items()))
     # Disable slip days (penalty-free late days): they are shared across labs, and this run sees only one lab.
     settings = replace(settings, late_policy=replace(settings.late_policy, slip_days=0))
+    elapsed_s = 60 * timeout * CHECKING_SHARE
+    limits = Limits(settings.limits.check_s, min(settings.limits.submission_s, elapsed_s), elapsed_s)
+    settings = replace(settings, limits=limits)
     host = "process" if sandbox.lacking() else "sandbox"
     print(f"Not sandboxed: {sandbox.lacking()}" if sandbox.lacking() else "Sandboxed.")
     with TemporaryDirectory() as temporary, files_in(base / "submission") as files:
@@ -104,10 +117,19 @@ def run(id: str, budget: str, base: Path) -> int:
         return 1
     names = [str(user.get(key) or "") for user in about.get("users", ()) for key in ("name", "email", "sid")]
     policy = Policy(settings, Directory([(STUDENT, names)]))
+    record["origin"] = record.get("origin", {}) | {"due": _own_due_date(about)}
     record = policy.apply(record)
     print(summary(record))  # only the instructor sees the log
     write_results(record, base / "results" / "results.json")
     return 0
+
+
+def _own_due_date(about: dict[str, Any]) -> str:
+    """Return the latest due date that Gradescope gives a submitter instead of the assignment's, or ""."""
+    usual = moment(about.get("assignment", {}).get("due_date") or "", None)
+    dates = ((user.get("assignment") or {}).get("due_date") or "" for user in about.get("users", ()))
+    latest = max(dates, key=lambda date: moment(date, None), default="")
+    return latest if moment(latest, None) > usual else ""
 
 
 def _unwanted(folder: str, names: list[str]) -> set[str]:
@@ -124,4 +146,4 @@ def _pinned(package: str) -> str:
 
 
 if __name__ == "__main__":
-    sys.exit(run(sys.argv[1], sys.argv[2], Path(sys.argv[3]).resolve()))
+    sys.exit(run(sys.argv[1], sys.argv[2], Path(sys.argv[3]).resolve(), *map(float, sys.argv[4:])))

@@ -169,8 +169,9 @@ class Collection:
         }
         for upload in (one for one in uploads if one.origin.group and one.origin.group in timed):
             # A group member without a listed time gets the time of the member who submitted.
-            if not found.get(upload.student, Listed()).time:
-                found[upload.student] = replace(timed[upload.origin.group], email="")
+            own, submitter = found.get(upload.student, Listed()), timed[upload.origin.group]
+            if not own.time:
+                found[upload.student] = replace(submitter, email="", due=own.due or submitter.due)
         return found
 
     def _deliver(self, choice: Choice, listing: Listed) -> None:
@@ -214,6 +215,7 @@ class Collection:
             email=origin.email or listing.email,
             notes=joined([*(one.origin.notes for one in uploads), *choice.notes]),
             time_notes=joined(doubts),
+            due=listing.due,
             upload_number=max(one.origin.upload_number for one in uploads),
         )
         write_origin(folder, origin)

@@ -37,8 +37,8 @@ def add_to(commands: Any) -> None:
     parser = commands.add_parser(
         "collect",
         help="sort downloaded submissions by student and lab",
-        description="Read a download from Canvas, Moodle, Gradescope, Blackboard, Brightspace, GitHub "
-        "Classroom or nbgrader, a folder of home directories, or files called STUDENT.ipynb. "
+        description="Read a download from Canvas, Moodle, Gradescope, Blackboard, Brightspace "
+        "or nbgrader, a folder of home directories, or files called STUDENT.ipynb. "
         f"Limits: {FILES_MAX:,} files, {NOTEBOOK_BYTES_MAX:,} bytes in a notebook, "
         f"and {TOTAL_BYTES_MAX:,} bytes of notebooks in a download.",
     )

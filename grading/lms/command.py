@@ -11,7 +11,7 @@ from grading.classroom.results import RunDetails, read_results
 from grading.classroom.settings import read_settings, settings_file
 from grading.content.course import open_lab
 from grading.lms import collect_command, gradebooks
-from grading.lms.autograder import write_autograder
+from grading.lms.autograder import CHECKING_SHARE, TIMEOUT, TIMEOUT_MAX, write_autograder
 from grading.lms.export import Export
 from grading.lms.gradescope import write_results
 from grading.lms.roster import Roster
@@ -49,6 +49,7 @@ def add_to(commands: Any) -> None:
     add("--to", type=Path, required=True, metavar="DIR", help="a new folder; DIR.zip is the file to upload")
     add("--settings", type=Path, metavar="FILE", help="the course.toml to use")
     add("--budget", choices=tuple(BUDGETS), default="hidden", help="how many runs each check makes")
+    add("--timeout", type=int, default=TIMEOUT, metavar="MINUTES", help=f"Gradescope's timeout ({TIMEOUT})")
     parser.set_defaults(run=_autograder)
 
 
@@ -89,12 +90,22 @@ def _report(export: Export, path: Path) -> int:
 
 
 def _autograder(given: argparse.Namespace) -> int:
+    if not 1 <= given.timeout <= TIMEOUT_MAX:
+        raise CourseError(f"--timeout is {given.timeout}, but Gradescope allows 1 to {TIMEOUT_MAX} minutes.")
     lab, settings = open_lab(given.lab, given.root), read_settings(given.root, file=given.settings)
     archive = write_autograder(
-        lab, settings, given.settings or settings_file(given.root), given.to, given.budget
+        lab, settings, given.settings or settings_file(given.root), given.to, given.budget, given.timeout
     )
     points = sum(lab.points.values()) * settings.scale(lab.id)
     print(f"Upload {archive.name}, and set the autograder points to {points:g}.")
+    print(
+        f"In Gradescope's autograder settings, choose a timeout of {given.timeout} minutes or more, "
+        "and a container with at least 1 CPU and 1.5 GB of memory."
+    )
+    print(
+        f"The autograder stops after {given.timeout * CHECKING_SHARE:g} minutes, and keeps the points earned "
+        f"so far. For slower programs, export it with a larger --timeout (up to {TIMEOUT_MAX})."
+    )
     if settings.late_policy.slip_days:
         print("Warning: the autograder sees only one lab, so it applies no slip days.")
     print("It contains the solutions and the secret, and Gradescope usually cannot sandbox submissions.")

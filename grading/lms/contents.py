@@ -136,7 +136,9 @@ class Examiner:
         found = [
             inner
             for one in filter(None, members)
-            for inner in self._examined(replace(file, parts=file.parts + one.parts, read=one.read), depth + 1)
+            for inner in self._examined(
+                replace(file, parts=file.parts + one.parts, read=one.read, stream=None), depth + 1
+            )
         ]
         return [_detached(one) for one in found] if any(one.is_notebook for one in found) else []
 

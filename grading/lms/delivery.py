@@ -115,6 +115,7 @@ class Delivery:
             notes=new.origin.notes,
             time_notes=new.origin.time_notes,
             history_notes=history,
+            due=new.origin.due or before.due,
         )
         has_time = (self.staged / TIME).exists() and not self.is_home
         if not has_time and (is_same or self.is_correction):

@@ -5,6 +5,7 @@ To prevent path traversal, archive members are read into memory, never extracted
 
 from __future__ import annotations
 
+import io
 import os
 import re
 import stat
@@ -16,6 +17,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
+from typing import IO, cast
 
 from grading.classroom.project_files import python_files
 from grading.lms.files import Download, File, is_ignored, member, normal, refuse, require_size, split
@@ -80,7 +82,8 @@ def in_archive(archive: zipfile.ZipFile, download: Download) -> Iterator[File]:
         if not entry.filename.endswith(("/", "\\")):
             file = member(_entry_name(entry), partial(_read_entry, archive, entry))
             download.ignored += file is None
-            yield from filter(None, [file])
+            if file:
+                yield replace(file, stream=partial(_open_entry, archive, entry))
 
 
 def _limited(source: Path, files: Iterable[File]) -> list[File]:
@@ -107,6 +110,12 @@ def _entry_name(entry: zipfile.ZipInfo) -> str:
 def _read_entry(
     archive: zipfile.ZipFile, entry: zipfile.ZipInfo, limit: int = NOTEBOOK_BYTES_MAX, is_start: bool = False
 ) -> bytes:
+    with _open_entry(archive, entry, None if is_start else limit) as file:
+        return file.read(limit if is_start else entry.file_size + 1)
+
+
+@contextmanager
+def _open_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, limit: int | None) -> Iterator[IO[bytes]]:
     if stat.S_ISLNK(entry.external_attr >> 16):
         raise ValueError("it is a link")
     # Guard against zip bombs: zipfile limits the output of each read only for these two compression methods.
@@ -114,10 +123,11 @@ def _read_entry(
         raise ValueError(
             "it uses an unsupported compression method; unpack the archive and collect the folder"
         )
-    require_size(0 if is_start else entry.file_size, limit)
+    if limit is not None:
+        require_size(entry.file_size, limit)
     try:
-        with archive.open(entry) as file:
-            return file.read(limit if is_start else entry.file_size + 1)
+        with io.BufferedReader(cast(io.RawIOBase, archive.open(entry))) as file:  # reads lines much faster
+            yield file
     except (zipfile.BadZipFile, zlib.error, EOFError, OSError, RuntimeError) as error:
         raise ValueError("it is encrypted or damaged") from error
 
@@ -158,7 +168,7 @@ class _Listing:
 
     def _walk(self, path: Path, parts: tuple[str, ...]) -> Iterator[File]:
         if not _is_folder(path):
-            yield File(parts, partial(_read_file, path, None))
+            yield File(parts, partial(_read_file, path, None), stream=partial(_open_file, path, None))
         elif len(parts) >= DEPTH_MAX:
             yield File((*parts, "*"), partial(refuse, f"it is more than {DEPTH_MAX} levels deep"))
         else:
@@ -229,6 +239,12 @@ def _subfolders(folder: Path) -> list[Path]:
 def _read_file(
     path: Path, owner: int | None, limit: int = NOTEBOOK_BYTES_MAX, is_start: bool = False
 ) -> bytes:
+    with _open_file(path, owner, None if is_start else limit) as file:
+        return file.read(min(os.fstat(file.fileno()).st_size, limit))
+
+
+@contextmanager
+def _open_file(path: Path, owner: int | None, limit: int | None) -> Iterator[IO[bytes]]:
     # The file may be replaced with a link or a named pipe at any moment. Windows lacks these flags.
     no_race = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0)
     try:
@@ -240,7 +256,8 @@ def _read_file(
                 raise ValueError("it is not a regular file")
             if owner not in (None, status.st_uid):
                 raise ValueError("it does not belong to the owner of this home directory")
-            require_size(0 if is_start else status.st_size, limit)
-            return file.read(min(status.st_size, limit))
+            if limit is not None:
+                require_size(status.st_size, limit)
+            yield file
     except OSError as error:
         raise ValueError("it is a link" if path.is_symlink() else error.strerror) from error

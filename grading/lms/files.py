@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import unicodedata
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 from pathlib import Path
+from typing import IO
 
 IGNORED = ("__MACOSX", "__pycache__", "site-packages", "node_modules", "Thumbs.db", "desktop.ini")
 
@@ -44,6 +46,8 @@ class File:
     content: Content | None = None
     outer: File | None = None
     """The top-level archive containing this file, or else the file itself. None until `content` is set."""
+    stream: Callable[[int], AbstractContextManager[IO[bytes]]] | None = None
+    """Like `read`, but opens the file, which may be too large for memory. None inside a nested archive."""
 
     @property
     def path(self) -> str:

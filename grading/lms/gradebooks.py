@@ -5,12 +5,14 @@ from __future__ import annotations
 import html
 import re
 from collections.abc import Sequence
+from datetime import datetime
 
 from grading.classroom.record import Record, has_grade, lab_of
 from grading.classroom.report import NBGRADER, comments, nbgrader_row, policy_notes
 from grading.lms.export import Export
 from grading.lms.roster import Roster
 from grading.lms.tables import Table, Verbatim, heading_key, number, points_text
+from grading.lms.times import due_in, moment
 from labkit.notebook.course.lab import CourseError
 
 SPLIT_NAME = ("LastName", "FirstName")
@@ -75,6 +77,11 @@ def moodle(
         record, name = matched.get(at), worksheet.name(row)
         for column in commented:
             row[column] = Verbatim(row[column])
+        if record and _has_later_due_date(record, due_in(table, row)):
+            export.notes.append(
+                f"! {name} was graded as late, but has a later due date in {table.name}. "
+                "Collect again with that file as --times, and run grade."
+            )
         if record and editable is not None and row[editable].casefold() == "no":
             export.notes.append(f"{name} keeps the grade for lab {lab}, because it is locked in Moodle.")
         elif record:
@@ -97,6 +104,12 @@ def nbgrader(records: Sequence[Record], export: Export | None = None) -> Export:
     rows = (nbgrader_row(record, "") for record in export.without_roster(records))
     export.rows = [list(NBGRADER), *([str(value) for value in row.values()] for row in rows)]
     return export
+
+
+def _has_later_due_date(record: Record, listed: str) -> bool:
+    """Return True if a late student's due date in the gradebook is after the one used for grading."""
+    due = datetime.fromisoformat(record["due"]) if record.get("days_late") else None
+    return due is not None and moment(listed, due.tzinfo) > due
 
 
 def _canvas_grade(text: str) -> str:

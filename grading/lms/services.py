@@ -7,17 +7,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime
 from typing import Any
 
-import yaml
-
 from grading.classroom.identity import Origin
+from grading.classroom.timestamps import is_whole_day, written_time
 from grading.lms.contents import ARCHIVE_SUFFIX
 from grading.lms.files import File
 from grading.lms.folder_names import DATE, is_class_folder, may_identify
+from grading.lms.gradescope_metadata import read_metadata
 from grading.lms.uploads import Upload
 from labkit.notebook.course.lab import CourseError
 
@@ -66,6 +64,7 @@ class Services:
         self._source = source
         self._by_path = {file.parts: file for file in files}
         self._metadata: dict[Parts, dict[str, Any]] = {}
+        self._unreadable: dict[Parts, str] = {}
         self._canvas_names: dict[Parts, list[re.Match[str]]] = {}
         self._prefixes: dict[Parts, set[str]] = {}
         self._exports: set[Parts] = set()
@@ -137,13 +136,15 @@ class Services:
             problem = f"it looks like Gradescope's export, but {GRADESCOPE_METADATA} is missing"
             is_students_own = depth and len(part) < len("submission_100")
             return [] if is_students_own else [Upload(file, problem=problem)]
-        if folder not in self._metadata:
+        if folder not in self._metadata and folder not in self._unreadable:
             try:
-                self._metadata[folder] = _read_metadata(metadata)
+                self._metadata[folder] = read_metadata(metadata)
             except CourseError as error:
                 if all(parts[:depth] == folder for parts in self._by_path):
                     raise
-                return [Upload(file, problem=str(error))]
+                self._unreadable[folder] = str(error)
+        if folder in self._unreadable:
+            return [Upload(file, problem=self._unreadable[folder])]
         entry = self._metadata[folder].get(part)
         people = entry.get(":submitters") if isinstance(entry, dict) else None
         uploads = []
@@ -193,12 +194,8 @@ def _moodle(file: File, found: re.Match[str]) -> Upload:
 
 def _brightspace(file: File, found: re.Match[str]) -> Upload:
     name, time = found["name"], found["time"]
-    # "815 PM" means 8:15 PM. A non-English timestamp is left unparsed, and ``grade`` flags it.
-    with suppress(ValueError):
-        spelled = re.sub(
-            r"(\d\d?)[:_]?(\d\d)\s*([AP]M)$", r"\1:\2 \3", re.sub(r"^(\w{3})\w*\.?", r"\1", time)
-        )
-        time = f"{datetime.strptime(spelled, '%b %d, %Y %I:%M %p'):%Y-%m-%d %H:%M}"
+    if (when := written_time(time)) and not is_whole_day(when):  # ``grade`` flags an unreadable time
+        time = f"{when:%Y-%m-%d %H:%M}"
     doubt = f"{name} may be a Brightspace group, whose members are not known" * (" - " in name)
     origin = Origin(name, id=found["id"], service="brightspace", notes=doubt)
     return Upload(file, f"{name}_{found['id']}", origin, time, "Brightspace")
@@ -209,13 +206,3 @@ def _start_of(file: File) -> str:
         return file.read(1000, True).decode(errors="replace")
     except ValueError:
         return ""
-
-
-def _read_metadata(file: File) -> dict[str, Any]:
-    try:  # read all values as strings, so that an ID such as 0123 is not parsed as octal
-        entries = yaml.load(file.read(), getattr(yaml, "CBaseLoader", yaml.BaseLoader))
-    except (ValueError, yaml.YAMLError, RecursionError) as error:
-        raise CourseError(f"{file.path} cannot be read: {' '.join(str(error).split())}") from None
-    if not isinstance(entries, dict):
-        raise CourseError(f"{file.path} does not list any submissions. Export them from Gradescope again.")
-    return entries

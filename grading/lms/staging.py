@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime, tzinfo
-from itertools import count, pairwise
+from itertools import count
 from pathlib import Path
 
 from grading.classroom import notebooks
@@ -20,6 +20,7 @@ from grading.classroom.timestamps import parse_time
 from grading.content.course import CourseLab
 from grading.lms.files import Content
 from grading.lms.ledger import Fate, Ledger
+from grading.lms.strays import is_in_course_copy, place, without_strays
 from grading.lms.student_folders import safe_name
 from grading.lms.times import moment
 from grading.lms.uploads import Upload, has_copies, listed
@@ -28,6 +29,8 @@ from labkit.notebook.program.hand_in_file import MANIFEST
 from labkit.notebook.program.imports import imports_in
 from labkit.notebook.program.project import Project
 from labkit.notebook.program.project_file import embedded_modules, is_embedded, read_file
+
+__all__ = ["Choice", "Chooser", "content", "is_in_course_copy"]
 
 
 @dataclass
@@ -133,7 +136,10 @@ class Chooser:
         if has_copies([one.file for one in choice.used if one.entry == entry] for entry in entries):
             paths = listed(one.file.path for one in choice.used)
             choice.notes.append(f"{paths} were taken to be one student's, but may be from different people")
+        choice.used, notes = without_strays(lab, choice.used)
+        choice.notes += notes
         if lab.project:
+            own = sorted(own, key=lambda one: place(lab, one), reverse=True)
             self._add_programs(choice, [one for one in own if _is_program(one, lab.name, lab.project)])
             self._add_modules(choice, [one for one in own if _is_python_file(one, lab.name)])
             own = [one for one in own if one not in choice.programs]
@@ -166,7 +172,9 @@ class Chooser:
                 return  # the more recent notebook contains its own program
             choice.notes.append(f"{_names([last])} was taken from an earlier attempt, as the latest lacks it")
         latest = [one for one in programs if one.file.changed or self._order(one) == self._order(last)]
-        choice.programs = latest[:NOTEBOOKS_MAX]
+        # Leave out identical copies, so that a backup cannot set the submission time.
+        first = {(_name(one), _source(one)): one for one in reversed(latest)}
+        choice.programs = [one for one in latest if one in first.values()][:NOTEBOOKS_MAX]
         if self._order(last) <= notebook:
             return
         if not any(map(self._answers, choice.used)):
@@ -186,7 +194,9 @@ class Chooser:
         sources += map(_source, choice.programs)
         chosen = self._order(choice.latest)
         in_time = [one for one in files if one.file.changed or self._order(one) <= chosen]
-        by_name = {_name(one): one for one in sorted(in_time, key=self._order)}
+        # Within an attempt, the first file with a name wins, because `files` lists stray copies last.
+        latest_first = sorted(in_time, key=self._order, reverse=True)
+        by_name = {_name(one): one for one in reversed(latest_first)}
         for upload in choice.programs:
             by_name.pop(_name(upload), None)
         while sources:
@@ -197,6 +207,12 @@ class Chooser:
                     if name in embedded_modules(cells):
                         continue
                     choice.notes.append(f"{name} was taken from an earlier attempt, as the latest lacks it")
+                choice.notes += [
+                    f"{one.file.path} was not collected: it differs from {module.file.path}"
+                    for one in in_time
+                    if (_name(one), self._order(one)) == (name, self._order(module))
+                    and _source(one) != _source(module)
+                ]
                 choice.programs.append(module)
                 sources.append(_source(module))
 
@@ -219,12 +235,6 @@ class Chooser:
 def content(upload: Upload) -> Content:
     """Return the upload's ``Content``, which is empty if the file was not examined."""
     return upload.file.content or Content()
-
-
-def is_in_course_copy(upload: Upload) -> bool:
-    """Return True if the file is inside ``labs/NN_name/``, as in an uploaded copy of the whole course."""
-    parts = upload.file.parts
-    return any(a == "labs" and re.match(r"\d\d_", b) for a, b in pairwise(parts[:-1]))
 
 
 def _is_python_file(upload: Upload, lab: str) -> bool:

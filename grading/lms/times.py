@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
 from pathlib import Path
@@ -25,6 +25,9 @@ TIME_COLUMNS = (
     "Time",
     "Timestamp",
 )
+DUE_COLUMNS = ("Due date", "Due", "Due at", "Deadline", "Extension", "Extension due date", "Extended until")
+EXTENSION = re.compile(r"Extension granted until:? *(.+?)(?: - |$)")
+"""Matches an extension in Moodle's status column. Source: ``col_status`` in mod/assign/gradingtable.php."""
 BETWEEN_PAGES = re.compile(r"(?:\s|while\(1\);)*")
 """Matches the filler before each page of JSON: whitespace, and the ``while(1);`` that Canvas may prepend."""
 
@@ -36,6 +39,7 @@ class Listed:
     time: str = ""
     email: str = ""
     doubt: str = ""
+    due: str = ""
 
 
 def read_times(path: Path) -> Roster:
@@ -50,13 +54,16 @@ def read_times(path: Path) -> Roster:
         times.table.require("Time", *TIME_COLUMNS)
         return times
     try:
-        rows = [[str(one["user_id"]), str(one["submitted_at"] or "")] for one in _submissions(text)]
+        rows = [
+            [str(one["user_id"]), str(one["submitted_at"] or ""), str(one.get("cached_due_date") or "")]
+            for one in _submissions(text)
+        ]
     except (ValueError, KeyError, TypeError, RecursionError):
         raise CourseError(
             f"{path.name} is not Canvas's list of submissions, in which each has user_id and submitted_at. "
             "Log in to Canvas and save it again."
         ) from None
-    return Roster(Table(path.name, ["Canvas ID", "Time"], rows))
+    return Roster(Table(path.name, ["Canvas ID", "Time", "Due date"], rows))
 
 
 def look_up(times: Roster, students: Mapping[str, Origin]) -> tuple[dict[str, Listed], list[str]]:
@@ -69,11 +76,21 @@ def look_up(times: Roster, students: Mapping[str, Origin]) -> tuple[dict[str, Li
         if match.row is not None:
             time = "" if rows[0][column] == "-" else rows[0][column]
             doubt = f"its time is from {name}, where {match.doubt}" * bool(match.doubt and time)
-            found[student] = Listed(time, "" if match.doubt else times.email(rows[0]), doubt)
+            email = "" if match.doubt else times.email(rows[0])
+            found[student] = Listed(time, email, doubt, due_in(times.table, rows[0]))
         elif match.doubt:
             found[student] = Listed(doubt=f"its time was not taken from {name}, where {match.doubt}")
     unused = (row for row in times.rows if row not in used and row[column] not in ("", "-"))
     return found, list(map(times.name, unused))
+
+
+def due_in(table: Table, row: Sequence[str]) -> str:
+    """Return the latest due date or extension in a row, or "". An unreadable one wins, so it gets flagged."""
+    dates = [row[at] for at in map(table.column, DUE_COLUMNS) if at is not None]
+    if (status := table.column("Status")) is not None:
+        dates += EXTENSION.findall(row[status])
+    dates = [date for date in dates if date not in ("", "-")]
+    return max(dates, key=lambda date: parse_time(date)[0] or datetime.max.replace(tzinfo=UTC), default="")
 
 
 def moment(text: str, zone: tzinfo | None) -> datetime:

@@ -3,13 +3,15 @@
 Wall-clock time is not charged. The meter charges the CPU time of the judge (the process that runs the checks)
 and the nodes, plus any time that a node sleeps while a reply is outstanding. A correct node is never charged
 for sleep: a request wakes it, and it stays runnable until it has replied, however long it waits for a core.
+Only the Gradescope autograder also sets a wall-clock limit.
 """
 
 from __future__ import annotations
 
+import math
 import os
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
@@ -30,6 +32,8 @@ class Limits:
 
     check_s: float = 300
     submission_s: float = 1800
+    elapsed_s: float = field(default=math.inf, repr=False)
+    """A wall-clock limit for the submission, for a service that kills the grader. One check may use half."""
 
 
 class LimitExceeded(ProgramError):
@@ -46,6 +50,7 @@ class Meter:
         self.next_sample = 0.0
         self._judge_started_s, self._nodes_s = time.process_time(), 0.0
         self._check_started_s, self._blocked_s = 0.0, 0.0
+        self._started_at = self._check_started_at = time.monotonic()
         self._cpu_s: dict[int, float] = {}
 
     @property
@@ -56,11 +61,13 @@ class Meter:
     @property
     def is_exhausted(self) -> bool:
         """Whether the submission has used up its time."""
-        return self.used_s > self.limits.submission_s
+        is_overdue = time.monotonic() - self._started_at > self.limits.elapsed_s
+        return is_overdue or self.used_s > self.limits.submission_s
 
     def start_check(self) -> None:
         """Reset the limits that apply to a single check."""
         self.exceeded, self._check_started_s, self._blocked_s = "", self.used_s, 0.0
+        self._check_started_at = time.monotonic()
 
     def charge(self, pid: int, usage: Usage | None) -> None:
         """Add the time that a node has used since its last sample. Raises LimitExceeded if over a limit."""
@@ -88,8 +95,12 @@ class Meter:
             )
         if self.used_s - self._check_started_s > self.limits.check_s:
             return f"this check used more than {self.limits.check_s:g} s of CPU time"
-        if self.is_exhausted:
+        if self.used_s > self.limits.submission_s:
             return f"the submission used more than {self.limits.submission_s:g} s of CPU time"
+        if self.is_exhausted:
+            return f"the submission ran for more than {self.limits.elapsed_s:g} s"
+        if time.monotonic() - self._check_started_at > self.limits.elapsed_s / 2:
+            return f"this check ran for more than {self.limits.elapsed_s / 2:g} s"
         return ""
 
 

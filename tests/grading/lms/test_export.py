@@ -172,7 +172,9 @@ def test_the_autograder_grades_a_late_submission_as_gradescope_runs_it(instructo
     write_files(
         ".", {"course.toml": '[grading]\nsecret = "key"\n[late]\npercent_per_day = 50', "key": "hush"}
     )
-    assert "autograder points to 6" in instructor.run(*command)
+    printed = instructor.run(*command)
+    assert "autograder points to 6" in printed
+    assert "a timeout of 10 minutes or more" in printed
     base = tmp_path / "autograder"
     with zipfile.ZipFile("upload.zip") as archive:
         archive.extractall(base / "source")

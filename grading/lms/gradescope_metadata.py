@@ -1,0 +1,61 @@
+"""Read ``submission_metadata.yml``, which names the authors and times of a Gradescope export."""
+
+from __future__ import annotations
+
+import io
+import re
+from collections.abc import Iterator
+from functools import partial
+from typing import IO, Any
+
+import yaml
+
+from grading.lms.files import File
+from labkit.notebook.course.lab import CourseError
+
+BYTES_MAX = 1_000_000_000
+KEPT_BYTES_MAX = 20_000_000
+"""The limit on what remains without the autograder's results, and on one line."""
+RESULTS = re.compile(rb"( +)['\"]?:(?:results|history)['\"]?:")
+"""Matches the keys that hold the autograder's output for every attempt, which is most of the file."""
+DOCUMENT_MARKERS = (b"---", b"...")
+"""Gradescope may write these between two submissions."""
+ADVICE = "Export the submissions again, or remove :results and :history from that file."
+
+
+def read_metadata(file: File) -> dict[str, Any]:
+    """Return the entries by folder name. Raises CourseError if the file is unreadable or too large."""
+    try:
+        with file.stream(BYTES_MAX) if file.stream else io.BytesIO(file.read()) as stream:
+            text = bytearray()
+            for line in _without_results(stream):
+                text += line
+                if len(text) > KEPT_BYTES_MAX:
+                    raise ValueError(f"it has more than {KEPT_BYTES_MAX:,} bytes besides the results")
+        try:
+            entries = _load(bytes(text))
+        except yaml.composer.ComposerError:  # an alias refers to a part that was dropped
+            entries = _load(file.read())
+    except (ValueError, yaml.YAMLError, RecursionError) as error:
+        raise CourseError(f"{file.path} cannot be read: {' '.join(str(error).split())}. {ADVICE}") from None
+    if not isinstance(entries, dict):
+        raise CourseError(f"{file.path} does not list any submissions. Export them from Gradescope again.")
+    return entries
+
+
+def _load(text: bytes) -> Any:
+    """Parse YAML with all values as strings, so that an ID such as 0123 is not read as octal."""
+    return yaml.load(text, getattr(yaml, "CBaseLoader", yaml.BaseLoader))
+
+
+def _without_results(stream: IO[bytes]) -> Iterator[bytes]:
+    """Yield the lines outside the results. A key's value is indented further, or is a list at its level."""
+    in_value: tuple[bytes, ...] = ()
+    for line in iter(partial(stream.readline, KEPT_BYTES_MAX + 1), b""):
+        if line.startswith(in_value) and len(line) <= KEPT_BYTES_MAX:
+            continue
+        if key := RESULTS.match(line):
+            in_value = (key[1] + b" ", key[1] + b"-", b"\n", b"\r")
+        elif line.rstrip() not in DOCUMENT_MARKERS:
+            in_value = ()
+            yield line
