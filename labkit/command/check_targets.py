@@ -109,6 +109,7 @@ def _targets_in(
     if project or not (asked or only_asked):
         asked = everything | asked
     warnings = [LOCAL_MODULE.format(module) for module in (() if code else local_imports(cells, path.parent))]
+    warnings += notebook.portability_warnings()
     for exercise, should_fail in asked.items():
         own = [check for check in checks if check.exercise == exercise]
         yield Target(lab, notebook, exercise, own, should_fail, [*arguments, exercise], warnings)

@@ -6,8 +6,8 @@ import ast
 import os
 import re
 import time
-from collections.abc import Collection, Iterable, Sequence
-from contextlib import redirect_stdout
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import redirect_stdout, suppress
 from dataclasses import replace
 from functools import partial
 from io import StringIO
@@ -27,7 +27,7 @@ from labkit.notebook.display.shell import notebook_file, notebook_shell
 from labkit.notebook.program import answers
 from labkit.notebook.program.earlier import used_answers, with_earlier
 from labkit.notebook.program.exercise import current_code, recorder
-from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, Member, packed
+from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, Member, Results, packed
 from labkit.notebook.program.project import project_of
 from labkit.notebook.program.warnings import LOCAL_MODULE, Ran, local_imports, unsaved
 
@@ -45,7 +45,8 @@ def hand_in(*what: Argument, to: str | os.PathLike[str] | None = None, budget: s
     """Create a lab's submission ZIP, and show which of its exercises pass the public checks.
 
     The archive contains the last saved versions of the lab's notebooks, so save them first. A project's
-    ``.py`` file and the modules that it imports are embedded in its notebook.
+    ``.py`` file and the modules that it imports are embedded in its notebook. The archive also records the
+    versions of Python and labkit and the results, so that your instructor sees if the grader disagrees.
 
     By default, the current notebook's lab is used. Pass a lab number to select another lab, or notebook file
     names to choose among several copies. `to` is the destination file or folder, and defaults to the lab's
@@ -74,7 +75,7 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     for code in (copy.program for copy in copies if copy.program and not copy.program.cells):
         raise CourseError(f"No hand-in file was written: {code.problem}")
     _refuse_unsaved_edits(lab, copies, current, is_chosen_by_name=bool(named))
-    target = _write(lab, copies, to)
+    target = _write(lab, copies, to, {})
     print(f"Wrote {target}")
     for copy in copies:
         origin = "" if copy.path.name == copy.name else f", from {copy.path.name}"
@@ -83,7 +84,18 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
             print(f"  {file.name}, {f'saved {_age(file)}' if file.exists() else 'as embedded earlier'}")
     _warn(notebooks.warnings)
     print("\nChecking the saved answers. The file is complete, so you can interrupt this.", flush=True)
-    passed = sum(_check(lab, copies, copy, notebooks.questions[copy.name], budget) for copy in copies)
+    results: dict[str, dict[str, dict[str, str]]] = {copy.name: {} for copy in copies}
+    passed = 0
+    try:
+        for copy in copies:
+            print(copy.name, flush=True)
+            notebook = _as_graded(lab, copies, copy)
+            passed += _check(lab, notebook, copy, notebooks.questions[copy.name], budget, results[copy.name])
+            _warn(unportable := notebook.portability_warnings())
+            notebooks.warnings += unportable
+    finally:  # also record the results of an interrupted run
+        with suppress(CourseError):  # the file is valid without them
+            _write(lab, copies, target, results)
     total = sum(map(len, notebooks.questions.values()))
     print(f"\n{passed} of {total} pass the public checks. The grader also runs hidden checks.")
     see_above = f" Read the {counted(len(notebooks.warnings), 'warning')} above first." * bool(
@@ -154,12 +166,12 @@ def _refuse_unsaved_edits(
         )
 
 
-def _write(lab: Lab, copies: Iterable[Copy], to: Path | None) -> Path:
+def _write(lab: Lab, copies: Iterable[Copy], to: Path | None, results: Mapping[str, Results]) -> Path:
     target = (to or lab.folder).expanduser().absolute()
     target = target / f"lab{lab.id}-hand-in.zip" if target.is_dir() else target
     if target.suffix.lower() != ".zip":
         raise CourseError(f"{target} is neither a folder nor a name that ends in .zip. Nothing was written.")
-    data = packed(lab.id, (Member(copy.name, copy.path.name, copy.data) for copy in copies))
+    data = packed(lab.id, (Member(copy.name, copy.path.name, copy.data) for copy in copies), results)
     if len(data) > ARCHIVE_BYTES_MAX:
         raise CourseError(
             f"The file would have {len(data):,} bytes; the limit is {ARCHIVE_BYTES_MAX:,}. "
@@ -174,23 +186,38 @@ def _write(lab: Lab, copies: Iterable[Copy], to: Path | None) -> Path:
     return target
 
 
-def _check(lab: Lab, copies: Sequence[Copy], copy: Copy, questions: Sequence[str], budget: str) -> int:
-    """Run the public checks of `copy`, print the results, and return how many `questions` pass.
+def _local_imports(copy: Copy) -> dict[str, list[ast.stmt]]:
+    return {} if copy.program else local_imports(copy.cells, copy.path.parent)
 
-    A question is an exercise ("9.1") or a group of checks on the whole system ("9.E").
-    """
-    print(copy.name, flush=True)
-    local = {} if copy.program else local_imports(copy.cells, copy.path.parent)
-    imports = {statement for statements in local.values() for statement in statements}
+
+def _as_graded(lab: Lab, copies: Sequence[Copy], copy: Copy) -> SavedNotebook:
+    """Return `copy` as the grader sees it: without local modules, and with the earlier notebooks' answers."""
+    imports = {statement for statements in _local_imports(copy).values() for statement in statements}
     cells = [_without(cell, imports) for cell in copy.cells]
     earlier = [cell for one in copies if one.name < copy.name for cell in one.cells if is_in_program(cell)]
-    notebook = SavedNotebook(lab, cells, partial(_with_earlier_answers, lab, earlier), copy.program)
-    must_fail, saved, written = asked_in(cells), answers.kept(lab)["answers"], copy.answers
-    warnings, passed = [LOCAL_MODULE.format(module) for module in local], 0
+    return SavedNotebook(lab, cells, partial(_with_earlier_answers, lab, earlier), copy.program)
+
+
+def _check(
+    lab: Lab,
+    notebook: SavedNotebook,
+    copy: Copy,
+    questions: Sequence[str],
+    budget: str,
+    results: dict[str, dict[str, str]],
+) -> int:
+    """Run the public checks of `copy`, print the results, and return how many `questions` pass.
+
+    A question is an exercise ("9.1") or a group of checks on the whole system ("9.E"). The status of each
+    check is added to `results`.
+    """
+    must_fail, saved, written = asked_in(copy.cells), answers.kept(lab)["answers"], copy.answers
+    warnings, passed = [LOCAL_MODULE.format(module) for module in _local_imports(copy)], 0
     warnings += [copy.program.problem] if copy.program and copy.program.problem else []
     for number, question in enumerate(questions, 1):
         with redirect_stdout(StringIO()):  # discard the output of the student's code
             report = notebook.report(question, budget)
+        results[question] = {verdict.check.name: verdict.status for verdict in report.verdicts}
         passes = report.passed != must_fail.get(question, False)
         passed += passes
         print(f"  ✓ {question}" if passes else f"  {_failure(report)}", flush=True)

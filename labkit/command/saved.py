@@ -16,6 +16,7 @@ from labkit.notebook.course.lab import Lab
 from labkit.notebook.display.report import Report
 from labkit.notebook.program.answers import bases
 from labkit.notebook.program.earlier import with_earlier
+from labkit.notebook.program.portability import portability_warnings
 from labkit.notebook.program.project import Code, project_of
 from labkit.notebook.program.run_order import RunOrder, without_scratch_code
 
@@ -76,6 +77,10 @@ class SavedNotebook:
             if plain.passed:
                 report, warnings = plain, [found[1]]
         return replace(report, warnings=(*report.warnings, *warnings))
+
+    def portability_warnings(self) -> list[str]:
+        """Return warnings about code that a grader with another Python or other packages cannot run."""
+        return portability_warnings(self._bundle(self._order.cells), self._lab.root)
 
     def _bundle(self, cells: Sequence[Cell]) -> Bundle:
         sections, modules = program_cells(self._complete(cells)), self._code.modules if self._code else ()

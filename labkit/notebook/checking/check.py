@@ -38,6 +38,7 @@ from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program import answers
 from labkit.notebook.program.exercise import CurrentProgram, current_program
 from labkit.notebook.program.not_run import mark_not_run
+from labkit.notebook.program.portability import portability_warnings
 from labkit.notebook.study.help import advice_when_stuck, hint
 
 STUCK_AFTER = 3
@@ -83,7 +84,7 @@ def check(
     if strict and not as_expected:
         _fail(report)
 
-    warnings = [*report.warnings, *program.warnings()]
+    warnings = [*report.warnings, *program.warnings(), *portability_warnings(job.bundle, lab.root)]
     is_blocked = report.only_waits or report.verdicts != result.verdicts  # by a cell not written or not run
     if attempt >= STUCK_AFTER and not as_expected and not is_blocked:
         warnings += filter(None, [advice_when_stuck(lab, exercise)])

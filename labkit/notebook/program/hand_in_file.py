@@ -5,11 +5,14 @@ from __future__ import annotations
 import hashlib
 import io
 import json
+import platform
+import re
 import zipfile
 import zlib
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from importlib import metadata
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from labkit.notebook.course.cells import NOTEBOOK_BYTES_MAX
 
@@ -18,6 +21,9 @@ ARCHIVE_BYTES_MAX = NOTEBOOK_BYTES_MAX
 MEMBERS_MAX = 20
 MANIFEST_BYTES_MAX = 100_000
 DAMAGED = (zipfile.BadZipFile, zlib.error, EOFError, OSError, RuntimeError, ValueError)
+
+Results = Mapping[str, Mapping[str, str]]
+"""Maps each exercise, part or milestone to the status of each of its public checks, by the check's name."""
 
 
 class Member(NamedTuple):
@@ -29,14 +35,28 @@ class Member(NamedTuple):
     kind: str = "notebook"
 
 
-def packed(lab: str, members: Iterable[Member]) -> bytes:
-    """Build the ZIP archive. It contains no real timestamps or machine details, so it is reproducible."""
+class LocalResults(NamedTuple):
+    """The versions on the student's machine ("" if unknown), and one notebook's check results there."""
+
+    python: str
+    labkit: str
+    results: Results
+
+
+def packed(lab: str, members: Iterable[Member], results: Mapping[str, Results] | None = None) -> bytes:
+    """Build the ZIP archive. `results` maps the names of the members that were checked to their results.
+
+    It has no timestamps, so the same work with the same results and versions gives the same bytes.
+    """
     ordered = sorted(members)
     files = [
         {"name": m.name, "kind": m.kind, "source": m.source, "sha256": hashlib.sha256(m.data).hexdigest()}
+        | {"results": (results or {}).get(m.name, {})}
         for m in ordered
     ]
-    manifest = json.dumps({"format": FORMAT, "version": VERSION, "lab": lab, "files": files}, indent=1)
+    versions = {"python": platform.python_version(), "labkit": kit_version()}
+    content = {"format": FORMAT, "version": VERSION, "lab": lab, **versions, "files": files}
+    manifest = json.dumps(content, indent=1)
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w") as archive:
         for name, data in [(MANIFEST, manifest.encode()), *((one.name, one.data) for one in ordered)]:
@@ -46,25 +66,77 @@ def packed(lab: str, members: Iterable[Member]) -> bytes:
     return buffer.getvalue()
 
 
+def kit_version() -> str:
+    """Return the version of the installed labkit package."""
+    try:
+        return metadata.version("labkit")
+    except metadata.PackageNotFoundError:
+        return "not installed"
+
+
 def is_manifest(data: bytes) -> bool:
     """Whether `data` is the manifest of a submission archive."""
+    return bool(_parsed(data))
+
+
+def _parsed(manifest: bytes) -> dict[str, Any]:
     try:
-        content = json.loads(data) if len(data) <= MANIFEST_BYTES_MAX else None
+        content = json.loads(manifest) if len(manifest) <= MANIFEST_BYTES_MAX else None
     except (ValueError, RecursionError):
-        return False
-    return isinstance(content, dict) and content.get("format") == FORMAT
+        return {}
+    return content if isinstance(content, dict) and content.get("format") == FORMAT else {}
+
+
+def local_results(manifest: bytes, notebook: bytes | None = None) -> LocalResults | None:
+    """Read an untrusted manifest's versions, and its results for `notebook`. Malformed parts are dropped.
+
+    Return None if the manifest has no valid Python version, or does not list exactly this notebook.
+    """
+    content = _parsed(manifest)
+    if not (python := python_version(content.get("python"))):
+        return None
+    labkit = _matching(r"[0-9][0-9A-Za-z.+]{0,39}", content.get("labkit"))
+    if notebook is None:
+        return LocalResults(python, labkit, {})
+    files, digest = content.get("files"), hashlib.sha256(notebook).hexdigest()
+    for file in files if isinstance(files, list) else ():
+        if _object(file, object).get("sha256") == digest:
+            questions = _object(file.get("results"), dict)
+            return LocalResults(python, labkit, {id: _object(one, str) for id, one in questions.items()})
+    return None
+
+
+def python_version(value: object) -> str:
+    """Return an untrusted value if it is a version of Python 3, such as "3.14.0rc1", or else ""."""
+    return _matching(r"3\.[0-9]{1,2}(\.[0-9]{1,3}((a|b|rc)[0-9]{1,2})?\+?)?", value)
+
+
+def _matching(pattern: str, value: object) -> str:
+    return value if isinstance(value, str) and re.fullmatch(pattern, value) else ""
+
+
+def _object(value: object, kind: type) -> dict[str, Any]:
+    """Return the members of a JSON object that have the type `kind`. Any other value has no members."""
+    items = value.items() if isinstance(value, dict) else ()
+    return {key: item for key, item in items if isinstance(item, kind)}
 
 
 def notebooks_in(path: Path) -> dict[str, bytes]:
     """Return a hand-in file's notebooks by name. Raises ValueError if `path` is not a valid hand-in file."""
+    return unpacked(path)[1]
+
+
+def unpacked(path: Path) -> tuple[bytes, dict[str, bytes]]:
+    """Like ``notebooks_in``, but return (manifest, notebooks)."""
     if path.stat().st_size > ARCHIVE_BYTES_MAX:
         raise ValueError(f"{path.name} was not read: it has more than {ARCHIVE_BYTES_MAX:,} bytes")
     try:
         with zipfile.ZipFile(path) as archive:
             names = archive.namelist()
-            if len(names) <= MEMBERS_MAX and MANIFEST in names and is_manifest(_read(archive, MANIFEST)):
+            manifest = _read(archive, MANIFEST) if len(names) <= MEMBERS_MAX and MANIFEST in names else b""
+            if is_manifest(manifest):
                 notebooks = (name for name in names if name.endswith(".ipynb"))
-                return {name: _read(archive, name) for name in notebooks}
+                return manifest, {name: _read(archive, name) for name in notebooks}
     except DAMAGED as error:
         raise ValueError(f"{path.name} was not read: it is damaged, or not a zip archive") from error
     raise ValueError(

@@ -137,7 +137,7 @@ def _source(one: Import, read: ReadModule) -> str | None:
         return source
     if is_standard(name) or is_given(name):
         return None
-    location = _location(name)
+    location = location_of(name)
     is_library = bool(location and {"site-packages", "dist-packages"} & {*location.parts})
     # A conditional import of an absent module may be harmless. If it fails, the traceback names it.
     if not is_library and (one.must_exist or location):
@@ -148,7 +148,7 @@ def _source(one: Import, read: ReadModule) -> str | None:
     return None
 
 
-def _location(name: str) -> Path | None:
+def location_of(name: str) -> Path | None:
     """Return the path from which this process would import a top-level module, without importing it."""
     try:
         spec = find_spec(name)

@@ -1,0 +1,123 @@
+"""Which Python versions have a name of the standard library, and which packages the course installs.
+
+The versions of a module's members come from typeshed, the standard library's type stubs. Jedi, which
+JupyterLab needs for code completion, includes a copy. Without Jedi, only whole modules are known.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterator, Sequence
+from functools import cache
+from importlib import metadata
+from importlib.util import find_spec
+from pathlib import Path
+
+from labkit.notebook.program.newer_syntax import OLDEST, RUNNING
+
+SUPPORTED = frozenset(range(OLDEST, max(15, RUNNING) + 1))
+"""The minor numbers of the supported Python versions."""
+ADDED = {
+    13: "dbm.sqlite3",
+    14: "annotationlib compression concurrent.interpreters string.templatelib",
+    15: "math.integer profiling",
+}
+"""Modules, by the version that added them."""
+REMOVED = {
+    12: "asynchat asyncore distutils imp smtpd",
+    13: "aifc audioop cgi cgitb chunk crypt imghdr lib2to3 mailcap msilib nis nntplib ossaudiodev pipes "
+    "sndhdr spwd sunau telnetlib uu xdrlib",
+    15: "sre_compile sre_constants sre_parse",
+}
+"""Modules, by the version that removed them."""
+
+
+def versions_with(name: str) -> frozenset[int]:
+    """Return the supported versions that have a dotted name. An unknown name counts as being in all of them.
+
+    >>> min(versions_with("itertools.batched")), max(versions_with("imp"))
+    (12, 11)
+    """
+    parts = name.split(".")
+    for length in range(1, len(parts) + 1):
+        prefix, module, member = ".".join(parts[:length]), ".".join(parts[: length - 1]), parts[length - 1]
+        for version in SUPPORTED:
+            if prefix in ADDED.get(version, "").split():
+                return frozenset(one for one in SUPPORTED if one >= version)
+            if prefix in REMOVED.get(version, "").split():
+                return frozenset(one for one in SUPPORTED if one < version)
+        if module and (versions := _members(module).get(member)) and versions != SUPPORTED:
+            return versions
+    return SUPPORTED
+
+
+@cache
+def _members(module: str) -> dict[str, frozenset[int]]:
+    """Map the names in a module's stub to the versions that have them."""
+    jedi = find_spec("jedi")
+    if jedi is None or jedi.origin is None:
+        return {}
+    path = Path(jedi.origin).parent.joinpath("third_party", "typeshed", "stdlib", *module.split("."))
+    try:
+        stub = ast.parse((path / "__init__.pyi" if path.is_dir() else path.with_suffix(".pyi")).read_bytes())
+    except (OSError, SyntaxError, ValueError):
+        return {}
+    members: dict[str, frozenset[int]] = {}
+    for name, versions in _declared(stub.body, SUPPORTED):
+        members[name] = members.get(name, frozenset()) | versions
+    return members
+
+
+def _declared(body: Sequence[ast.stmt], versions: frozenset[int]) -> Iterator[tuple[str, frozenset[int]]]:
+    for statement in body:
+        match statement:
+            case ast.If(test, then, otherwise):
+                outcomes = {version: _is_true(test, version) for version in versions}
+                yield from _declared(then, frozenset(v for v in versions if outcomes[v] is not False))
+                yield from _declared(otherwise, frozenset(v for v in versions if outcomes[v] is not True))
+            case ast.ImportFrom(str(module), [ast.alias("*")], 0):
+                yield from ((name, versions & own) for name, own in _members(module).items())
+            case ast.ImportFrom(names=aliases):  # a stub exports only what it imports with "as"
+                yield from ((alias.asname, versions) for alias in aliases if alias.asname)
+            case (
+                ast.FunctionDef(name)
+                | ast.AsyncFunctionDef(name)
+                | ast.ClassDef(name)
+                | ast.AnnAssign(ast.Name(name))
+                | ast.Assign([ast.Name(name)])
+            ):
+                yield name, versions
+
+
+def _is_true(test: ast.expr, version: int) -> bool | None:
+    """Evaluate a stub's condition for a Python version. Return None if it depends on anything else."""
+    found = re.fullmatch(r"sys\.version_info (>=|<) \(3, (\d+)\)", ast.unparse(test))
+    return (version >= int(found[2])) == (found[1] == ">=") if found else None
+
+
+@cache
+def is_course_package(module: str) -> bool:
+    """Whether installing the course installs this top-level module. True if that cannot be determined."""
+    has_course = False
+    for distribution in _dependencies("labkit"):
+        has_course = True
+        files = (distribution.read_text("RECORD") or "", distribution.read_text("top_level.txt") or "")
+        if re.search(rf"(?m)^{re.escape(module)}(?:[/.]|$)", "\n".join(files)):
+            return True
+    return not has_course
+
+
+def _dependencies(name: str) -> Iterator[metadata.Distribution]:
+    """Yield an installed distribution and all that it requires without extras, breadth first."""
+    names = [name]
+    for name in names:  # the list grows
+        try:
+            distribution = metadata.distribution(name)
+        except metadata.PackageNotFoundError:  # it is required only on other platforms
+            continue
+        yield distribution
+        for requirement in distribution.requires or ():
+            required = re.split(r"[^\w.-]", requirement)[0].lower()
+            if required not in names and not re.search(r"\bextra\s*==", requirement):
+                names.append(required)
