@@ -5,12 +5,14 @@ from __future__ import annotations
 import hashlib
 import re
 import stat
+import sys
 from collections.abc import Iterable, Iterator
 from functools import cache
 from pathlib import Path
 
 import labkit
 from grading.classroom.identity import origin_path
+from grading.classroom.local_results import manifests_in
 from grading.classroom.notebooks import NOTEBOOKS_MAX, gradable_files
 from grading.classroom.project_files import python_files
 from grading.classroom.unread_files import unread_files
@@ -50,10 +52,11 @@ def of_files(folder: Path) -> str:
 
 
 def submitted_files(folder: Path) -> Iterator[Path]:
-    """Yield the paths of a submission's notebooks, archives, programs, timestamp and metadata file."""
+    """Yield the paths of a submission's notebooks, archives, programs, manifests, timestamp and metadata."""
     try:
         yield from gradable_files(folder)[: NOTEBOOKS_MAX + 1] if not folder.is_symlink() else ()
         yield from () if folder.is_symlink() or WITHOUT_PROJECTS.match(folder.name) else python_files(folder)
+        yield from () if folder.is_symlink() else manifests_in(folder)
     except OSError:
         return
     yield from (path for path in (folder / "timestamp.txt", origin_path(folder)) if path.exists())
@@ -77,4 +80,5 @@ def content_of(path: Path) -> bytes:
 def _of_engine() -> str:
     folders = [Path(labkit.__file__).parent / name for name in KIT_PACKAGES]
     folders += [GRADING / name for name in GRADER_PACKAGES]
-    return digest(path.read_bytes() for folder in folders for path in sorted(folder.rglob("*.py")))
+    sources = (path.read_bytes() for folder in folders for path in sorted(folder.rglob("*.py")))
+    return digest([str(sys.version_info[:2]), *sources])  # another Python can load other programs

@@ -42,14 +42,20 @@ FLAG_CHARS_MAX = 400
 
 def flags_for(verdicts: Iterable[Verdict]) -> list[str]:
     """Return one flag for each cause of failure that needs review, listing the affected questions."""
+    return grouped((verdict.check.exercise, cause_of(verdict)) for verdict in verdicts)
+
+
+def grouped(causes: Iterable[tuple[str, str]]) -> list[str]:
+    """Turn (question, cause) pairs into one flag for each cause that is not empty."""
     questions: dict[str, dict[str, None]] = {}
-    for verdict in verdicts:
-        if cause := _cause(verdict):
-            questions.setdefault(cause, {})[verdict.check.exercise] = None
+    for question, cause in causes:
+        if cause:
+            questions.setdefault(cause, {})[question] = None
     return [f"{', '.join(affected)}: {cause}" for cause, affected in questions.items()]
 
 
-def _cause(verdict: Verdict) -> str:
+def cause_of(verdict: Verdict) -> str:
+    """Return the reason why a verdict needs review, or "" if it does not."""
     if isinstance(verdict, WithheldVerdict):
         return verdict.what
     for cause in () if verdict.passed else CAUSES:

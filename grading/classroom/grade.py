@@ -9,17 +9,19 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import platform
 import sys
 import traceback
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
-from importlib import metadata
+from functools import cached_property, partial
 from pathlib import Path
 
+from grading.classroom.disagreement import disagreement
 from grading.classroom.examiner import NO_CREDIT, Examiner
-from grading.classroom.flags import REVIEW, flags_for
+from grading.classroom.flags import REVIEW, cause_of, flags_for, grouped
 from grading.classroom.leaks import LeakFilter, WithheldVerdict
+from grading.classroom.local_results import read_local_results
 from grading.classroom.nbval_cross_check import run_nbval
 from grading.classroom.record import CheckResult, CodeCell, QuestionResult, Record, checks_of
 from grading.classroom.settings import Settings
@@ -34,6 +36,7 @@ from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.course.cells import answered_in, exercise_of, kind_of
 from labkit.notebook.display.report import look_at
+from labkit.notebook.program.hand_in_file import LocalResults, kit_version
 from labkit.notebook.program.project_file import embedded_in, embedded_modules
 
 __all__ = ["REVIEW", "Grading", "Record", "answers_digest", "save_counterexamples"]
@@ -80,7 +83,8 @@ class Grading:
             "timestamp": submission.handed_in.isoformat() if submission.handed_in else None,
             "host": self.host,
             "budget": self.budget,
-            "labkit": _version(),
+            "labkit": kit_version(),
+            "python": platform.python_version(),
             "secret": self.settings.is_secret,
             "max_score": self._scaled(lab, sum(lab.points.values())) if lab else 0.0,
             "score": 0.0,
@@ -110,7 +114,10 @@ class Grading:
                 credited.add(question)
         questions = {question: questions[question] for question in verdicts}
         flags = [submission.doubt] if submission.doubt else []
-        flags += flags_for(verdict for found in verdicts.values() for verdict in found) + work.flags
+        local = {one.number: read_local_results(one.path) for one in submission.notebooks}
+        flags += _failure_flags(work, verdicts, local) + work.flags
+        if python := next((one.python for one in local.values() if one.python), ""):
+            record = record | {"student_python": python}
         if self.nbval:
             flags += run_nbval(submission, lab, questions, self.out)
         score = sum(question["points"] for question in questions.values())
@@ -188,6 +195,19 @@ class Grading:
         return round(points * self.settings.scale(lab.id), 6)
 
 
+def _failure_flags(
+    work: Work, verdicts: Mapping[str, Sequence[Verdict]], local: Mapping[int, LocalResults]
+) -> list[str]:
+    """Return the flags for failed checks. `local` maps each notebook's index to its local results."""
+    lab, disagreements, others = work.lab, [], list[Verdict]()
+    for question, own in verdicts.items():
+        results = local.get(lab.parts.index(lab.part_of(question)), LocalResults("", "", {}))
+        found = disagreement(own, results, partial(work.program, question, whole=True))
+        disagreements += [(question, found.text)] if found else []
+        others += (verdict for verdict in own if not found or cause_of(verdict) != found.replaces)
+    return grouped(disagreements) + flags_for(others)
+
+
 def save_counterexamples(record: Record, out: Path) -> None:
     """Write each of a record's counterexamples to the file named in its replay command, under `out`."""
     folder = out / "counterexamples" / record["student"] / record["assignment"]
@@ -227,10 +247,3 @@ def _work(submission: Submission, lab: CourseLab) -> Work:
 def _digest(work: Work) -> str:
     sources = [[one.name, one.source] for one in (*work.sections, *work.modules)]
     return hashlib.sha256(canonical(sources).encode()).hexdigest()
-
-
-def _version() -> str:
-    try:
-        return metadata.version("labkit")
-    except metadata.PackageNotFoundError:
-        return "not installed"

@@ -17,11 +17,12 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 from grading.classroom.answer_cells import Repaired, repaired
+from grading.classroom.local_results import save_manifest
 from grading.classroom.project_files import copy_python_files, python_files, with_project_file
 from grading.content.course import CourseLab
 from labkit.command.update.cells import cell_digest, cells_of, was_released_as
 from labkit.notebook.course.cells import Cell, exercise_of, kind_of, lab_in, read_notebook
-from labkit.notebook.program.hand_in_file import notebooks_in
+from labkit.notebook.program.hand_in_file import unpacked
 
 NOTEBOOKS_MAX = 50
 """The maximum number of files read from one submission."""
@@ -140,7 +141,7 @@ def _unpacked(paths: Iterable[Path], problems: list[str]) -> Iterator[tuple[Path
             yield path, None
             continue
         try:
-            notebooks = notebooks_in(path)
+            manifest, notebooks = unpacked(path)
         except ValueError as error:
             problems.append(str(error))
             continue
@@ -148,6 +149,7 @@ def _unpacked(paths: Iterable[Path], problems: list[str]) -> Iterator[tuple[Path
             storage = _Storage()
             copy = storage.folder / re.sub(r"[^\w.-]", "_", f"{path.stem[:60]}-{name[-80:]}", flags=re.ASCII)
             copy.write_bytes(data)
+            save_manifest([manifest], copy)
             yield copy, storage
 
 

@@ -101,6 +101,10 @@ class Record(PolicyFields):
     max_score: float
     questions: dict[str, QuestionResult]
     flags: list[str]
+    python: NotRequired[str]
+    """The grader's version of Python."""
+    student_python: NotRequired[str]
+    """The version of Python that the submission names."""
     origin: NotRequired[dict[str, Any]]
     code: NotRequired[list[CodeCell]]
     failed: NotRequired[bool]

@@ -15,7 +15,7 @@ SCALE, SETTINGS, CHECKS = "scale", "settings", "checks"
 CAUSES = {
     SCALE: "another scale",
     SETTINGS: "another secret, time zone or limits",
-    CHECKS: "another version of the checks or of the grader",
+    CHECKS: "another version of the checks, of the grader or of Python",
 }
 
 

@@ -1,0 +1,64 @@
+"""Read what a submission says about the student's machine: its versions, and the results of the checks there.
+
+The student controls these data, so they can only cause flags. They are in the manifest of the hand-in file,
+which is saved next to each notebook that is unpacked from that file.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from contextlib import suppress
+from pathlib import Path
+
+from labkit.notebook.program.hand_in_file import (
+    MANIFEST,
+    MANIFEST_BYTES_MAX,
+    LocalResults,
+    local_results,
+    python_version,
+)
+
+MANIFESTS_MAX = 100
+
+
+def manifests_in(folder: Path) -> dict[Path, bytes]:
+    """Return a folder's manifests by path, except those of earlier releases, which have no local results."""
+    found = {}
+    for path in sorted(folder.glob(f"*{MANIFEST}"))[:MANIFESTS_MAX]:
+        with suppress(OSError):
+            if path.is_file() and not path.is_symlink() and path.stat().st_size <= MANIFEST_BYTES_MAX:
+                found[path] = path.read_bytes()
+    return {path: manifest for path, manifest in found.items() if local_results(manifest)}
+
+
+def save_manifest(manifests: Iterable[bytes], notebook: Path) -> None:
+    """Save the first of `manifests` that lists this notebook next to it.
+
+    An existing manifest is replaced only by one with other results. So handing in the same work again,
+    even with another version of Python or labkit, leaves the submission unchanged.
+    """
+    data, path = notebook.read_bytes(), _manifest_path(notebook)
+    old = local_results(manifests_in(notebook.parent).get(path, b""), data)
+    for manifest in manifests:
+        if new := local_results(manifest, data):
+            if not old or new.results not in ({}, old.results):
+                path.unlink(missing_ok=True)  # never write through a symbolic link
+                path.write_bytes(manifest)
+            return
+
+
+def read_local_results(notebook: Path) -> LocalResults:
+    """Return a notebook's local results. Without a manifest, at most its kernel's Python version is known."""
+    data, manifests = notebook.read_bytes(), manifests_in(notebook.parent)
+    for manifest in (manifests.get(_manifest_path(notebook), b""), *manifests.values()):
+        if found := local_results(manifest, data):
+            return found
+    try:
+        return LocalResults(python_version(json.loads(data)["metadata"]["language_info"]["version"]), "", {})
+    except (ValueError, LookupError, TypeError, RecursionError):
+        return LocalResults("", "", {})
+
+
+def _manifest_path(notebook: Path) -> Path:
+    return notebook.with_suffix(f".{MANIFEST}")
