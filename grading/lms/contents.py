@@ -23,7 +23,7 @@ from grading.lms.download import in_archive
 from grading.lms.files import Content, Download, File, member, refuse, require_size
 from labkit.notebook.course.cells import NOTEBOOK_BYTES_MAX, answered_in, exercise_of, lab_in, read_notebook
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.program.hand_in_file import MANIFEST
+from labkit.notebook.program.hand_in_file import MANIFEST, is_manifest
 from labkit.notebook.program.project_file import FILE_BYTES_MAX, may_be_program
 
 ARCHIVE_BYTES_MAX = 200_000_000
@@ -111,6 +111,9 @@ class Examiner:
     def _notebook(self, file: File, is_named: bool, depth: int) -> Content:
         data = file.read()
         self._count(len(data) * bool(depth))
+        if not is_named and is_manifest(data):
+            self._add_to_total(len(data))
+            return Content(manifest=data)
         if not is_named and not re.search(rb'"(?:cell_type|nbformat)"\s*:', data.replace(b"\0", b"")):
             return Content()
         self._add_to_total(len(data))

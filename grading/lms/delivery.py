@@ -14,6 +14,7 @@ from pathlib import Path
 from grading.classroom import fingerprints
 from grading.classroom.grade import answers_digest
 from grading.classroom.identity import Origin, origin_path, read_origin
+from grading.classroom.local_results import manifests_in, save_manifest
 from grading.classroom.notebooks import notebook_files
 from grading.classroom.submissions import Location, Submission, read_submission
 from grading.content.course import CourseLab
@@ -52,13 +53,13 @@ class Delivery:
         outcome = "new"
         if self.folder.exists():
             if _contents(self.folder) == _contents(self.staged):
-                return "unchanged"
+                return self._leave_unchanged()
             old = self._read(self.folder)
             self._keep_other_notebooks(old)
             is_same = answers_digest(old) == answers_digest(self._read(self.staged))
             self._inherit(old, is_same)
             if _contents(self.folder) == _contents(self.staged):
-                return "unchanged"
+                return self._leave_unchanged()
             if not self.is_correction and self._is_outdated(old, is_same):
                 raise ValueError(f"{self.folder.parent.name} already has a later submission")
             backups = (self.folder.parent / PREVIOUS / f"{self.lab.name}-{n}" for n in count(1))
@@ -82,6 +83,12 @@ class Delivery:
                 notes = joined([old.origin.history_notes, note])
                 write_origin(self.folder, replace(old.origin, history_notes=notes))
 
+    def _leave_unchanged(self) -> str:
+        """Keep the submission and its time, but take over any new local results."""
+        for notebook in notebook_files(self.folder) if (manifests := manifests_in(self.staged)) else ():
+            save_manifest(manifests.values(), notebook)
+        return "unchanged"
+
     def _read(self, folder: Path) -> Submission:
         return read_submission(Location("", self.lab.name, self.lab.id, folder), self.lab)
 
@@ -91,7 +98,9 @@ class Delivery:
         kept = [one.path for one in old.notebooks if one.number not in present]
         for path in kept:
             names = (self.staged / f"{path.stem}{' (earlier)' * n}.ipynb" for n in count())
-            shutil.copyfile(path, next(name for name in names if not name.exists()))
+            copy = next(name for name in names if not name.exists())
+            shutil.copyfile(path, copy)
+            save_manifest(manifests_in(path.parent).values(), copy)
         if kept:
             origin = read_origin(self.staged)
             note = "the latest submission lacks some notebooks, so these were taken from the one before"
@@ -158,4 +167,5 @@ def _answered(submission: Submission) -> set[str]:
 
 
 def _contents(folder: Path) -> list[bytes]:
-    return sorted(fingerprints.content_of(path) for path in fingerprints.submitted_files(folder))
+    paths = set(fingerprints.submitted_files(folder)).difference(manifests_in(folder))
+    return sorted(map(fingerprints.content_of, paths))

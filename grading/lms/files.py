@@ -27,6 +27,8 @@ class Content:
     """Why the file is unusable. This is set if an apparent notebook or archive cannot be read."""
     program: Path | None = None
     """The path of a temporary copy, if the file is a Python file that may be a project's program."""
+    manifest: bytes = b""
+    """The file's contents, if it is the manifest of a hand-in file."""
 
 
 @dataclass(frozen=True, slots=True)

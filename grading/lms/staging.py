@@ -15,6 +15,7 @@ from itertools import count
 from pathlib import Path
 
 from grading.classroom import notebooks
+from grading.classroom.local_results import save_manifest
 from grading.classroom.notebooks import NOTEBOOKS_MAX
 from grading.classroom.timestamps import parse_time
 from grading.content.course import CourseLab
@@ -46,6 +47,8 @@ class Choice:
     notes: list[str] = field(default_factory=list)
     programs: list[Upload] = field(default_factory=list)
     """The Python files that were submitted with a project's notebook."""
+    manifests: list[bytes] = field(default_factory=list)
+    """The manifests of the student's hand-in files, latest first. They hold the local results."""
 
     def write(self, folder: Path) -> None:
         """Copy the notebooks and programs to a new folder."""
@@ -53,7 +56,9 @@ class Choice:
         for upload in self.used:
             stem = safe_name(re.sub(r"(?i)\.ipynb(?:\.\w+)*$", "", upload.name or upload.file.parts[-1]))
             names = (folder / f"{stem}{f' ({n})' * (n > 1)}.ipynb" for n in count(1))
-            shutil.copyfile(str(content(upload).notebook), next(path for path in names if not path.exists()))
+            notebook = next(path for path in names if not path.exists())
+            shutil.copyfile(str(content(upload).notebook), notebook)
+            save_manifest(self.manifests, notebook)
         for upload in self.programs:
             stem = safe_name(re.sub(r"(?i)\.py(?:\.txt)?$", "", _name(upload)))
             names = (folder / f"{stem}{f' ({n})' * (n > 1)}.py" for n in count(1))
@@ -100,6 +105,7 @@ class Chooser:
         choices = [self._choice(self.labs[id], uploads, own) for id, uploads in self._started(by_lab).items()]
         for choice in choices:
             choice.notes += notes[:3]
+            choice.manifests = [content(one).manifest for one in sorted(own, key=self._order, reverse=True)]
         return choices
 
     def _started(self, by_lab: dict[str, list[Upload]]) -> dict[str, list[Upload]]:
@@ -270,7 +276,8 @@ def _is_accessory(upload: Upload) -> bool:
     """Return True for a file that is not student work, such as a receipt or a README."""
     name = upload.file.parts[-1]
     is_receipt = upload.origin.service == "blackboard" and not upload.name and name.endswith(".txt")
-    return is_receipt or is_in_course_copy(upload) or name in ("timestamp.txt", MANIFEST, "README.md")
+    is_known = name in ("timestamp.txt", MANIFEST, "README.md") or bool(content(upload).manifest)
+    return is_receipt or is_in_course_copy(upload) or is_known
 
 
 def _names(uploads: Sequence[Upload]) -> str:
