@@ -265,6 +265,9 @@ class RemoteHandle:
     def attributes(self) -> dict[str, Any]:
         return self._look("attributes")
 
+    def layout(self) -> dict[str, Any]:
+        return self._look("layout")
+
     def close(self) -> None:
         self._program.rest(self._incarnations)
         self._incarnations = []

@@ -25,6 +25,7 @@ from labkit.nodes.handle import LocalHandle, explain, view
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NotPlainData, plain
 from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
+from labkit.nodes.state_layout import paths_of
 
 CPU_S = 2.0
 """The CPU time limit for one reply, and for loading the program."""
@@ -116,12 +117,15 @@ class ServedNode:
     def _attributes(self, _: None) -> list[Any]:
         return ["view", [[name, _shown(value)] for name, value in self.handle.attributes().items()]]
 
+    def _layout(self, _: None) -> list[Any]:
+        return ["view", [[*pair] for pair in paths_of(self.handle.node).items()]]
+
     def _call(self, _: None, function: str, given: tuple[Any, ...]) -> list[Any]:
         return ["result", _shown(view(self.program.call(function, *given)))]
 
     _answers: ClassVar[dict[str, Callable[..., list[Any]]]] = {
         "contents": _contents, "start": _start, "deliver": _deliver, "fire": _fire, "invoke": _invoke,
-        "observe": _observe, "attributes": _attributes, "call": _call,
+        "observe": _observe, "attributes": _attributes, "layout": _layout, "call": _call,
     }  # fmt: skip
 
 

@@ -10,16 +10,19 @@ from operator import is_
 from random import Random
 from typing import Any, NamedTuple
 
-from labkit.nodes.formatting import cut
 from labkit.nodes.handle import view
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Node, Storage
 from labkit.nodes.plain import is_message, words
+from labkit.nodes.state_layout import private_names
+from labkit.nodes.value_text import cut, readable
 
 Path = tuple[Any, ...]
 """A field name, followed by keys or indexes into its value."""
 
 MAX_DEPTH, MAX_DIFF_DEPTH = 30, 4
+SUMMARY_MAX, DISPLAY_MAX = 200, 100_000
+"""A message is summarized up to the first limit. Above the second, it is complete, even with its defaults."""
 _SCALARS = frozenset({type(None), bool, int, float, str, bytes})
 _IMMUTABLE = (Enum, Operation, frozenset)
 
@@ -36,6 +39,8 @@ class Instance(dict[str, Any]):
     """A snapshot of an instance of a student-defined class. It maps attribute names to values."""
 
     class_name = ""
+    private: frozenset[str] = frozenset()
+    """The names of the private fields of given code, which ``text`` omits."""
 
     def __repr__(self) -> str:
         return text(self, 10_000)
@@ -100,7 +105,7 @@ def _snapshot_object(value: Any, previous: Any, parents: tuple[int, ...]) -> Any
     slots = [slot for cls in type(value).__mro__ for slot in vars(cls).get("__slots__", ())]
     fields = {slot: getattr(value, slot) for slot in slots if hasattr(value, slot) and slot[:2] != "__"}
     made = Instance(_snapshot_items(fields | getattr(value, "__dict__", {}), previous, parents))
-    made.class_name = name
+    made.class_name, made.private = name, private_names(type(value))
     return previous if isinstance(previous, Instance) and made == previous else made
 
 
@@ -130,6 +135,13 @@ def lookup(value: Any, path: Path) -> Any:
     return value
 
 
+def is_private(state: Any, path: Path) -> bool:
+    """Whether `path` leads from `state` through a private field of an object of given code."""
+    parents = (lookup(state, path[:end]) for end in range(len(path)))
+    pairs = zip(parents, path, strict=True)
+    return any(isinstance(parent, Instance) and key in parent.private for parent, key in pairs)
+
+
 def subscript(container: Any, key: Any) -> str:
     """Return the Python syntax that accesses `key` in `container`: ``[3]`` or ``.term``."""
     return f".{key}" if isinstance(container, Instance) or is_message(container) else f"[{text(key, 60)}]"
@@ -142,8 +154,9 @@ def text(value: Any, limit: int = 200) -> str:
     ("{'a': [1, 2]}", '[0, 1, 2, 3, … 96 more]')
     """
     if isinstance(value, Instance):
-        fields = (f"{name}={text(item, limit)}" for name, item in value.items())
-        return f"{value.class_name}({_joined(fields, len(value), limit)})"
+        names = [name for name in value if name not in value.private]
+        fields = (f"{name}={text(value[name], limit)}" for name in names)
+        return f"{value.class_name}({_joined(fields, len(names), limit) or '…' * bool(value)})"
     if isinstance(value, dict):
         pairs = (f"{text(key, limit)}: {text(item, limit)}" for key, item in value.items())
         return f"{{{_joined(pairs, len(value), limit)}}}"
@@ -153,6 +166,8 @@ def text(value: Any, limit: int = 200) -> str:
         return f"[{_listed(value, limit)}]"
     if isinstance(value, tuple):
         return f"({_listed(value, limit)}{',' * (len(value) == 1)})"
+    if is_message(value) and limit <= DISPLAY_MAX:
+        return readable(value, limit, is_exact=limit > SUMMARY_MAX)
     if isinstance(value, Operation):
         return cut(view(value), limit)  # does not call an operation in flight "unknown"
     if isinstance(value, int) and value.bit_length() > 10_000:  # repr has a limit on digits

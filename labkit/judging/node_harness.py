@@ -21,6 +21,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.nodes.printing import printed_by
 from labkit.nodes.program import Program, Unwritten
+from labkit.nodes.state_layout import StateLayout, layout_of
 
 
 class NodeHarness:
@@ -49,6 +50,7 @@ class NodeHarness:
         self.now_us = 0
         self._incarnation, self._calls = 0, 0
         self._seen: dict[str, Any] = {}
+        self._layout = StateLayout()
         self._operations: dict[int, Operation] = {}
         self._boot(Step("start", id, None, None if self._is_restart() else tuple(sorted(storage.items()))))
 
@@ -138,6 +140,7 @@ class NodeHarness:
         self.effects = handler()
         if self._records_state:
             self._seen = self._handle.attributes()  # take a snapshot before the next step runs
+            self._layout |= layout_of(self._handle)
         describe = partial(self._describe, step, before, self._seen, disk, self.effects)
         record = HarnessStep(
             step, *self._place, self._incarnation, self.now_us, disk, self._seen, self.effects
@@ -171,7 +174,7 @@ class NodeHarness:
         """Describe a step for a counterexample. This is only called if the check fails."""
         notes = [self._note(effect, after, disk) for effect in effects]
         sent = sendings(effect[1:] for effect in effects if effect[0] == "send")
-        changed = changes(before, after) if before else ()
+        changed = changes(*map(self._layout.displayed, (before, after))) if before else ()
         return FormattedStep(step, changed, sent, "; ".join(filter(None, notes)), printed=printed_by(effects))
 
     def _note(self, effect: Effect, after: dict[str, Any], disk: dict[str, Any]) -> str:

@@ -13,7 +13,7 @@ import json
 import re
 import textwrap
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -36,6 +36,8 @@ from labkit.nodes.plain import counted
 
 LINE_MAX, DETAILS_MAX = 100, 3
 """The maximum line width, and the maximum number of lines for the results of one step."""
+HEAD_MAX = 120
+"""The width at which the first line of a step is wrapped."""
 MINIMIZED, FAULTS, LAST_PROGRESS, FINAL_STATE = "minimized", "faults", "last progress", "final state"
 """The labels of the rows in a counterexample's summary."""
 NODE_HARNESS = "by hand"
@@ -219,8 +221,10 @@ class Counterexample:
         heads = self.heads(last)
         width = min(40, max(map(len, heads), default=0))
         lines = [f"  {self.heading(last)}"]
-        for (number, formatted), head in zip(self.numbered(last), heads, strict=True):
-            lines += _lines(f"  {number:>3}  {head}", formatted, width, details)
+        numbered = self.numbered(last)
+        for place, ((number, formatted), head) in enumerate(zip(numbered, heads, strict=True)):
+            shorter = _with_references(formatted, numbered[place + 1 :])
+            lines += _lines(f"  {number:>3}  {head}", shorter, width, details)
             lines += [f"         printed: {line}" for line in formatted.printed]
         return "\n".join(lines)
 
@@ -283,6 +287,21 @@ class Counterexample:
         return f"{heading}, showing {shown}" if last and last < len(self.steps) else heading
 
 
+def _with_references(formatted: FormattedStep, later: list[tuple[int, FormattedStep]]) -> FormattedStep:
+    """Replace each long sent message by the number of a later step that shows its delivery."""
+
+    def shortened(one: str) -> str:
+        if isinstance(one, Sending) and len(one.message) > VALUE_MAX // 2:
+            for number, step in ((number, other.step) for number, other in later):
+                is_addressed = step.source == formatted.step.node and step.node in one.peers
+                if is_addressed and brief(step.data) == one.message:
+                    return one.replace(one.message, f"{type(step.data).__name__} (see {number})")
+        return one
+
+    sent = tuple(map(shortened, formatted.sent))
+    return replace(formatted, changes=tuple(formatted.news), sent=sent)
+
+
 def _lines(head: str, formatted: FormattedStep, width: int, details: int) -> list[str]:
     """Format a step on one line if it fits; otherwise wrap its results onto up to `details` more lines."""
     joined = "; ".join(formatted.details)
@@ -290,7 +309,7 @@ def _lines(head: str, formatted: FormattedStep, width: int, details: int) -> lis
         return [f"{head:<{width + 9}}{joined}".rstrip()]
     margin = " " * 9
     return [
-        head,
+        *textwrap.wrap(head, HEAD_MAX, subsequent_indent=margin + "    ", break_on_hyphens=False),
         *textwrap.wrap(
             joined, LINE_MAX, initial_indent=margin, subsequent_indent=margin,
             max_lines=details, placeholder=" …",

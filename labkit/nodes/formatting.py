@@ -1,8 +1,7 @@
-"""Compact formatting of values, state diffs and sent messages for failure reports.
+"""Compact formatting of state diffs and sent messages for failure reports.
 
 A diff names each change by its path, such as ``books[6].locks['x6']``, and shows only the added and removed
-items of a long collection. Text that is still too long is elided in the middle, because values tend to differ
-at their ends.
+items of a long collection. ``value_text`` formats the values.
 """
 
 from __future__ import annotations
@@ -16,52 +15,21 @@ from typing import Any, NamedTuple
 from labkit.nodes.message import NodeId, is_message
 from labkit.nodes.plain import counted, words
 from labkit.nodes.reprs import Record, Source, as_source, parse
+from labkit.nodes.value_text import MESSAGE_MAX, SHORT_MAX, readable
+from labkit.nodes.value_text import VALUE_MAX as VALUE_MAX
+from labkit.nodes.value_text import brief as brief
+from labkit.nodes.value_text import cut as cut
+from labkit.nodes.value_text import short_form_of as short_form_of
 
 Change = tuple[str, str, str]
 """(path, before, after) as text. If `before` is empty, `after` describes added or removed items instead."""
 
-VALUE_MAX, SHORT_MAX, FIELD_MIN = 64, 24, 9
 PATHS_MAX, DEPTH_MAX = 3, 12
 """How many changes a diff lists for an attribute that has many, and how many levels it descends."""
 REMOVED = "(removed)"
 """The new value in the change for a key that was deleted from a map."""
 _ABSENT = Source("None")
 """The value of a key that is not in a map."""
-
-
-def cut(text: str, limit: int) -> str:
-    """Shorten `text` to at most `limit` characters by replacing its middle with an ellipsis."""
-    end = (limit - 1) // 2
-    return text if len(text) <= limit else f"{text[: limit - 1 - end]}…{text[len(text) - end :]}"
-
-
-def brief(value: Any, limit: int = VALUE_MAX) -> str:
-    """Format a value compactly: messages without field names, and simple strings without quotes."""
-    is_bare = isinstance(value, str) and _BARE.fullmatch(value)
-    return cut(_abbreviated(value), limit) if is_bare else _within(value, limit)
-
-
-def _within(value: Any, limit: int) -> str:
-    """Format a value in at most `limit` characters. In a message, truncate the longest fields first."""
-    text = _words(value)
-    if len(text) <= limit or not is_message(value) or short_form_of(value):
-        return cut(text, limit)
-    name, parts = type(value).__name__, _shown_fields(value)
-    lengths = sorted(len(_words(part)) for part in parts)
-    room = limit - len(name) - 2 * len(parts)
-    while len(lengths) > 1 and lengths[0] * len(lengths) <= room:
-        room -= lengths.pop(0)
-    each = max(FIELD_MIN, room // max(1, len(lengths)))
-    return cut(f"{name}({', '.join(_within(part, each) for part in parts)})", limit)
-
-
-def short_form_of(message: Any) -> str:
-    """Return the message's ``short_form()`` on one line, or "" if that method is missing or raises."""
-    try:
-        text = message.short_form() if hasattr(message, "short_form") else ""
-    except Exception:
-        return ""
-    return " ".join(text.split()) if isinstance(text, str) else ""
 
 
 def difference(message: Any, earlier: Any) -> str:
@@ -72,38 +40,7 @@ def difference(message: Any, earlier: Any) -> str:
 
 def is_long(value: Any) -> bool:
     """Whether `value` is a message that ``brief`` would truncate."""
-    return is_message(value) and not short_form_of(value) and len(_words(value)) > VALUE_MAX
-
-
-_BARE = re.compile(r"[\w.:#-]+( [\w.:#-]+)*|\w+: \w+\(.*\)")
-"""Matches strings that need no quotes: a name, a few words, or an already formatted operation."""
-
-
-_DIGEST = re.compile("[0-9a-f]{64,}")
-
-
-def _abbreviated(text: str) -> str:
-    """Shorten a hexadecimal hash or signature, which would otherwise crowd out the other fields."""
-    return f"{text[:8]}…" if _DIGEST.fullmatch(text) else text
-
-
-def _words(value: Any) -> str:
-    if type(value) is str:
-        return words(_abbreviated(value))
-    if type(value) is bytes and len(value) > SHORT_MAX:
-        return f"<{len(value)} bytes: {value[:3].hex()}…{value[-2:].hex()}>"
-    if type(value) is tuple:
-        return f"({', '.join(map(_words, value))}{',' * (len(value) == 1)})"
-    if not is_message(value):
-        return words(value)
-    return short_form_of(value) or f"{type(value).__name__}({', '.join(map(_words, _shown_fields(value)))})"
-
-
-def _shown_fields(message: Any) -> list[Any]:
-    given = [(getattr(message, f.name), f.default) for f in fields(message)]
-    while given and given[-1][0] == given[-1][1]:
-        given.pop()  # omit trailing fields that have their default values
-    return [part for part, _ in given]
+    return is_message(value) and not short_form_of(value) and len(readable(value)) > MESSAGE_MAX
 
 
 def without_fields(text: str) -> str:
@@ -131,7 +68,7 @@ _PARTS = re.compile(r"([A-Z]\w*\(|\(|\)|(?<![\w'])'[^']*'(?!\w)|\b[a-z_]+=(?=\S)
 def changes(
     before: Mapping[str, Any], after: Mapping[str, Any], limit: int = VALUE_MAX, about: Iterable[Any] = ()
 ) -> tuple[Change, ...]:
-    """Diff two states of a node, formatting each value in up to `limit` characters.
+    """Diff two states of a node, formatting each value in up to `limit` characters, or more for a message.
 
     If an attribute has too many changes to list, those that mention a value in `about` are listed first.
 
@@ -139,7 +76,7 @@ def changes(
     (('term', '1', '2'), ("book.locks['x']", 'None', '7'))
     """
     # A bare number would match too much text, so a value other than a string counts only as a key.
-    wanted = [_words(value) if isinstance(value, str) else f"[{_words(value)}]" for value in about]
+    wanted = [readable(value) if isinstance(value, str) else f"[{readable(value)}]" for value in about]
     found: list[Change] = []
     for name in {**after, **before}:
         if before.get(name) == after.get(name):
@@ -179,7 +116,7 @@ class Sending(str):
 
 
 def sendings(sent: Iterable[tuple[NodeId, Any]]) -> tuple[Sending, ...]:
-    """Describe sent messages, grouping equal messages, as in "sends n1, n3 RequestVote(1, 'n2')"."""
+    """Describe sent messages, grouping equal messages, as in "sends n1, n3 Vote(1, 'n2')"."""
     groups: dict[Any, list[NodeId]] = {}
     for peer, message in sent:
         groups.setdefault(message, []).append(peer)
@@ -202,12 +139,21 @@ def _differences(path: str, before: Any, after: Any, limit: int, depth: int) -> 
     """Return the innermost changes between two values at `path`, or one change if that hides nothing."""
     before, after = as_source(before), as_source(after)
     if after is _ABSENT:
-        return [(path, brief(before, limit), REMOVED)]
+        return [(path, _brief(before, limit), REMOVED)]
     edits = _edits(path, before, after, limit, is_nested=depth > 0) if depth < DEPTH_MAX else None
     if edits is None or (len(edits.parts) > edits.listed_max and _is_visible(before, after, limit)):
-        return [(path, brief(before, limit), brief(after, limit))]
+        return [(path, _brief(before, limit), _brief(after, limit))]
     nested = (_differences(path + suffix, old, new, limit, depth + 1) for suffix, old, new in edits.parts)
     return [*chain.from_iterable(nested), *edits.others]
+
+
+def _brief(value: Any, limit: int) -> str:
+    return brief(value, _room_for([value], limit))
+
+
+def _room_for(values: Iterable[Any], limit: int) -> int:
+    """Allow for the names of a message's fields, in addition to `limit` characters."""
+    return limit + (MESSAGE_MAX - VALUE_MAX) * any(map(is_message, values))
 
 
 def _edits(path: str, before: Any, after: Any, limit: int, *, is_nested: bool) -> _Edits | None:
@@ -278,12 +224,12 @@ def _type_of(key: Any) -> type:
 
 
 def _subscript(key: Any) -> str:
-    return f"[{cut(_words(key), VALUE_MAX)}]"
+    return f"[{readable(key, VALUE_MAX)}]"
 
 
 def _is_visible(before: Any, after: Any, limit: int) -> bool:
     """Whether the new value fits, and looks different from the old one, which a short form may not."""
-    return _fit([after], limit) and _words(before) != _words(after)
+    return _fit([after], limit) and readable(before) != readable(after)
 
 
 def _are_short(*values: Any) -> bool:
@@ -293,18 +239,22 @@ def _are_short(*values: Any) -> bool:
 
 def _fit(values: Sequence[Any], limit: int) -> bool:
     """Whether the values fit in `limit` characters. Counting items first avoids formatting large ones."""
-    items = sum(len(value) for value in values if isinstance(value, tuple | frozenset))
-    return items <= limit and sum(len(_words(value)) for value in values) <= limit
+    items = sum(len(value) for value in values if isinstance(value, tuple | frozenset | dict))
+    return items <= limit and sum(len(readable(value)) for value in values) <= limit
 
 
 def _added_and_removed(
     path: str, removed: tuple[Any, ...], added: tuple[Any, ...], limit: int
 ) -> list[Change]:
     return [
-        (path, "", f"{sign} {cut(', '.join(_words(as_source(item)) for item in items), limit)}")
+        (path, "", f"{sign} {_listed(items, _room_for(items[-1:], limit))}")
         for sign, items in (("-", removed), ("+", added))
         if items
     ]
+
+
+def _listed(items: tuple[Any, ...], limit: int) -> str:
+    return readable(list(map(as_source, items)), limit + 2)[1:-1]
 
 
 def _common_prefix(one: tuple[Any, ...], other: tuple[Any, ...]) -> int:
@@ -315,7 +265,16 @@ def _common_prefix(one: tuple[Any, ...], other: tuple[Any, ...]) -> int:
 
 def as_map(value: Any) -> dict[Any, Any] | None:
     """Convert a tuple of (key, value) pairs with unique keys back to a dict. Return None for other values."""
+    if isinstance(value, dict):
+        return value
     if not isinstance(value, tuple) or not all(type(p) is tuple and len(p) == 2 for p in value):
         return None
     is_map = all(isinstance(key, str | int | tuple) for key, _ in value) and len(dict(value)) == len(value)
     return dict(value) if is_map else None
+
+
+def observed(value: Any, limit: int) -> str:
+    """Format a value from ``Node.observe``, which has no layout. Pairs sorted by a name count as a dict."""
+    pairs = as_map(value) or {}
+    is_dict = bool(pairs) and all(type(key) is str for key in pairs) and list(pairs) == sorted(pairs)
+    return readable(pairs if is_dict else value, limit)

@@ -11,11 +11,14 @@ the same form, so ``read_exception`` also parses the exceptions of a running che
 from __future__ import annotations
 
 import re
-from typing import NamedTuple
+from dataclasses import fields
+from typing import Any, NamedTuple
 
 from labkit.nodes import network_change
 from labkit.nodes.formatting import Sending
 from labkit.nodes.network_change import NetworkChange
+from labkit.nodes.plain import is_message
+from labkit.nodes.value_text import readable, short_form_of
 
 _FRAME = re.compile(r"(?m)^  (?P<file>.+), line (?P<line>\d+), in [^:]*")
 _NO_CLOCK = "this check explores schedules without a clock"
@@ -68,6 +71,18 @@ def read_result(text: str) -> str:
     """
     found = re.fullmatch(r"sends (?!\d+ other messages?$)((?:\S+, )*\S+) (.*)", text, re.DOTALL)
     return Sending(text, tuple(found[1].split(", ")), found[2]) if found else text
+
+
+def released_text(value: Any) -> str:
+    """Format a short message without field names, as in the "sends" of an older saved counterexample."""
+    if type(value) is tuple:
+        return f"({', '.join(map(released_text, value))}{',' * (len(value) == 1)})"
+    if not is_message(value) or short_form_of(value):
+        return readable(value)
+    given = [(getattr(value, field.name), field.default) for field in fields(value)]
+    while given and given[-1][0] == given[-1][1]:
+        given.pop()
+    return f"{type(value).__name__}({', '.join(released_text(part) for part, _ in given)})"
 
 
 def read_network_change(text: str) -> NetworkChange:

@@ -21,6 +21,7 @@ from labkit.nodes.formatting import REMOVED, changes, sendings
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import Handle, origin
 from labkit.nodes.printing import bounded
+from labkit.nodes.state_layout import layout_of
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
 from labkit.runs.duplicates import duplicates_of
 from labkit.runs.explorer import Experiment
@@ -271,7 +272,8 @@ def _formatted_step(
     events = [world.trace[index] for index in range(mark, len(world.trace))]
     sent = sendings((e.peer or "", e.data) for e in events if e.kind == "send")
     notes = [str(e).strip() for e in events if e.kind in ("ok", "fail", "info", "fact", "error")]
-    news = changes(before, handle.attributes())
+    layout = layout_of(handle)
+    news = changes(layout.displayed(before), layout.displayed(handle.attributes()))
     if step.node in world.system.client_ids:  # hide a client's counters and cleared fields
         news = tuple(one for one in news if not one[2].isdigit() and one[2] not in ("None", REMOVED))
     printed = bounded(e.data for e in events if e.kind == "print")

@@ -5,6 +5,7 @@ Runs are deterministic, so states are recorded only when a failed run is repeate
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import zip_longest
@@ -15,6 +16,7 @@ from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.nodes.program import Program
+from labkit.nodes.state_layout import StateLayout, layout_of
 from labkit.nodes.trace import HANDLERS, Event, Trace, event_of
 
 State = dict[str, Any]
@@ -27,6 +29,7 @@ class Watched:
         self._program, self.classes, self.with_states = program, program.classes, with_states
         self.calls: list[tuple[list[Effect], State | None]] = []
         self.final: dict[NodeId, State] = {}
+        self.layouts: defaultdict[NodeId, StateLayout] = defaultdict(StateLayout)
 
     def handle(
         self, role: str, id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
@@ -43,6 +46,7 @@ class _Recorder:
     def __init__(self, handle: Handle, id: NodeId, watched: Watched) -> None:
         self._handle, self._id, self._watched = handle, id, watched
         self._has_started = False
+        self._changes: Counter[str] = Counter()
 
     def start(self, storage: Mapping[str, Any], incarnation: int, now_us: int | None) -> list[Effect]:
         self._has_started = True
@@ -60,6 +64,7 @@ class _Recorder:
     def close(self) -> None:
         if self._has_started and not self._watched.with_states:
             self._watched.final[self._id] = self._handle.attributes()
+            self._watched.layouts[self._id] = layout_of(self._handle)
         self._handle.close()
 
     def __getattr__(self, name: str) -> Any:
@@ -73,8 +78,15 @@ class _Recorder:
                 name: before[name] if before.get(name, ...) == now else now for name, now in state.items()
             }
             self._watched.final[self._id] = state  # unchanged attributes are shared, to save memory
+            self._sample_layout([name for name, now in state.items() if before.get(name, ...) is not now])
         self._watched.calls.append((effects, state))
         return effects
+
+    def _sample_layout(self, changed: list[str]) -> None:
+        """Update the layout at an attribute's 1st, 2nd, 4th, 8th, ... change, because it seldom changes."""
+        self._changes.update(changed)
+        if any(self._changes[name].bit_count() == 1 for name in changed):
+            self._watched.layouts[self._id] |= layout_of(self._handle)
 
 
 @dataclass(eq=False, slots=True)
@@ -102,6 +114,7 @@ class RunStep:
     lost: list[Event] = field(default_factory=list)
     is_duplicate: bool = False
     cut: int | None = None
+    layout: StateLayout = field(default_factory=StateLayout)
 
     @property
     def node(self) -> NodeId:
@@ -173,6 +186,7 @@ def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
                 break
             intended, state = watched.calls[len(steps)]
             step = RunStep(len(steps) + 1, row, event, intended, state or {}, previous=latest.get(node))
+            step.layout = watched.layouts[node]
             if kind == "deliver":
                 step.cause, step.is_duplicate = causes[event.id], event.id in delivered
                 step.cause.deliveries.append(step)

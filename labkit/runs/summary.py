@@ -11,12 +11,15 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from labkit.nodes.counterexample import FormattedStep, Step
-from labkit.nodes.formatting import Sending, as_map, attribute_of, brief, changes, cut, sendings
+from labkit.nodes.formatting import as_map, attribute_of, brief, changes, sendings
 from labkit.nodes.handle import view
 from labkit.nodes.history import Operation
-from labkit.nodes.plain import counted, words
+from labkit.nodes.plain import counted
 from labkit.nodes.printing import printed_by
+from labkit.nodes.reprs import Source, as_source
+from labkit.nodes.state_layout import StateLayout
 from labkit.nodes.trace import Event
+from labkit.nodes.value_text import VALUE_MAX, readable
 from labkit.runs.excerpt import Excerpt
 from labkit.runs.fault_list import milliseconds
 from labkit.runs.scripted import ScriptedSimulation
@@ -29,7 +32,8 @@ def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
     """Describe one step for the report: its state changes, its effects, and the faults that hit it."""
     event = step.event
     gone = [(brief(value), "", f"is gone from {step.node}") for value in excerpt.dropped_by(step)]
-    news = changes(step.before, step.after, about=excerpt.subjects.values) if step.previous else ()
+    states = map(step.layout.displayed, (step.before, step.after))
+    news = changes(*states, about=excerpt.subjects.values) if step.previous else ()
     if step.node not in excerpt.servers:  # hide a client's private attributes
         news = tuple(change for change in news if not change[0].startswith("_"))
     holders = excerpt.subjects.held_in(step.before) | excerpt.subjects.held_in(step.after)
@@ -53,7 +57,7 @@ def _fault_notes(step: RunStep) -> Iterator[str]:
     for one in step.lost:
         receivers.setdefault(type(one.data).__name__, []).append(one.node)
     for name, ids in list(receivers.items())[:2]:
-        yield f"LOST: its {name} to {cut(', '.join(sorted(set(ids))), 40)}"
+        yield f"LOST: its {name} to {_names(sorted(set(ids)), 40)}"
     skipped = [] if step.cut is None else [one for one in step.intended if one[0] != "print"][step.cut :]
     if texts := [text for text in map(_effect, skipped) if text]:
         yield f"NOT DONE: {', '.join(texts[:3])}"
@@ -61,7 +65,7 @@ def _fault_notes(step: RunStep) -> Iterator[str]:
 
 def _results(step: RunStep) -> Iterator[str]:
     sent = sendings((one.peer or "", one.data) for one in step.effects if one.kind == "send")
-    yield from (Sending(cut(one, 100), one.peers, one.message) for one in sent[:SENDS_SHOWN])
+    yield from sent[:SENDS_SHOWN]
     if sent[SENDS_SHOWN:]:
         yield f"sends {counted(len(sent) - SENDS_SHOWN, 'other message')}"
     if saved := _saved([one.data for one in step.effects if one.kind == "save"]):
@@ -80,7 +84,12 @@ def _results(step: RunStep) -> Iterator[str]:
 
 
 def _saved(saves: Sequence[dict[str, Any]]) -> str:
-    return cut(", ".join(dict.fromkeys(name for fields in saves for name in fields)), 40)
+    return _names(list(dict.fromkeys(name for fields in saves for name in fields)), 60)
+
+
+def _names(names: Sequence[str], limit: int) -> str:
+    """Join names with commas. If they do not fit, count those in the middle."""
+    return readable(list(map(Source, names)), limit + 2)[1:-1]
 
 
 def _effect(effect: tuple[Any, ...]) -> str:
@@ -159,13 +168,15 @@ def state_lines(run: ScriptedSimulation, excerpt: Excerpt, final: dict[str, Stat
 
 def _state_line(run: ScriptedSimulation, excerpt: Excerpt, id: str, state: State) -> str:
     """Format as many of one node's attributes as fit on a line, and then its timers."""
-    names = [name for name in _by_relevance(state, excerpt) if name in state]
-    texts = [_attribute(name, state[name], excerpt) for name in names]
+    layout = next((step.layout for step in excerpt.all if step.node == id), StateLayout())
+    shown = layout.displayed(state)
+    names = [name for name in _by_relevance(state, excerpt) if name in shown]
+    texts = [_attribute(name, state[name], shown[name], excerpt) for name in names]
     while len(texts) > 1 and len("; ".join(texts)) > STATE_MAX - 30:
         texts.pop()
     if len(texts) < len(names):
         texts.append("…")
-    timers = cut(", ".join(map(brief, run.timers(id))), 24)
+    timers = _names(list(map(brief, run.timers(id))), 40)
     texts.append(f"timers: {timers}" if timers else "no timer is set")
     return f"{id}: {'; '.join(texts)}"
 
@@ -179,12 +190,15 @@ def _by_relevance(state: State, excerpt: Excerpt) -> list[str]:
     return list(dict.fromkeys([*names, *state]))
 
 
-def _attribute(name: str, value: Any, excerpt: Excerpt) -> str:
-    """Format an attribute. For a map that contains a subject value, show only the first matching entry."""
-    for key, item in (as_map(value) or {}).items():
+def _attribute(name: str, value: Any, shown: Any, excerpt: Excerpt) -> str:
+    """Format an attribute, whose snapshot `value` is displayed as `shown`.
+
+    For a dict that contains a subject value, show only the first matching entry.
+    """
+    for key, item in (as_map(value) or {}).items() if isinstance(shown, dict) else ():
         if excerpt.subjects.within((key, item)):
-            return f"{name}[{cut(words(key), 24)}] = {brief(item)}"
-    return f"{name} = {brief(value, 44)}"
+            return f"{name}[{readable(key, 24)}] = {brief(as_source(shown[key]), VALUE_MAX)}"
+    return f"{name} = {brief(as_source(shown), 44)}"
 
 
 def _stored(run: ScriptedSimulation, id: str) -> State:

@@ -7,8 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from html import escape
 
-from labkit.nodes.counterexample import DETAILS_MAX, LINE_MAX, Counterexample
-from labkit.nodes.formatting import cut
+from labkit.nodes.counterexample import DETAILS_MAX, Counterexample
 
 TEXT_COLUMNS, LABEL_COLUMNS = 96, 16
 STYLE = "margin: 0.4em 0; white-space: pre-wrap; word-break: normal; overflow-wrap: anywhere"
@@ -37,6 +36,8 @@ class Field:
     label: str
     text: str
     is_list: bool = False
+    whole: str = ""
+    """The complete text, if `text` is shortened. In HTML, a click shows it."""
 
     def __str__(self) -> str:
         head = f"  {self.label:<{LABEL_COLUMNS}}"
@@ -46,7 +47,10 @@ class Field:
 
     def html(self) -> str:
         """Render the field. The text moves below its label if there is no room beside it."""
-        return _pair(f"{self.label:<{LABEL_COLUMNS}}", self.text, indent=2, hang=2)
+        row = _pair(f"{self.label:<{LABEL_COLUMNS}}", self.text, indent=2, hang=2)
+        return row + (
+            Folded(" " * (LABEL_COLUMNS + 2) + "in full", (self.whole,)).html() if self.whole else ""
+        )
 
 
 @dataclass(frozen=True)
@@ -67,7 +71,7 @@ class Steps:
         width = min(40, max(map(len, heads), default=0))
         rows = [Line(self.counterexample.heading(self.last), 2).html()]
         for (number, formatted), head in zip(steps, heads, strict=True):
-            details = cut("; ".join(formatted.details), DETAILS_MAX * LINE_MAX)
+            details = "; ".join(formatted.details)
             rows.append(_pair(f"{number:>3}  {head:<{width}}  ", details, indent=2, hang=7))
             rows += [Line(f"printed: {line}", 9).html() for line in formatted.printed]
         return "".join(rows)

@@ -23,7 +23,7 @@ from labkit.nodes.counterexample import (
     Counterexample,
 )
 from labkit.nodes.counterexample_summary import SHOWN
-from labkit.nodes.formatting import cut, without_fields
+from labkit.nodes.formatting import cut
 from labkit.nodes.handle import origin
 from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.plain import counted
@@ -50,8 +50,8 @@ LINES_MAX, PASSED_MAX = 60, 110
 
 A passing check's summary of what it tested is collapsed if the line would exceed PASSED_MAX characters.
 """
-LONG_FROM = 160
-"""Failure messages longer than this many characters omit field names, so that the values stand out."""
+WHOLE_DETAILS_MAX = 100
+"""The number of lines for the results of one step, in a report that shows every step."""
 
 
 @dataclass(frozen=True)
@@ -59,7 +59,8 @@ class Report:
     """The verdicts from one ``check(...)`` call. It displays as text, or as HTML with a diagram.
 
     ``left`` counts the checks that are still to run, or were skipped after a failure. If ``whole`` is true,
-    the report shows every step of the counterexample instead of only the last ones.
+    the report shows every step of the counterexample instead of only the last ones. The failures of the
+    checks that are named in ``collapsed`` take one line each.
     """
 
     exercise: str
@@ -67,6 +68,7 @@ class Report:
     warnings: tuple[str, ...] = ()
     left: int = 0
     whole: bool = False
+    collapsed: frozenset[str] = frozenset()
 
     @property
     def passed(self) -> bool:
@@ -103,7 +105,8 @@ class Report:
         found = self._drawn.counterexample if self._drawn and not self.whole else None
         # Any step of an excerpt may be the cause, so show as many of them as fit.
         more_steps = [(last, DETAILS_MAX) for last in range(len(found.ranking) if found else 0, SHOWN, -1)]
-        fewer_details = [(self._last, details) for details in range(DETAILS_MAX, 0, -1)]
+        most = WHOLE_DETAILS_MAX if self.whole else DETAILS_MAX
+        fewer_details = [(self._last, details) for details in range(most, 0, -1)]
         fewer_steps = [(last, 1) for last in range(SHOWN - 1, 2, -1)]
         for last, details in [*more_steps, *fewer_details, *fewer_steps]:
             text = "\n".join(
@@ -122,7 +125,11 @@ class Report:
     @property
     def _drawn(self) -> Verdict | None:
         """The verdict whose steps are shown: the first one with a counterexample."""
-        return next((verdict for verdict in self.verdicts if verdict.counterexample is not None), None)
+        return next((verdict for verdict in self._expanded if verdict.counterexample is not None), None)
+
+    @property
+    def _expanded(self) -> list[Verdict]:
+        return [verdict for verdict in self.verdicts if verdict.check.name not in self.collapsed]
 
     @property
     def _counterexample(self) -> Counterexample | None:
@@ -143,6 +150,8 @@ class Report:
         for verdict, is_repeat in _with_repeats(self.verdicts):
             if is_repeat and origin(verdict.what):
                 stopped += 1
+            elif verdict.check.name in self.collapsed:
+                rows.append(Line(f"{_title(verdict)}  (-k {verdict.check.name})"))
             elif is_repeat:
                 rows.append(Line(f"{_title(verdict)}: same failure as above"))
             elif verdict is self._drawn:
@@ -158,14 +167,14 @@ class Report:
         """Return a verdict's title, with the failure message or with the evidence for a pass."""
         if verdict.passed and not self.whole:
             return [_passed(verdict)]
-        return _head(verdict, is_first=verdict is self._drawn)
+        return _head(verdict, is_first=verdict is self._drawn, whole=self.whole)
 
     def _printed(self) -> Iterator[Row]:
         """Yield the first lines that handlers printed, unless the displayed steps already include output."""
         found = self._counterexample
         if found and any(formatted.printed for _, formatted in found.numbered(self._last)):
             return
-        failed_first = sorted(self.verdicts, key=lambda verdict: verdict.passed)
+        failed_first = sorted(self._expanded, key=lambda verdict: verdict.passed)
         if verdict := next((verdict for verdict in failed_first if verdict.printed), None):
             limit = SAMPLE_STEPS_MAX if self.whole else PRINTING_STEPS
             some = f" (first {limit} steps that printed)" if len(verdict.printed) > limit else ""
@@ -248,7 +257,7 @@ def _summary(verdict: Verdict, labels: tuple[str, ...]) -> Iterator[Row]:
     yield from (Field(label, text, label in (FAULTS, FINAL_STATE)) for label, text in rows if label in labels)
 
 
-def _head(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
+def _head(verdict: Verdict, *, is_first: bool = True, whole: bool = False) -> Iterator[Row]:
     check = verdict.check
     if verdict.status in NOT_STARTED:
         yield Line(f"{_title(verdict)}: {verdict.what}")
@@ -258,8 +267,8 @@ def _head(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
         known = verdict.evidence, check.not_shown and f"This check does not show: {check.not_shown}"
         yield from (Line(line, 2) for line in known if line)
         return
-    what = without_fields(verdict.what) if len(verdict.what) > LONG_FROM else verdict.what
-    yield Field("what happened", cut(what, WHAT_MAX))
+    what = verdict.what if whole else cut(verdict.what, WHAT_MAX)
+    yield Field("what happened", what, whole="" if what == verdict.what else cut(verdict.what, 50 * WHAT_MAX))
     if is_first and check.source and not origin(verdict.what):
         yield Field("reference", check.source)
 

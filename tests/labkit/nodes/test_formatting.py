@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from labkit import message
+from labkit.nodes import value_text
 from labkit.nodes.formatting import brief, changes
 
 DIGEST = "0123456789abcdef" * 4
@@ -19,7 +20,7 @@ class Signed:
 
 def test_a_signature_does_not_hide_the_other_fields() -> None:
     signed = Signed("n1", "a vote for the third block", DIGEST * 2)
-    assert brief(signed) == "Signed('n1', 'a vote for the third block', '01234567…')"
+    assert brief(signed) == "Signed(sender='n1', text='a vote for the third block', signature='01234567…')"
 
 
 def test_a_hash_is_abbreviated_as_a_value_and_as_a_key() -> None:
@@ -34,7 +35,7 @@ def test_other_strings_are_not_abbreviated() -> None:
 
 def test_only_the_changed_part_of_a_large_state_is_formatted(monkeypatch):
     formatted = []
-    monkeypatch.setattr("labkit.nodes.formatting.words", lambda value: formatted.append(value) or repr(value))
+    monkeypatch.setattr(value_text, "repr", lambda value: formatted.append(value) or repr(value), False)
     log, table = tuple(range(1000)), tuple((key, key) for key in range(1000))
     found = changes({"log": log, "table": table}, {"log": (*log, -1), "table": (*table, (-2, -3))})
     assert found == (("log", "", "+ -1"), ("table[-2]", "None", "-3"))

@@ -38,7 +38,7 @@ PODS = tuple(f"pod-{number}" for number in range(30))
 
 
 def test_a_large_message_keeps_its_short_fields():
-    assert ", 'ctl1', " in brief(Snapshot(7, PODS, "ctl1", PODS))
+    assert ", leader='ctl1', " in brief(Snapshot(7, PODS, "ctl1", PODS))
 
 
 def test_a_short_form_is_used_unless_it_raises():

@@ -1,0 +1,195 @@
+"""Format a value for display, in reports, diagrams, the debugger and the cluster panel.
+
+Unlike ``repr``, which checks measure and compare, this text is only for reading. A message with more than two
+fields names them and omits those that have their defaults. A value that is too long loses whole items, and
+only a single long string is cut in the middle.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import fields
+from typing import Any, NamedTuple
+
+from labkit.nodes.plain import is_message, words
+from labkit.nodes.reprs import Record, Source, parse
+
+VALUE_MAX, MESSAGE_MAX, SHORT_MAX, FIELD_MIN = 64, 140, 24, 12
+UNLIMITED = 1 << 30
+POSITIONAL_MAX = 2
+"""A message with at most this many fields is shown without their names."""
+
+_BARE = re.compile(r"[\w.:#-]+( [\w.:#-]+)*|\w+: \w+\(.*\)")
+"""Matches strings that need no quotes: a name, a few words, or an already formatted operation."""
+_DIGEST = re.compile("[0-9a-f]{64,}")
+
+
+def cut(text: str, limit: int) -> str:
+    """Shorten `text` to at most `limit` characters by replacing its middle with an ellipsis."""
+    end = (limit - 1) // 2
+    return text if len(text) <= limit else f"{text[: limit - 1 - end]}…{text[len(text) - end :]}"
+
+
+def brief(value: Any, limit: int | None = None) -> str:
+    """Like ``readable``, but without quotes around a simple string, and with a default limit of one line."""
+    limit = limit or (MESSAGE_MAX if is_message(value) else VALUE_MAX)
+    is_bare = isinstance(value, str) and _BARE.fullmatch(value)
+    return cut(_abbreviated(value), limit) if is_bare else readable(value, limit)
+
+
+def readable(value: Any, limit: int = UNLIMITED, *, is_exact: bool = False) -> str:
+    """Format a value in at most `limit` characters. The items that do not fit are not formatted at all.
+
+    If `is_exact`, all fields are named, hashes are whole and no ``short_form`` is used, if that text fits.
+
+    >>> readable({"n1": frozenset({2, 1})}), readable(tuple(range(100)), 26)
+    ("{'n1': {1, 2}}", '(0, 1, … 96 more, 98, 99)')
+    """
+    if is_exact and len(text := _prefix(value, limit, is_exact=True)) <= limit:
+        return text
+    text = _prefix(value, limit)
+    if len(text) <= limit:
+        return text
+    group = _group(parse(value) if isinstance(value, Source) else value)
+    if group is None or not group.items or limit < len(group.opening) + 2 or _short_form(value):
+        return cut(text, limit)
+    room = limit - len(group.opening) - len(group.closing)
+    body = _fields_within(group, room) if group.is_record else _items_within(group, room)
+    return f"{group.opening}{body}{group.closing}" if len(body) <= room else group.elided
+
+
+def short_form_of(message: Any) -> str:
+    """Return the message's ``short_form()`` on one line, or "" if that method is missing or raises."""
+    try:
+        text = message.short_form() if hasattr(message, "short_form") else ""
+    except Exception:
+        return ""
+    return " ".join(text.split()) if isinstance(text, str) else ""
+
+
+def _short_form(value: Any) -> str:
+    return short_form_of(value) if is_message(value) else ""
+
+
+def _shown_fields(message: Any, is_named: bool) -> list[tuple[str, Any]]:
+    """Return a (label, value) pair for each field that is displayed. A label is ``"term="``, or ""."""
+    given = [(f.name, getattr(message, f.name), f.default) for f in fields(message)]
+    if len(given) > POSITIONAL_MAX:
+        return [(f"{name}=", value) for name, value, default in given if not _is_same(value, default)]
+    if is_named:
+        return [(f"{name}=", value) for name, value, _ in given]
+    while given and _is_same(*given[-1][1:]):
+        given.pop()
+    return [("", value) for _, value, _ in given]
+
+
+def _is_same(value: Any, default: Any) -> bool:
+    return type(value) is type(default) and value == default  # False does not stand for a default of 0
+
+
+class _Group(NamedTuple):
+    """A container, a message or an object. If it has `labels`, there is one for each item."""
+
+    opening: str
+    items: Sequence[Any]
+    closing: str
+    labels: Sequence[Any] = ()
+    is_record: bool = False
+
+    @property
+    def elided(self) -> str:
+        return f"{self.opening}…{self.closing[-1]}"
+
+    def label(self, index: int) -> str:
+        """Return the text before an item: a field's name, a dict's key, or nothing."""
+        if not self.labels:
+            return ""
+        return self.labels[index] if self.is_record else f"{readable(self.labels[index], VALUE_MAX)}: "
+
+
+def _group(value: Any, *, is_named: bool = False) -> _Group | None:
+    """Split a value into its parts. Return None if it is displayed as a single word."""
+    if is_message(value):
+        return _record(type(value).__name__, _shown_fields(value, is_named))
+    if isinstance(value, Record):
+        parts = value.parts.items()
+        return _record(value.name, [(f"{key[1:]}=" if key[:1] == "." else "", part) for key, part in parts])
+    if isinstance(value, tuple):
+        return _Group("(", value, ",)" if len(value) == 1 else ")")
+    if isinstance(value, list):
+        return _Group("[", value, "]")
+    if isinstance(value, dict):
+        return _Group("{", list(value.values()), "}", list(value))
+    if isinstance(value, set | frozenset):
+        is_numbers = all(type(member) is int for member in value)
+        members = sorted(value) if is_numbers else sorted(value, key=words)
+        return _Group("{", members, "}") if value else _Group("set(", (), ")")
+    return None
+
+
+def _record(name: str, parts: Sequence[tuple[str, Any]]) -> _Group:
+    return _Group(f"{name}(", [part for _, part in parts], ")", [label for label, _ in parts], is_record=True)
+
+
+def _prefix(value: Any, limit: int, *, is_exact: bool = False) -> str:
+    """Format a value in full, but stop at the first item that ends beyond `limit` characters."""
+    if value is None or type(value) in (int, bool):
+        return repr(value)
+    if type(value) is str:
+        return repr(value if is_exact else _abbreviated(value))
+    if not is_exact and type(value) is bytes and len(value) > SHORT_MAX:
+        return f"<{len(value)} bytes: {value[:3].hex()}…{value[-2:].hex()}>"
+    if not is_exact and (text := _short_form(value)):
+        return text
+    group = _group(value, is_named=is_exact)
+    if group is None:
+        return words(value)
+    parts, length = [], len(group.opening)
+    for index, item in enumerate(group.items):
+        parts.append(group.label(index) + _prefix(item, limit - length, is_exact=is_exact))
+        length += len(parts[-1]) + 2
+        if length > limit + 2:
+            break
+    return f"{group.opening}{', '.join(parts)}{group.closing}"
+
+
+def _abbreviated(text: str) -> str:
+    """Shorten a hexadecimal hash or signature, which would otherwise crowd out the other fields."""
+    return f"{text[:8]}…" if _DIGEST.fullmatch(text) else text
+
+
+def _fields_within(group: _Group, room: int) -> str:
+    """Shorten the longest fields first. If that is not enough, omit the last fields."""
+    lengths = sorted(len(_prefix(item, room)) for item in group.items)
+    spare = room - sum(map(len, group.labels)) - 2 * (len(lengths) - 1)
+    while len(lengths) > 1 and lengths[0] * len(lengths) <= spare:
+        spare -= lengths.pop(0)
+    each = min(room, max(FIELD_MIN, spare // len(lengths)))
+    parts = [label + readable(item, each) for label, item in zip(group.labels, group.items, strict=True)]
+    text = ", ".join(parts)
+    while parts and len(text) > room:
+        parts.pop()
+        text = ", ".join([*parts, "…"])
+    return text
+
+
+def _items_within(group: _Group, room: int) -> str:
+    """Show items from both ends, starting with the last because logs differ there, and count the others."""
+    count = len(group.items)
+    spare = room - (len(f"… {count:,} more") if count > 1 else -2)
+    first, last = list[str](), list[str]()
+    while len(first) + len(last) < count:
+        side, index = (last, count - 1 - len(last)) if len(last) <= len(first) else (first, len(first))
+        label = group.label(index)
+        text = label + _prefix(group.items[index], spare)
+        if len(text) + 2 > spare:
+            if last or spare - len(label) - 2 < FIELD_MIN:
+                break
+            text = label + readable(group.items[index], spare - len(label) - 2)
+        side.append(text)
+        spare -= len(text) + 2
+    omitted = count - len(first) - len(last)
+    if not last:
+        return f"{count:,} items" if count > 1 else "…"
+    return ", ".join([*first, *[f"… {omitted:,} more"] * (omitted > 0), *reversed(last)])
