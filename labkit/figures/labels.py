@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from labkit.nodes.formatting import cut
+from labkit.nodes.value_text import POSITIONAL_MAX
 
 TEXT_RADIUS, ARROW_RADIUS, SIGN_RADIUS = 5.5, 3.0, 5.0
 """Half the thickness of a label, an arrow (including its head) and an event marker, in pixels."""
@@ -19,6 +19,13 @@ OFFSET = 9.0
 """The distance in pixels from an arrow to the centre line of its label."""
 POSITIONS = (0.5, 0.35, 0.65, 0.2, 0.8)
 """The candidate positions for a label's centre, as fractions of the arrow's length."""
+SHORTER_FORMS = (
+    (r" [^=+-][^→]*→", " = "),
+    (r"(?<=\w)\(.+\)", "(…)"),
+    (r" ([=+-]) .+", r" \1 …"),
+    (r"(?<=\w)\[.+\](?=\S* [=+-] …)", "[…]"),
+)
+"""The substitutions that shorten a label, in order. They omit the old value, fields, the value, and keys."""
 
 
 class Segment(NamedTuple):
@@ -86,26 +93,37 @@ def width_of(text: str) -> float:
 
 
 def abbreviated(text: str, limit: int) -> str:
-    """Shorten a label to `limit` characters, eliding message fields and values in preference to names.
+    """Shorten the label of a change to about `limit` characters. Omit whole values, and never cut a name.
 
     >>> abbreviated("→ c1 Reply('a', 7, 'tea;')", 16), abbreviated("tabs[4] = 'tea;cake;'", 18)
     ('→ c1 Reply(…)', 'tabs[4] = …')
+    >>> abbreviated("role candidate→leader", 16), abbreviated("log + LogEntry(1, c1#2 append)", 16)
+    ('role = leader', 'log + …')
     """
-    forms = (text, re.sub(r"(?<=\w)\(.+\)", "(…)", text), re.sub(r" = .+", " = …", text))
-    return next((form for form in forms if len(form) <= limit), cut(text, limit))
+    forms = [text]
+    for pattern, shorter in SHORTER_FORMS:
+        forms.append(re.sub(pattern, shorter, forms[-1], count=1))
+    return next((form for form in forms if len(form) <= limit), forms[-1])
 
 
 def along_arrow(text: str, kind: str, ends: Sequence[float]) -> Iterator[Label]:
-    """Yield candidate labels beside an arrow: the full message, then only its values, then only its type."""
+    """Yield candidate labels beside an arrow: the whole message, then a short form, then its type."""
     x, y, dx, dy = ends[0], ends[1], ends[2] - ends[0], ends[3] - ends[1]
     length = max(math.hypot(dx, dy), 1)
-    for form in dict.fromkeys((text, re.sub(r"\b\w+=", "", text), kind)):
+    for form in dict.fromkeys((text, _short_message(text), kind)):
         half = width_of(form) / 2 / length
         for position in POSITIONS if half < 0.5 else ():
             middle = min(max(position, half), 1 - half)
             for side in (OFFSET / length, -OFFSET / length):
                 x1, y1 = x + dx * (middle - half) + dy * side, y + dy * (middle - half) - dx * side
                 yield Label(form, Segment(x1, y1, x1 + dx * 2 * half, y1 + dy * 2 * half, TEXT_RADIUS))
+
+
+def _short_message(text: str) -> str:
+    """Keep only the values of a message with one or two fields, and only the first field of a larger one."""
+    if text.count("=") <= POSITIONAL_MAX:
+        return re.sub(r"\b\w+=", "", text)
+    return re.sub(r"^(\w+\(\w+=[^,({]+), .+", r"\1, …)", text)
 
 
 def beside(text: str, x: float, y: float, side: int) -> Label:

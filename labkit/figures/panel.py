@@ -18,7 +18,7 @@ from typing import Any
 from labkit.figures.presets import cuts_of_ring, groups_of
 from labkit.figures.ring import Snapshot
 from labkit.figures.theme import clip, node_colours
-from labkit.nodes.plain import words
+from labkit.nodes.formatting import observed
 from labkit.nodes.trace import ENDS, Event
 
 ERAS = ("current_term", "term", "view", "ballot")
@@ -273,4 +273,4 @@ def _plain(value: Any) -> str:
     name = getattr(value, "name", None)  # an Enum member
     if isinstance(name, str):
         return name.lower()
-    return clip(value if isinstance(value, str) else words(value), 60)
+    return clip(value, 60) if isinstance(value, str) else observed(value, 60)

@@ -6,6 +6,12 @@ const LABEL_OFFSET = 9; // from an arrow to the centre line of its label
 const LABEL_POSITIONS = [0.5, 0.35, 0.65, 0.2, 0.8];
 const LABELLED_ARROWS_MAX = 60;
 const LABELLED_STEPS_MAX = 16;
+const SHORTER_FORMS = [
+  [/ [^=+-][^→]*→/, " = "],
+  [/(?<=\w)\(.+\)/, "(…)"],
+  [/ ([=+-]) .+/, " $1 …"],
+  [/(?<=\w)\[.+\](?=\S* [=+-] …)/, "[…]"],
+];
 
 /** Places labels without overlaps. A label is {text, at, opacity}, where `at` is the segment it covers. */
 class Layout {
@@ -37,11 +43,11 @@ class Layout {
       .forEach((label) => this.add(label, opacity));
   }
 
-  /** List candidate labels beside an arrow: the full message, then only its values, then only its type. */
+  /** List candidate labels beside an arrow: the whole message, then a short form, then its type. */
   alongArrow(message, type, [x, y, x2, y2]) {
     const [dx, dy] = [x2 - x, y2 - y];
     const length = Math.max(Math.hypot(dx, dy), 1);
-    return [...new Set([message, message.replace(/\b\w+=/g, ""), type])].flatMap((text) => {
+    return [...new Set([message, shortMessage(message), type])].flatMap((text) => {
       const half = this.widthOf(text) / 2 / length;
       return (half < 0.5 ? LABEL_POSITIONS : []).flatMap((position) => [1, -1].map((sign) => {
         const [start, side] = [Math.min(Math.max(position, half), 1 - half) - half, (sign * LABEL_OFFSET) / length];
@@ -63,6 +69,19 @@ class Layout {
     return [1, -1].flatMap((side) => [y + 12, y - 12 * lines.length].map((top) =>
       lines.map((line, row) => this.beside(line, x, top + 12 * row, side))));
   }
+}
+
+/** Shorten the label of a change, like `abbreviated` in labels.py. Omit whole values, and never cut a name. */
+function abbreviated(text, limit) {
+  const forms = [text];
+  for (const [pattern, shorter] of SHORTER_FORMS) forms.push(forms.at(-1).replace(pattern, shorter));
+  return forms.find((form) => form.length <= limit) ?? forms.at(-1);
+}
+
+/** Keep only the values of a message with one or two fields, and only the first field of a larger one. */
+function shortMessage(text) {
+  if ((text.match(/=/g) ?? []).length <= 2) return text.replace(/\b\w+=/g, "");
+  return text.replace(/^(\w+\(\w+=[^,({]+), .+/, "$1, …)");
 }
 
 function touch(a, b) {
@@ -100,7 +119,7 @@ Object.assign(Painter.prototype, {
       const lines = moment.changes.slice(0, 3).map(asWords);
       const limits = [1.4, 1, 0.7].map((share) => Math.max(16, Math.floor(share * letters)));
       const blocks = limits.flatMap((limit) =>
-        layout.around(lines.map((line) => cut(line, limit)), this.x(moment.at), this.y(moment.node)));
+        layout.around(lines.map((line) => abbreviated(line, limit)), this.x(moment.at), this.y(moment.node)));
       layout.addBest(blocks, moment.index <= this.view.now ? 1 : 0);
     }
   },

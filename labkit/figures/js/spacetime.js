@@ -47,7 +47,7 @@ class SpaceTime {
     this.overview = element("canvas", { class: "lk-overview", "aria-hidden": "true" }, this.root);
     this.tip = element("div", { class: "lk-tip", hidden: "" }, this.stage);
     const below = element("div", { class: "lk-below" }, this.root);
-    below.style.setProperty("--lk-tall", `${Math.min(230, Math.max(130, 18 * scene.moments.length + 4))}px`);
+    below.classList.toggle("lk-few", scene.moments.length <= LABELLED_STEPS_MAX);
     this.log = new Log(below, scene, (index, isSecond) => this.choose(index, isSecond));
     this.detail = new Detail(below, scene);
   }

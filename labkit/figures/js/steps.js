@@ -24,7 +24,7 @@ class Log {
       element("span", { class: "lk-when" }, line, this.scene.isSteps ? moment.at : milliseconds(moment.at));
       const dot = element("span", { class: "lk-dot" }, line);
       dot.style.background = this.scene.colours[moment.node] || "transparent";
-      element("span", {}, line, brief(moment.text, 160));
+      element("span", { class: "lk-said" }, line, moment.text);
       line.addEventListener("click", (event) => this.choose(moment.index, event.shiftKey));
       return line;
     }));
