@@ -15,6 +15,8 @@ from grading.classroom.identity import Origin
 from grading.classroom.record import CheckResult, Record, without_policy
 from grading.untrusted.wire import read_classes
 from labkit.nodes.counterexample import Counterexample
+from labkit.nodes.plain import is_message
+from labkit.nodes.value_text import MESSAGE_MAX, readable
 
 GRADER_FAILED = "The grader could not finish this submission. Your instructor will grade it again."
 
@@ -32,7 +34,8 @@ def counterexample_of(check: CheckResult) -> Counterexample | None:
     """Decode a check's counterexample. Return None if it is missing or invalid.
 
     The counterexample's messages and enums are decoded into placeholder classes, so that no student code has
-    to run.
+    to run. A placeholder's ``short_form`` is the message's text in the record or, in an older
+    record, its values without their names.
     """
     if "counterexample" not in check:
         return None
@@ -41,9 +44,25 @@ def counterexample_of(check: CheckResult) -> Counterexample | None:
         known = shapes.get(name, [kind, []])[1]
         shapes[name] = [kind, [*known, *(member for member in members if member not in known)]]
     try:
-        return Counterexample.from_encoded(check["counterexample"], read_classes(shapes, {}))
+        classes = read_classes(shapes, {})
+        example = Counterexample.from_encoded(check["counterexample"], classes)
     except ValueError:
         return None
+    texts = dict(zip(messages_of(example), check.get("messages", ()), strict=False))
+
+    def short_form(message: Any) -> str:
+        values = [getattr(message, name) for name in message.__message_fields__]
+        return texts.get(message) or f"{type(message).__name__}({readable(values, MESSAGE_MAX)[1:-1]})"
+
+    for name in (name for name, (kind, _) in shapes.items() if kind == "message"):
+        classes[name].short_form = short_form  # type: ignore[attr-defined]
+    return example
+
+
+def messages_of(example: Counterexample) -> list[Any]:
+    """Return the distinct messages that a counterexample's steps deliver or pass to an operation."""
+    given = (step.data if step.kind == "invoke" else [step.data] for step in example.schedule)
+    return list(dict.fromkeys(value for values in given for value in values if is_message(value)))
 
 
 def _classes_in(value: Any) -> Iterator[tuple[str, str, list[Any]]]:

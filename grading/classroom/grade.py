@@ -19,6 +19,7 @@ from pathlib import Path
 
 from grading.classroom.disagreement import disagreement
 from grading.classroom.examiner import NO_CREDIT, Examiner
+from grading.classroom.explanation import messages_of
 from grading.classroom.flags import REVIEW, cause_of, flags_for, grouped
 from grading.classroom.leaks import LeakFilter, WithheldVerdict
 from grading.classroom.local_results import read_local_results
@@ -34,6 +35,7 @@ from labkit.command.update.cells import cell_digest
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
+from labkit.nodes.value_text import brief
 from labkit.notebook.course.cells import answered_in, exercise_of, kind_of
 from labkit.notebook.display.report import look_at
 from labkit.notebook.program.hand_in_file import LocalResults, kit_version
@@ -187,6 +189,7 @@ class Grading:
             made["look_at"] = look_at(verdict)
         if verdict.counterexample is not None:
             made["counterexample"] = verdict.counterexample.encoded()
+            made["messages"] = [brief(one) for one in messages_of(verdict.counterexample)]
             made["file"] = f"{verdict.counterexample.name}.json"
             made["replay"] = f'replay("{check.exercise}", file="{made["file"]}")'
         return made

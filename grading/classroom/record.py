@@ -29,6 +29,8 @@ class CheckResult(TypedDict):
     column: NotRequired[str]
     look_at: NotRequired[str]
     counterexample: NotRequired[dict[str, Any]]
+    messages: NotRequired[list[str]]
+    """The text of each message in the counterexample, whose encoding lacks the names of their fields."""
     file: NotRequired[str]
     replay: NotRequired[str]
 
