@@ -13,11 +13,11 @@ from dataclasses import replace
 from labkit.cluster.limits import cores
 from labkit.command.check_targets import Target, targets_of
 from labkit.command.seed_sweep import SeedSweep
-from labkit.judging.verdict import Check
+from labkit.judging.verdict import Check, Verdict
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.runner import Executor, in_process, in_workers, replaying
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.display.report import Report, skipped_milestones
+from labkit.notebook.display.report import NOT_STARTED, Report, skipped_milestones
 from labkit.notebook.program.project import project_of
 
 SEEDS_MAX, JOBS_MAX = 100_000, 256
@@ -63,11 +63,23 @@ def _execute(options: argparse.Namespace) -> int:
 
 
 def _run(targets: Sequence[Target], options: argparse.Namespace) -> int:
-    """Print a report for each target, and then a summary."""
+    """Print a report for each target, and then a summary.
+
+    A project is one program, so its failures often share a cause. All but the first take one line each.
+    """
     passed, left = 0, len(targets)
+    explained: set[str] = set()  # the projects whose first failure has been shown
+    first_collapsed = ""
     for target in targets:
         report, seed = _report(target, options)
         left -= 1
+        is_later = target.lab.id in explained
+        if report.has_failed and project_of(target.lab):
+            explained.add(target.lab.id)
+            later = [one for one in _failures(report) if is_later or one is not _first_failure(report)]
+            report = replace(report, collapsed=frozenset(one.check.name for one in later))
+            if later and not first_collapsed:
+                first_collapsed = _repeat(target, later[0], seed, options.budget)
         print(report, end="\n\n", flush=True)
         if report.passed != target.should_fail:
             passed += 1
@@ -76,12 +88,15 @@ def _run(targets: Sequence[Target], options: argparse.Namespace) -> int:
             continue
         if report.has_failed:
             failures.note_latest(target.lab, target.exercise, report.verdicts)
+        if report.has_failed and not is_later:
             print(*_commands(target, report, seed, options.budget), sep="\n", end="\n\n", flush=True)
         if options.exitfirst or options.seeds:
             break
         if left and report.never_returned and project_of(target.lab):  # all milestones run the same program
             print(skipped_milestones([later.exercise for later in targets[-left:]], report), end="\n\n")
             break
+    if first_collapsed:
+        print(f"To see a later failure in full, name its milestone and check:  {first_collapsed}")
     for warning in dict.fromkeys(warning for target in targets for warning in target.warnings):
         print(f"! {warning}")
     notes = [f"{left} not run"] if left else []
@@ -108,18 +123,34 @@ def _seeds(first: str, count: int) -> list[str]:
     return [str(seed) for seed in range(start, start + count)]
 
 
+def _failures(report: Report) -> list[Verdict]:
+    return [verdict for verdict in report.verdicts if verdict.status not in ("passed", *NOT_STARTED)]
+
+
+def _first_failure(report: Report) -> Verdict:
+    """Return the first failed check or, if none has failed, the first inconclusive one."""
+    return min(_failures(report), key=lambda verdict: verdict.status != "failed")
+
+
 def _commands(target: Target, report: Report, seed: str, budget: str) -> Iterator[str]:
     """Yield the commands that repeat a report's first failure and show all of its steps."""
-    not_passed = [verdict for verdict in report.verdicts if not verdict.passed]
-    verdict = next((verdict for verdict in not_passed if verdict.status == "failed"), not_passed[0])
-    command = ["labkit", "check", *target.arguments]
-    command += [] if budget == "public" else ["--budget", budget]
-    is_check = verdict.check.name in (check.name for check in target.checks)  # otherwise it is a load error
-    repeat = ["-k", verdict.check.name] if is_check else []
-    repeat += [] if seed == "public" else [f"--seed={seed}"]
-    yield f"Repeat this failure:  {shlex.join([*command, *repeat])}"
+    verdict = _first_failure(report)
+    yield f"Repeat this failure:  {_repeat(target, verdict, seed, budget)}"
     if verdict.counterexample:
-        yield f"Show all its steps:   {shlex.join([*command, '--replay', verdict.counterexample.name])}"
+        yield f"Show all its steps:   {_command(target, budget, '--replay', verdict.counterexample.name)}"
+
+
+def _repeat(target: Target, verdict: Verdict, seed: str, budget: str) -> str:
+    """Return the command that runs only this verdict's check."""
+    is_check = verdict.check.name in (check.name for check in target.checks)  # otherwise it is a load error
+    options = ["-k", verdict.check.name] if is_check else []
+    options += [] if seed == "public" else [f"--seed={seed}"]
+    return _command(target, budget, *options)
+
+
+def _command(target: Target, budget: str, *options: str) -> str:
+    budgets = [] if budget == "public" else ["--budget", budget]
+    return shlex.join(["labkit", "check", *target.arguments, *budgets, *options])
 
 
 def _replay(targets: Sequence[Target], options: argparse.Namespace) -> int:
