@@ -423,7 +423,7 @@ except AssertionError as failure:
 
 # %% claim
 assert output.startswith("there is one result: failed")
-assert output.count("c1 → n1  Request('c1', 1,") == 2
+assert output.count("c1 → n1  Request(client='c1', sequence=1,") == 2
 
 # %% [markdown]
 # The first lines name the violated property. Below them is a **counterexample**: the steps that lead to the violation.

@@ -492,7 +492,7 @@ except AssertionError as failure:
 import re
 assert output.startswith("there is one leader of term 1: failed")
 assert re.search(r"\b1  n2  timer election", output)
-assert re.search(r"\b4  n1 → n2  RequestVote\(1", output)
+assert re.search(r"\b4  n1 → n2  RequestVote\(term=1", output)
 assert "sends n1 RequestVoteReply(1, True)" in output
 
 # %% [markdown]
