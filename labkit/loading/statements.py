@@ -29,6 +29,8 @@ NOTEBOOK_API = {
 }  # fmt: skip
 """The notebook API. A statement that calls one of these is not part of a program."""
 
+FOR_ANNOTATIONS = frozenset({"__annotations__", "__annotate__", "__conditional_annotations__"})
+"""Names that Python creates implicitly for annotations (the last two from 3.14). They are no dependencies."""
 COMPREHENSIONS = ("<listcomp>", "<setcomp>", "<dictcomp>", "<genexpr>")
 Located = TypeVar("Located", bound=ast.stmt | ast.expr)
 
@@ -201,8 +203,8 @@ def _uses_of(statement: ast.stmt, postpones_annotations: bool = False) -> Uses |
     elif not isinstance(statement, KEPT):
         made |= {"*" for node in ast.walk(statement) if isinstance(node, ast.alias) and node.name == "*"}
     needed, own = frozenset(global_names(code, later=False)), _temporaries(statement, steps)
-    own.add("__annotations__")  # Python creates this name implicitly, so it is not a dependency
-    return Uses(statement, frozenset(made), frozenset(global_names(code)) - own, needed - own)
+    own |= FOR_ANNOTATIONS
+    return Uses(statement, frozenset(made - FOR_ANNOTATIONS), frozenset(global_names(code)) - own, needed - own)
 
 
 def _temporaries(statement: ast.stmt, steps: list[dis.Instruction]) -> set[str]:
