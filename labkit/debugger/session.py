@@ -209,7 +209,8 @@ class Session(Cursor):
             state = self.timeline.state(id, self.position)
             yield f"{id} ({state.status})"
             attributes = {} if state.status == "down" else state.attributes or {}
-            yield from (f"    {name} = {text(value, 100)}" for name, value in attributes.items())
+            names = [name for name in attributes if name not in self.timeline.private_fields(id)]
+            yield from (f"    {name} = {text(attributes[name], 100)}" for name in names)
             yield from (f"    storage {name} = {text(value, 100)}" for name, value in state.storage.items())
             if state.timers:
                 yield f"    timers: {', '.join(map(text, state.timers))}"

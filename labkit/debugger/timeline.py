@@ -13,6 +13,8 @@ from labkit.debugger.values import MISSING, Path, lookup
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
+from labkit.nodes.program import LocalProgram
+from labkit.nodes.state_layout import private_names
 from labkit.nodes.trace import Event, Trace
 from labkit.runs.runtime import Ends
 
@@ -97,6 +99,13 @@ class Timeline:
         wanted = {id for step in steps for event in step.events for id in (event.node, event.peer)}
         wanted.update(servers if len(servers) <= limit else ())
         return [id for id in self.nodes if id in wanted or len(self.nodes) <= limit]
+
+    def private_fields(self, node: NodeId) -> frozenset[str]:
+        """Return the names of a node's attributes that are private to the lab's given code."""
+        if self.setup is None or not isinstance(program := self.setup.program, LocalProgram):
+            return frozenset()
+        role = dict((*self.setup.system.nodes, *self.setup.system.clients)).get(node)
+        return private_names(program.role(role)) if role else frozenset()
 
     def of_node(self, node: NodeId) -> list[int]:
         """Return the indexes of the steps that happened at `node`."""

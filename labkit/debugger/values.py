@@ -135,11 +135,10 @@ def lookup(value: Any, path: Path) -> Any:
     return value
 
 
-def is_private(state: Any, path: Path) -> bool:
-    """Whether `path` leads from `state` through a private field of an object of given code."""
-    parents = (lookup(state, path[:end]) for end in range(len(path)))
-    pairs = zip(parents, path, strict=True)
-    return any(isinstance(parent, Instance) and key in parent.private for parent, key in pairs)
+def is_private(state: Any, path: Path, private: frozenset[str]) -> bool:
+    """Whether `path` leads through a private field of given code. `private` names those of the node."""
+    pairs = zip((lookup(state, path[:end]) for end in range(len(path))), path, strict=True)
+    return path[0] in private or any(isinstance(one, Instance) and key in one.private for one, key in pairs)
 
 
 def subscript(container: Any, key: Any) -> str:

@@ -16,7 +16,7 @@ from labkit.debugger.branching import Action
 from labkit.debugger.diagram import Diagram
 from labkit.debugger.session import Session
 from labkit.debugger.steps import Step
-from labkit.debugger.values import Path, entries, subscript, text
+from labkit.debugger.values import Path, entries, is_private, subscript, text
 from labkit.figures.display import image
 from labkit.figures.theme import clean
 from labkit.nodes.formatting import cut
@@ -24,7 +24,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
 
 LISTED_STEPS, MAX_NODES, MAX_ENTRIES, MAX_LINES, MAX_OPTIONS = 11, 10, 100, 60, 80
-VALUE_LENGTH, DETAIL_LENGTH = 110, 600
+LISTED_LENGTH, VALUE_LENGTH, DETAIL_LENGTH = 44, 140, 600
 FILTERS = {"step": "all steps", "fault": "faults", "loss": "lost messages", "print": "prints"}
 STILL = "max-height: 24em; overflow: auto; white-space: pre-wrap; word-break: normal"
 """The CSS for the static text that is shown when the widget is not available."""
@@ -45,6 +45,7 @@ class View:
         self._filter, self._query, self._notice = "step", "", ""
         self._listed: tuple[Any, Sequence[int]] = None, ()
         self._expanded: set[tuple[NodeId, bool, Path]] = set()
+        self._shows_private = False
         self._links: list[Callable[[], object]] = []
         self._serial = 0
 
@@ -71,6 +72,8 @@ class View:
             self.debugger.position = max(0, min(int(value), len(self.debugger.timeline.steps) - 1))
         elif name == "filter":
             self._filter = value
+        elif name == "private":
+            self._shows_private = bool(value)
         elif name == "search":
             self._search(value)
         elif name == "rerun":
@@ -121,6 +124,7 @@ class View:
             "last": str(timeline.steps[-1].number),
             "filters": list((filters | ({SEARCH: "search results"} if self._query.strip() else {})).items()),
             "filter": self._filter,
+            "showsPrivate": self._shows_private,
             "picture": base64.b64encode(diagram.svg().encode()).decode(),
             "alt": f"{diagram.scene.title}. Space-time diagram of {diagram.scene.summary()}.",
             "columns": [(*column, repr(timeline.steps[column[0]])) for column in diagram.columns()],
@@ -138,13 +142,16 @@ class View:
         middle = bisect_left(stops, self.debugger.position)
         first = max(0, min(middle - LISTED_STEPS // 2, len(stops) - LISTED_STEPS))
         shown = stops[first : first + LISTED_STEPS]
-        rows = [(i, str(steps[i].number), _time(steps[i]), steps[i].title()) for i in shown]
+        rows = [(i, str(steps[i].number), _time(steps[i]), steps[i].title(LISTED_LENGTH)) for i in shown]
         caption = f"{first + 1:,} to {first + len(shown):,} of {len(stops):,}" if shown else "none"
         return {"rows": rows, "caption": "" if self._filter == "step" else caption}
 
     def _step(self, step: Step) -> dict[str, Any]:
         debugger, event = self.debugger, step.event
-        changes = [change.describe(DETAIL_LENGTH) for change in step.changes[: MAX_LINES + 1]]
+        shown = [one for one in step.changes if not self._is_hidden(step.node, one.path)]
+        changes = [change.describe(DETAIL_LENGTH) for change in shown[: MAX_LINES + 1]]
+        if hidden := len(step.changes) - len(shown):
+            changes.append(f"({counted(hidden, 'change')} to private fields)")
         changes += [f"storage {c.describe(DETAIL_LENGTH)}" for c in step.storage_changes[: MAX_LINES + 1]]
         effects = [
             (
@@ -165,6 +172,14 @@ class View:
             "effects": effects,
             "more": "Some lines are left out. In Python, step.full_text has them all." * is_cut,
         }
+
+    def _is_hidden(self, node: NodeId, path: Path) -> bool:
+        """Whether an attribute's path is private to the given code, and the user has not asked for those."""
+        if self._shows_private or not any(isinstance(key, str) and key.startswith("_") for key in path):
+            return False
+        timeline = self.debugger.timeline
+        attributes = timeline.state(node, self.debugger.position).attributes
+        return is_private(attributes, path, timeline.private_fields(node))
 
     def _shown_nodes(self) -> list[NodeId]:
         """Return the nodes to display: those from ``nodes_near``, plus any node selected in the filter."""
@@ -196,6 +211,8 @@ class View:
         self, node: NodeId, is_storage: bool, path: Path, name: str, value: Any, changed: set[Path]
     ) -> Iterator[dict[str, Any]]:
         """Yield the table row for `value`. If that row is expanded, also yield rows for the nested values."""
+        if not is_storage and len(path) == 1 and self._is_hidden(node, path):
+            return  # expanding an object asks for all its fields, so only attributes are hidden
         key = node, is_storage, path
         is_open = key in self._expanded
         has_parts = bool(value if isinstance(value, dict | list | tuple) else entries(value))

@@ -20,9 +20,10 @@ from labkit.nodes.node import Node, Storage
 from labkit.nodes.plain import is_message
 from labkit.nodes.reprs import Record, Source, as_source, parse
 
-LENGTH_MAX = 200
 DEPTH_MAX, SAMPLE, PATHS_MAX = 6, 4, 500
 """A layout covers this many levels, this many items at the end of a container, and this many paths."""
+LENGTH_MAX = 200
+"""The maximum length of a path."""
 
 
 @dataclass(frozen=True)
@@ -123,11 +124,13 @@ def _walk_fields(value: Any, path: str, parents: tuple[int, ...]) -> Iterator[tu
 def private_names(cls: type) -> frozenset[str]:
     """Return the attribute names with a leading underscore that the given methods of `cls` use.
 
-    A learner's own ``self._count`` is not among them, even in a subclass of a given class.
+    A learner's own ``self._count`` is not among them, even in a subclass of a given class. Nor is a field
+    that the class shows in its ``repr``, such as the contents of a store.
     """
     members = (member for base in cls.__mro__ for member in vars(base).values())
-    codes = (member.__code__ for member in members if isinstance(member, FunctionType))
-    return frozenset(name for code in codes if _is_given(code) for name in code.co_names if name[0] == "_")
+    codes = [member.__code__ for member in members if isinstance(member, FunctionType)]
+    used = {name for code in codes if _is_given(code) for name in code.co_names if name[0] == "_"}
+    return frozenset(used.difference(*(code.co_names for code in codes if code.co_name == "__repr__")))
 
 
 def _is_given(code: CodeType) -> bool:

@@ -77,6 +77,10 @@ function build({ root, send, sendLatest }) {
   parts.filter = element("select", { "aria-label": "Steps to move through" }, element("label", {}, bar, "through "));
   parts.filter.addEventListener("change", () => send("filter", parts.filter.value));
   parts.failure = button(bar, "Violation", "Go to the violation", () => send("position", parts.failedAt));
+  const asked = element("label", {}, bar);
+  parts.private = element("input", { type: "checkbox" }, asked);
+  asked.append(" private fields of given code");
+  parts.private.addEventListener("change", () => send("private", parts.private.checked));
   parts.search = add("input", "", bar, { type: "search", placeholder: "Search the run", "aria-label": "Search the run" });
   onEnter(parts.search, "search");
   const place = add("div", "lk-bar");
@@ -116,6 +120,7 @@ function drawControls(parts, state) {
     parts.filter.replaceChildren(...state.filters.map(([value, name]) => element("option", { value }, null, name)));
   }
   parts.filter.value = state.filter;
+  parts.private.checked = state.showsPrivate;
   parts.failedAt = state.failedAt;
   parts.failure.hidden = state.failedAt === null;
   parts.number.value = state.number;
