@@ -10,6 +10,8 @@ from html import escape
 from labkit.nodes.counterexample import DETAILS_MAX, Counterexample
 
 TEXT_COLUMNS, LABEL_COLUMNS = 96, 16
+STACKED_FROM = 60
+"""If one step is longer than this, the results of all steps go below them, so that they line up."""
 STYLE = "margin: 0.4em 0; white-space: pre-wrap; word-break: normal; overflow-wrap: anywhere"
 FONT = "font-size: var(--jp-code-font-size, 13px)"
 
@@ -65,14 +67,17 @@ class Steps:
         return self.counterexample.steps_text(self.last, self.details)
 
     def html(self) -> str:
-        """Render the steps. Results appear beside their step, or below it in a narrow window."""
+        """Render the steps. Results appear beside short steps, and otherwise below them."""
         steps = self.counterexample.numbered(self.last)
         heads = self.counterexample.heads(self.last)
         width = min(40, max(map(len, heads), default=0))
+        is_stacked = any(len(head) > STACKED_FROM for head in heads)
         rows = [Line(self.counterexample.heading(self.last), 2).html()]
         for (number, formatted), head in zip(steps, heads, strict=True):
             details = "; ".join(formatted.details)
-            rows.append(_pair(f"{number:>3}  {head:<{width}}  ", details, indent=2, hang=7))
+            rows.append(
+                _pair(f"{number:>3}  {head:<{width}}  ", details, indent=2, hang=7, is_stacked=is_stacked)
+            )
             rows += [Line(f"printed: {line}", 9).html() for line in formatted.printed]
         return "".join(rows)
 
@@ -103,9 +108,11 @@ def as_html(rows: Iterable[Row]) -> str:
     return f'<pre style="{STYLE}; {FONT}">{body}</pre>' if body else ""
 
 
-def _pair(label: str, text: str, *, indent: int, hang: int) -> str:
-    left = f'<div style="margin-left: -{hang}ch; padding-left: {hang}ch; text-indent: -{hang}ch">'
-    right = f'<div style="flex: 1 1 44ch; min-width: 0">{escape(text)}</div>' if text else ""
+def _pair(label: str, text: str, *, indent: int, hang: int, is_stacked: bool = False) -> str:
+    """Render a label and its text. If `is_stacked`, the text is always below the label, which is bold."""
+    weight, basis = ("; font-weight: 600", "100%") if is_stacked else ("", "44ch")
+    left = f'<div style="margin-left: -{hang}ch; padding-left: {hang}ch; text-indent: -{hang}ch{weight}">'
+    right = f'<div style="flex: 1 1 {basis}; min-width: 0">{escape(text)}</div>' if text else ""
     row = f"display: flex; flex-wrap: wrap; padding-left: {indent + hang}ch"
     return f'<div style="{row}">{left}{escape(label)}</div>{right}</div>'
 

@@ -260,3 +260,16 @@ def test_a_closed_pipe_ends_the_command_quietly(terminal):
     done = subprocess.run(command, stdout=writer, stderr=subprocess.PIPE, text=True, check=False)
     os.close(writer)
     assert (done.returncode, done.stderr) == (141, "")
+
+
+def test_a_project_shows_its_first_failure_in_full_and_later_ones_in_one_line(terminal):
+    terminal.write(count=-1, unlucky="public")
+    assert terminal.run("labkit check counter.py") == 1
+    assert terminal.out.count("what happened") == terminal.out.count("Repeat this failure") == 1
+    assert "the count is not 0" in terminal.out
+    assert "✗ Exercise 93.1: crashes and restarts are harmless  (-k starts_again)\n" in terminal.out
+    assert "✗ Exercise 93.2: the counter is not negative  (-k sign)\n" in terminal.out
+    assert terminal.run(terminal.suggested("To see a later failure in full")) == 1
+    assert "this seed is unlucky" in terminal.out
+    assert terminal.run("labkit check counter.py 93.2 -k sign") == 1
+    assert "the count is negative" in terminal.out

@@ -1,0 +1,176 @@
+"""Values in reports have field names, real dicts and no private fields of given code."""
+
+from __future__ import annotations
+
+import pytest
+
+from labkit import System, debug, expect, message, node_harness, scenarios
+from labkit.debugger.view import View
+from labkit.figures import spacetime
+from labkit.figures.labels import abbreviated
+from labkit.judging.verdict import Check, run_check
+from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.formatting import Sending, observed, sendings
+from labkit.nodes.program import LocalProgram
+from labkit.nodes.state_layout import StateLayout, layout_of
+from labkit.nodes.value_text import brief, readable
+from labkit.runs.simulation import Simulation
+
+
+@message
+class Entry:
+    term: int
+    command: str = ""
+
+
+@message
+class Append:
+    term: int
+    retries: int = 0
+    entries: tuple[Entry, ...] = ()
+    commit: int = 0
+
+
+LOG = tuple(Entry(1, f"put {number}") for number in range(2_000))
+
+GIVEN = """
+from labkit import Node
+
+class Log:
+    def __init__(self):
+        self._stalls, self.length = 0, 0
+
+class Base(Node):
+    def on_start(self):
+        self._ticks, self.log = 0, Log()
+        self.set_timer("tick", 1)
+
+    def on_timer(self, name):
+        self._ticks += 1
+        self.log._stalls += 1
+        self.log.length += 1
+"""
+OWN = """
+class Leader(Base):
+    def on_start(self):
+        super().on_start()
+        self.match = self.pairs = self.nested = self.votes = self._mine = None
+
+    def on_timer(self, name):
+        super().on_timer(name)
+        self.match, self.pairs = {"n1": 0, "n2": 0}, [("n1", 0), ("n2", 0)]
+        self.nested, self.votes, self._mine = [{1: {}}], set(), 7
+"""
+
+
+@pytest.fixture
+def program():
+    namespace = {"__name__": __name__}
+    exec(compile(GIVEN, "given.py", "exec"), namespace)
+    exec(compile(OWN, "raft.py", "exec"), namespace)
+    return LocalProgram(namespace)
+
+
+def test_a_message_with_more_than_two_fields_names_them_and_omits_defaults():
+    append = Append(4, 0, (Entry(4),), 2)
+    assert brief(append) == "Append(term=4, entries=(Entry(4),), commit=2)"
+    assert repr(append) == "Append(term=4, retries=0, entries=(Entry(term=4, command=''),), commit=2)"
+
+
+def test_a_long_log_shows_its_end_and_the_fields_after_it():
+    assert brief(Append(4, 0, LOG, 2), 100) == (
+        "Append(term=4, entries=(Entry(1, 'put 0'), … 1,998 more, Entry(1, 'put 1999')), commit=2)"
+    )
+
+
+@pytest.mark.parametrize("value", [Append(4, 1, LOG, 2), {"n1": LOG[:3], "n2": {1, 2}}, [LOG[:2]], (LOG,)])
+def test_a_shortened_value_fits_and_has_balanced_brackets(value):
+    for limit in range(12, 160):
+        text = readable(value, limit)
+        assert len(text) <= limit
+        assert [text.count(one) for one in "([{"] == [text.count(one) for one in ")]}"], text
+
+
+def in_a_unit_test(program):
+    node_harness(program, "Leader").fire("tick")
+    expect(False, "no")
+
+
+def in_a_timed_run(program):
+    def play(run):
+        run.run(5)
+        expect(run.observe("n1")["match"] is None, "n1 is wrong")
+
+    scenarios(program, System.of(1, "Leader"), play, runs=1)
+
+
+@pytest.mark.parametrize("check", [in_a_unit_test, in_a_timed_run])
+def test_a_report_tells_a_dict_from_pairs_and_hides_only_given_private_fields(program, check):
+    steps = run_check(Check("1.1", "title", check), program).counterexample.steps
+    assert {path: after for path, _, after in steps[-1].changes} == {
+        "_mine": "7",
+        "log.length": "1",
+        "match": "{'n1': 0, 'n2': 0}",
+        "nested": "({1: {}},)",
+        "pairs": "(('n1', 0), ('n2', 0))",
+        "votes": "set()",
+    }
+
+
+def test_the_debugger_shows_private_fields_when_asked(program):
+    debugger = debug(Simulation(program, System.of(1, "Leader")).run(5))
+    view = View(lambda: debugger)
+    view.apply({"name": "open"})
+    assert [name for name in ("_mine", "_ticks", "_stalls") if name in str(view.look())] == ["_mine"]
+    assert "(2 changes to private fields)" in view.look()["step"]["changes"]
+    view.apply({"name": "private", "value": True})
+    assert {"_ticks: 0 → 1", "log._stalls: 0 → 1"} <= set(view.look()["step"]["changes"])
+    assert debugger.state("n1")["_ticks"] == 1
+
+
+@pytest.mark.parametrize("paths", [None, 7, ".match", (7, "." * 10_000)])
+def test_an_invalid_layout_from_a_sandbox_is_ignored(paths):
+    class Remote:
+        def layout(self):
+            return {"dicts": paths}
+
+    assert layout_of(Remote()) == StateLayout()
+
+
+def test_the_panel_shows_named_pairs_as_a_dict():
+    assert observed((("n1", 0), ("n2", 3)), 60) == "{'n1': 0, 'n2': 3}"
+    assert observed(((1, "a"), (2, "b")), 60) == "((1, 'a'), (2, 'b'))"
+
+
+@pytest.mark.parametrize(
+    ("text", "label"),
+    [
+        ("log + LogEntry(1, c1#2 append)", "log + …"),
+        ("last + Entry(1, 'put 1')", "last + Entry(…)"),
+        ("sessions['client 1'] = (16, None)", "sessions[…] = …"),
+        ("role candidate→leader", "role = leader"),
+    ],
+)
+def test_a_label_omits_whole_values(text, label):
+    assert abbreviated(text, 16) == label
+
+
+def exchange(sent, append):
+    steps = (
+        FormattedStep(Step("timer", "n1", None, "tick"), sent=sent),
+        FormattedStep(Step("deliver", "n2", "n1", append)),
+    )
+    return Counterexample("1.1", "rule", "what", steps, 2, "1", {})
+
+
+def test_a_terminal_report_refers_to_the_delivery_of_a_long_message():
+    append = Append(4, 1, LOG[:2], 2)
+    text = exchange(sendings([("n2", append)]), append).text()
+    assert "sends n2 Append (see 2)" in text
+    assert text.count("commit=2") == 1
+
+
+def test_an_older_counterexample_keeps_the_arrow_from_its_sender():
+    sent = Sending("sends n2 Append(4, 0, (Entry(4),))", ("n2",), "Append(4, 0, (Entry(4),))")
+    (arrow,) = spacetime(exchange((sent,), Append(4, 0, (Entry(4),)))).scene.arrows
+    assert arrow.start == 0
