@@ -88,3 +88,32 @@ def on_message(self, source, message):
     self.storage.save(log=(*log, message))
     written = [request.lines for request in earlier if isinstance(request, FencedWrite)]
     self.send(source, FencedReply(message.number, True, written[-1] if written else ()))
+
+
+@answer("27.2", variant="reads everything twice, and marks its znode when it gets the lock")
+def acquire(self, path):
+    own = []
+    while not own:
+        yield Create(f"{path}/{self.call_id}-", "waiting", True, True)
+        yield GetChildren(path)
+        names = (yield from self.retry(GetChildren(path))).children
+        own = [name for name in names if name.startswith(f"{self.call_id}-")]
+    self.memory[path] = own[0]
+    while earlier := [name for name in names if sequence_number(name) < sequence_number(own[0])]:
+        ahead = f"{path}/{max(earlier, key=sequence_number)}"
+        yield Exists(ahead)
+        if not (yield Exists(ahead, watch=True)).error:
+            yield WaitForEvent()
+        names = (yield from self.retry(GetChildren(path))).children
+    yield SetData(f"{path}/{own[0]}", "holding")
+    return sequence_number(own[0])
+
+
+@answer("27.3", variant="counts its replies on disk, after it has sent them")
+def on_message(self, source, message):
+    stamp, lines = self.storage.get(f"file {message.file}", ((0, 0), ()))
+    if (message.token, message.number) > stamp:
+        lines = message.lines if isinstance(message, FencedWrite) else lines
+        self.storage.save(**{f"file {message.file}": ((message.token, message.number), lines)})
+    self.send(source, FencedReply(message.number, message.token >= stamp[0], lines))
+    self.storage.save(replies=self.storage.get("replies", 0) + 1)

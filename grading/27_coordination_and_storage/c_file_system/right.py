@@ -177,3 +177,34 @@ def plan_clones(self, replicas, racks, goal, limit):
                 plan.append(Clone(handle, sources[-1], targets[0]))
                 idle = [one for one in idle if one not in (sources[-1], targets[0])]
     return plan[:limit]
+
+
+@answer("27.6", variant="counts the replies to abandoned attempts too, and repeats its requests")
+def prepare_lease(self, handle, servers):
+    version = self.durable["issued", handle] = self.durable.get(("issued", handle), 0) + 1
+    self.persist()
+    self.volatile[handle, version] = (servers, set(servers))
+    for server in servers:
+        self.send(server, SetVersion(handle, version))
+
+
+@answer("27.6", variant="counts the replies to abandoned attempts too, and repeats its requests")
+def on_version_recorded(self, server, reply):
+    handle, version = reply.handle, reply.version
+    servers, waiting = self.volatile.get((handle, version), ((), set()))
+    if server not in waiting:
+        return
+    waiting.remove(server)
+    if not waiting:
+        self.durable["oldest", handle] = max(version, self.durable.get(("oldest", handle), 0))
+        self.persist()
+    if version == self.durable["issued", handle]:
+        if not waiting:
+            self.grant_lease(handle, version, servers)
+        for other in servers * 3:
+            self.send(other, SetVersion(handle, version))
+
+
+@answer("27.6", variant="counts the replies to abandoned attempts too, and repeats its requests")
+def is_current(self, handle, version):
+    return version >= self.durable.get(("oldest", handle), 0)

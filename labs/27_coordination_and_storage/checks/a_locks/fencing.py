@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from itertools import count, product
 from random import Random
-from typing import Any
 
 from given_a_files import FILE_STORE, FencedRead, FencedReply, FencedWrite
 
@@ -26,6 +25,7 @@ class Files:
         self.lines: dict[str, tuple[str, ...]] = {}
         self.numbers: dict[tuple[str, int], int] = {}
         self.sent: list[FencedRead | FencedWrite] = []
+        self.note = ""
 
     def request(self, kind: str, token: int, file: str = "report") -> FencedRead | FencedWrite:
         number = self.numbers[file, token] = self.numbers.get((file, token), 0) + 1 + token % 2
@@ -33,55 +33,69 @@ class Files:
             return FencedRead(file, token, number)
         return FencedWrite(file, token, number, CONTENTS.get(kind, (f"line {len(self.sent) + 1}",)))
 
-    def reply_to(self, request: FencedRead | FencedWrite) -> Any:
-        worker = WORKERS[request.token % len(WORKERS)]
+    def replies_to(self, request: FencedRead | FencedWrite) -> list[FencedReply]:
+        """Deliver a request, and return the replies with its number. The worker may get any of them."""
+        worker, known = WORKERS[request.token % len(WORKERS)], len(self.node.sent)
         sent = self.node.deliver(worker, request)
-        is_reply = len(sent) == 1 and isinstance(sent[0], FencedReply) and self.node.sent[-1][0] == worker
+        are_replies = all(to == worker and isinstance(one, FencedReply) for to, one in self.node.sent[known:])
         expect(
-            is_reply and sent[0].number == request.number,
-            f"{request} needs one FencedReply to {worker} with its number, "
+            are_replies and any(reply.number == request.number for reply in sent),
+            f"{request} needs a FencedReply to {worker} with its number, "
             f"but the store sent {sent or 'nothing'}",
         )
-        return sent[0]
+        return [reply for reply in sent if reply.number == request.number]
 
     def send(self, request: FencedRead | FencedWrite) -> None:
+        if request.number < self.numbers[request.file, request.token]:  # nobody waits for this reply
+            self.node.deliver(WORKERS[request.token % len(WORKERS)], request)
+        else:
+            self.judge(request, self.replies_to(request))
+
+    def judge(self, request: FencedRead | FencedWrite, replies: list[FencedReply]) -> None:
+        """Compare each reply with the model, and then apply the request to the model."""
         file, token = request.file, request.token
-        if request.number < self.numbers[file, token]:  # the holder no longer waits for this reply
-            self.node.deliver(WORKERS[token % len(WORKERS)], request)
-            return
-        reply, highest = self.reply_to(request), self.highest.get(file, 0)
+        highest, lines = self.highest.get(file, 0), self.lines.get(file, ())
         self.sent.append(request)
         if token < highest:
-            expect(not reply.accepted, f"{request} was accepted after token {highest} had accessed the file")
+            self.require(
+                not any(reply.accepted for reply in replies),
+                f"{request} was accepted after token {highest} had accessed the file",
+            )
             return
-        expect(reply.accepted, f"{request} was rejected, but no higher token has accessed that file")
+        self.require(
+            all(reply.accepted for reply in replies),
+            f"{request} was rejected, but no higher token has accessed that file",
+        )
         self.highest[file] = token
         if isinstance(request, FencedWrite):
             self.lines[file] = request.lines
         else:
-            lines = self.lines.get(file, ())
-            expect(reply.lines == lines, f"{request} returned {reply.lines}, expected {lines}")
+            for reply in replies:
+                self.require(reply.lines == lines, f"{request} returned {reply.lines}, expected {lines}")
+
+    def require(self, condition: bool, what: str) -> None:
+        """Like `expect`, but also mention a crash that lost a save."""
+        expect(condition, what + self.note)
 
     def access(self, token: int, *kinds: str, file: str = "report") -> None:
         for kind in kinds:
             self.send(self.request(kind, token, file))
 
     def crash_during(self, request: FencedRead | FencedWrite, effects: int) -> bool:
-        """Keep only the first `effects` effects of the handler. Return whether they include the reply."""
+        """Keep only the first `effects` effects of the handler. Return whether those were all of them."""
         disk = dict(self.node.storage)
-        self.reply_to(request)
-        kept = self.node.effects[:effects]
+        replies = self.replies_to(request)
+        kept, lost = self.node.effects[:effects], self.node.effects[effects:]
         for effect in kept:
             if effect[0] == "save":
                 disk.update(effect[1])
-        has_replied = any(effect[0] == "send" for effect in kept)
-        expect(
-            not has_replied or disk == self.node.storage,
-            f"the store replied to {request} before it saved; a crash in between would lose that state",
-        )
+        if any(effect[0] == "send" and effect[2] in replies for effect in kept):
+            self.judge(request, replies)
+            if disk != self.node.storage:
+                self.note = f" (the store replied to {request} before it saved, and crashed in between)"
         self.node.storage = disk
         self.node.restart()
-        return has_replied
+        return not lost
 
 
 class RandomFiles:
@@ -180,16 +194,19 @@ def store_fences_across_crashes(program: Program) -> None:
             files = Files(program)
             files.access(1, "write")
             request = files.request(kind, token)
-            if files.crash_during(request, effects):
-                break
-            if token == 2:
-                reply = files.reply_to(files.request("read", 1))
-                expect(
-                    not reply.accepted or reply.lines == files.lines["report"],
-                    f"after a crash between two saves for token 2, token 1 could read {reply.lines}",
-                )
-            files.send(request)
+            is_last = files.crash_during(request, effects)
+            if request in files.sent:  # it was answered, so a duplicate of the first write must not undo it
+                files.send(files.sent[0])
+            else:
+                for reply in files.replies_to(files.request("read", 1)) if token == 2 else ():
+                    expect(
+                        not reply.accepted or reply.lines == files.lines["report"],
+                        f"after a crash between two saves for token 2, token 1 could read {reply.lines}",
+                    )
+                files.send(request)
             files.access(token, "read", "write", "read")
+            if is_last:
+                break
 
 
 @checks("27.3", "the store is correct for random requests and restarts", points=1, source=SEQUENCERS)

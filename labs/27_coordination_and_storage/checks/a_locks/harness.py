@@ -39,7 +39,7 @@ class Schedule:
         self.in_flight: dict[str, ZkPacket] = {}
         self.sessions: dict[str, str] = {}
         self.crashed_sessions: list[str] = []
-        self.notified: set[str] = set()
+        self.notified: set[tuple[str, str]] = set()  # (receiver of an event, whose request caused it)
         self.fates: dict[str, list[str]] = {id: [] for id in ids}  # of each client's next requests
         self.faults: list[str] = []
 
@@ -70,7 +70,7 @@ class Schedule:
             lost = "the reply to " if fate == REPLY_LOST else ""
             self.faults.append(f"{lost}{id}'s {type(packet.body).__name__} was lost")
             self._collect(id, client.fire("connection loss"))
-        self._notify(sent)
+        self._notify(sent, id)
 
     def steps(self, id: str, fates: Iterable[str]) -> None:
         for fate in fates:
@@ -116,11 +116,11 @@ class Schedule:
         if f"expire {session}" in self.server.timers:
             self._notify(self.server.fire(f"expire {session}"))
 
-    def _notify(self, sent: list[Any]) -> None:
+    def _notify(self, sent: list[Any], cause: str = ZOOKEEPER) -> None:
         owners = {session: id for id, session in self.sessions.items()}
         for event in sent:
             if isinstance(event, WatchEvent) and (id := owners.get(event.session)):
-                self.notified.add(id)
+                self.notified.add((id, cause))
                 self._collect(id, self.clients[id].deliver(ZOOKEEPER, event))
 
     def _collect(self, id: str, sent: list[Any]) -> None:

@@ -104,13 +104,18 @@ class Locks(Schedule):
             self.release(next(path for path, id in self.holders.items() if id not in self.calls))
 
     def expect_no_herd(self, id: str, *, expires: bool = False) -> None:
+        """Count the waiters that an expiry or a release wakes, also through a chain of other waiters.
+
+        Events that the next holder causes do not count. It may write to its own znode, for example.
+        """
         self.notified.clear()
         if expires:
             self.expire(id)
         else:
             self.begin_release()
         self.settle()
-        woken, cause = sorted(self.notified - {id}), "session expiry" if expires else "release"
+        woken = sorted({waiter for waiter, by in self.notified if by != self.holders.get(LOCK)} - {id})
+        cause = "session expiry" if expires else "release"
         self.require(len(woken) <= 1, f"{id}'s {cause} woke {', '.join(woken)}; expected at most one waiter")
 
 

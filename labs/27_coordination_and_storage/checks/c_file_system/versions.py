@@ -28,6 +28,18 @@ class ChunkModel:
     granted: int = 0
     attempt: tuple[str, ...] = ()
     requests: list[tuple[str, SetVersion]] = field(default_factory=list)
+    abandoned: list[tuple[tuple[str, ...], list[tuple[str, SetVersion]]]] = field(default_factory=list)
+    """The servers and requests of each attempt that was abandoned since the last lease."""
+    acknowledged: set[tuple[str, int]] = field(default_factory=set)
+    """The server and version of each reply that the master has received since the last lease."""
+
+    def may_be_stale(self, server: str) -> bool:
+        """Whether an attempt without a lease leaves `server` out, and all of its servers have replied."""
+        for servers, requests in (*self.abandoned, (self.attempt, self.requests)):
+            replied = {to for to, request in requests if (to, request.version) in self.acknowledged}
+            if servers and server not in servers and replied == set(servers):
+                return True
+        return False
 
 
 class VersionTest:
@@ -44,6 +56,8 @@ class VersionTest:
     def step(self, source: str, message: Any, crash_after: int = 0) -> None:
         if crash_after:
             self.note = " (a crash in the middle of a handler loses the saves that follow a send or a grant)"
+        if isinstance(message, VersionRecorded):
+            self.chunks[message.handle].acknowledged.add((source, message.version))
         for receiver, sent in deliver(self.node, source, message, crash_after):
             expect(
                 isinstance(sent, SetVersion | CalledGrantLease) and sent.handle in self.chunks,
@@ -54,7 +68,7 @@ class VersionTest:
             else:
                 chunk = self.chunks[sent.handle]
                 expect(
-                    receiver in chunk.attempt,
+                    receiver in chunk.attempt or (receiver, sent) in chunk.requests,  # a repeat is harmless
                     f"{sent} went to {receiver}, which is not part of an attempt in progress",
                 )
                 chunk.requests.append((receiver, sent))
@@ -69,9 +83,12 @@ class VersionTest:
             version = chunk.versions[server]
             expect(version == grant.version, f"{what}, but {server} has version {version}{self.note}")
         chunk.current, chunk.granted, chunk.attempt = grant.servers, grant.version, ()
+        chunk.abandoned, chunk.acknowledged = [], set()
 
     def prepare(self, servers: tuple[str, ...], handle: str = CHUNK, crash_after: int = 0) -> None:
-        self.chunks[handle].attempt, self.chunks[handle].requests = tuple(sorted(servers)), []
+        chunk = self.chunks[handle]
+        chunk.abandoned.append((chunk.attempt, chunk.requests))
+        chunk.attempt, chunk.requests = tuple(sorted(servers)), []
         self.step("check", CallPrepareLease(handle, servers), crash_after)
 
     def record(self, server: str, request: SetVersion, replies: int = 1, crash_after: int = 0) -> None:
@@ -86,7 +103,7 @@ class VersionTest:
     def finish(self, handle: str = CHUNK, replies: int = 1) -> None:
         chunk = self.chunks[handle]
         for index, request in enumerate(chunk.requests):
-            expect(index < 40, "the master has sent 40 SetVersion messages in one attempt; expected a lease")
+            expect(index < 500, "the master keeps sending SetVersion messages: 500 in one attempt")
             self.record(*request, replies)
         expect(
             not chunk.attempt,
@@ -108,6 +125,8 @@ class VersionTest:
         accepted = self.node.deliver("check", call)[-1].versions
         for server, version in chunk.versions.items():
             wanted = server in chunk.current
+            if wanted and chunk.may_be_stale(server):
+                continue
             reason = "has missed no lease" if wanted else "was left out of a lease"
             expect(
                 (version in accepted) == wanted,
