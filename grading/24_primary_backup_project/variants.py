@@ -27,23 +27,23 @@ def in_reference(*edits: tuple[str, str], group: str = "") -> Change:
 def pinging_every(ms: int, *, ticks: int) -> Change:
     """Set every design's interval between pings. `ticks` is for the design that counts ticks of 25 ms."""
     constants: dict[str, dict[str, object]] = {
-        design: {"PING_MS": ms}
-        for design in ("reference", "batched", "full_sync", "one_at_a_time", "pipelined")
+        design: {"PING_MS": ms} for design in ("reference", "batched", "full_sync", "one_at_a_time")
     }
     constants |= {"ticking": {"PING_TICKS": ticks}, "unusual": {"PING_MIN_MS": ms, "PING_MAX_MS": ms}}
+    constants["pipelined"] = {"PING_MS": max(ms, 45)}  # it also pings at once to acknowledge a view
     return Change(constants=constants, group="pings")
 
 
 ALLOWED = Allowed(
     classes=["Replica"],
-    cost_checks=["replication_costs"],
+    cost_checks=["replication_costs", "state_transfer"],
     changes={
         # "A server may ignore a request, as long as the client's retries complete the operation in time."
         "some_replies_omitted": Change(OmitSends(Messages("Reply"), 0.03)),
         "stale_replies": Change(RepeatPrevious(Messages("Reply"))),
         "client_replies_twice": Change(SendTwice(Messages("Reply"))),
         "replies_repeated": Change(SendLate(REPLIES, 200, repeat=True), group="messages"),
-        "replies_late": Change(SendLate(REPLIES, 20), group="messages"),
+        "replies_late": Change(SendLate(REPLIES, 20), group="messages", costly=True),
         "messages_twice": Change(SendTwice(BETWEEN_REPLICAS), group="messages", costly=True),
         "more_saves": Change(SaveMore(Messages())),
         "shuffled": Change(ShuffleSends()),

@@ -46,7 +46,7 @@ def in_reference(*edits: tuple[str, str], group: str = "") -> Change:
 
 ALLOWED = Allowed(
     classes=["Raft"],
-    cost_checks=["replication_cost", "bounded_storage"],
+    cost_checks=["initial_election", "replication_cost", "key_value_service", "bounded_storage"],
     changes={
         "silent_refusals": Change(OmitSends(Messages("RequestVoteReply", where=("vote_granted", False)))),
         "stale_answers": Change(RepeatPrevious(Messages("ClientReply"))),
@@ -56,11 +56,11 @@ ALLOWED = Allowed(
         "replies_twice": Change(SendTwice(REPLIES), group="traffic"),
         "replies_repeated": Change(SendLate(REPLIES, 40, repeat=True), group="traffic"),
         "votes_repeated": Change(SendLate(Messages(VOTES_AND_ANSWERS), 200, repeat=True), group="traffic"),
-        "replies_late": Change(SendLate(REPLIES, 5), group="delays"),
+        "replies_late": Change(SendLate(REPLIES, 5), group="delays", costly=True),
         "votes_late": Change(SendLate(Messages("RequestVoteReply"), 60), group="delays"),
         "more_saves": Change(SaveMore(Messages())),
         "shuffled": Change(ShuffleSends()),
-        "short_timers": Change(constants=SHORT_TIMERS, group="timers"),
+        "short_timers": Change(constants=SHORT_TIMERS, group="timers", costly=True),
         "long_timers": Change(constants=LONG_TIMERS, group="timers"),
         "leader_answers_every_entry": in_reference(
             (REPLY_TO_CLIENT, "        if self.role is Role.LEADER:\n" + REPLY_TO_CLIENT), group="answers"

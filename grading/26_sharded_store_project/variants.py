@@ -32,7 +32,7 @@ def retrying_every(ms: int) -> Change:
 
 ALLOWED = Allowed(
     classes=["Controller", "ShardServer"],
-    cost_checks=["static_costs"],
+    cost_checks=["static_costs", "shards_really_move", "transactions"],
     changes={
         # NotLeader and WrongGroup are hints. Without an answer, a client retries and queries the controller.
         "no_not_leader": Change(OmitSends(Messages("NotLeader"))),
