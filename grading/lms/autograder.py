@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import platform
 import shutil
 import sys
 from dataclasses import replace
@@ -37,7 +38,11 @@ SETUP = """\
 set -euo pipefail
 cd "$(dirname "$0")"
 python=python3
-if ! python3 -c 'import sys, ensurepip; sys.exit(sys.version_info < (3, 11))'; then
+# To grade with a newer Python than the image has, install it here, with its venv module.
+for newer in python3.12 python3.13 python3.14 python3.15; do
+  if "$newer" -c 'import ensurepip' 2>/dev/null; then python=$newer; fi
+done
+if ! "$python" -c 'import sys, ensurepip; sys.exit(sys.version_info < (3, 11))'; then
   apt-get update
   if python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
     apt-get install --yes python3-venv
@@ -46,6 +51,7 @@ if ! python3 -c 'import sys, ensurepip; sys.exit(sys.version_info < (3, 11))'; t
     python=python3.11
   fi
 fi
+echo "Grading with $("$python" --version)"
 "$python" -m venv venv
 venv/bin/python -m pip install --requirement requirements.txt
 """
@@ -106,6 +112,7 @@ def run(id: str, budget: str, base: Path, timeout: float = TIMEOUT) -> int:
     settings = replace(settings, limits=limits)
     host = "process" if sandbox.lacking() else "sandbox"
     print(f"Not sandboxed: {sandbox.lacking()}" if sandbox.lacking() else "Sandboxed.")
+    print(f"Python {platform.python_version()}")
     with TemporaryDirectory() as temporary, files_in(base / "submission") as files:
         collection = Collection(Path(temporary, "submitted"), {one: open_lab(one) for one in all_labs()}, id)
         collection.add(

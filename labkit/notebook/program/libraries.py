@@ -33,6 +33,11 @@ REMOVED = {
 """Modules, by the version that removed them."""
 
 
+def versions_since(first: int) -> frozenset[int]:
+    """Return the supported versions from `first` on."""
+    return frozenset(version for version in SUPPORTED if version >= first)
+
+
 def versions_with(name: str) -> frozenset[int]:
     """Return the supported versions that have a dotted name. An unknown name counts as being in all of them.
 
@@ -44,9 +49,9 @@ def versions_with(name: str) -> frozenset[int]:
         prefix, module, member = ".".join(parts[:length]), ".".join(parts[: length - 1]), parts[length - 1]
         for version in SUPPORTED:
             if prefix in ADDED.get(version, "").split():
-                return frozenset(one for one in SUPPORTED if one >= version)
+                return versions_since(version)
             if prefix in REMOVED.get(version, "").split():
-                return frozenset(one for one in SUPPORTED if one < version)
+                return SUPPORTED - versions_since(version)
         if module and (versions := _members(module).get(member)) and versions != SUPPORTED:
             return versions
     return SUPPORTED

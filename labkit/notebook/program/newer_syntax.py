@@ -27,6 +27,12 @@ FEATURES = (
 """Patterns that name the feature in a line that does not parse, each with the version that added it."""
 OPEN_FIELD = r"""(?i)\b(?:f|fr|rf)("{3}|'{3}|["'])(?:(?!\1).)*\{(?:(?!\1)[^}])*(?:\1.*\}|\\|$)"""
 """Matches an f-string whose braces contain its closing quote, a backslash or the end of the line."""
+REMEDIES = {
+    F_STRING: "Assign the expression to a variable first.",
+    "a `type` statement": "Use a plain assignment.",
+    "a list of type parameters": "Use typing.TypeVar.",
+    "`except A, B` without parentheses": "Add the parentheses.",
+}
 LINE_CHARS_MAX = 500
 """The patterns backtrack, so they see only the start of a longer line."""
 
@@ -51,6 +57,8 @@ def newer_syntax(source: str) -> Iterator[Feature]:
     except SyntaxError as error:
         lines, number = lines_of(source), error.lineno or 1
         found = _features_in("".join(lines[number - 1 : number]), number, with_f_strings=True)
+        if error.msg.startswith("f-string expression part cannot include"):  # only Python 3.11 says this
+            found.append(Feature(number, F_STRING, 12))
         yield from [feature for feature in found if feature.since > RUNNING][:1]
     except (ValueError, RecursionError, MemoryError):  # loading the program reports these
         return

@@ -16,10 +16,10 @@ from labkit.loading.statements import IMPORTS, answers_within, imported_names, p
 from labkit.nodes.handle import is_given
 from labkit.notebook.program.annotations import Namespace
 from labkit.notebook.program.imports import MAIN_GUARDS, is_standard, location_of
-from labkit.notebook.program.libraries import SUPPORTED, is_course_package, versions_with
-from labkit.notebook.program.newer_syntax import OLDEST, RUNNING, newer_syntax
+from labkit.notebook.program.libraries import SUPPORTED, is_course_package, versions_since, versions_with
+from labkit.notebook.program.newer_syntax import OLDEST, REMEDIES, RUNNING, newer_syntax
 
-LAZY_ANNOTATIONS = frozenset(version for version in SUPPORTED if version >= 14)
+LAZY_ANNOTATIONS = versions_since(14)
 """The versions that evaluate an annotation only on request (PEP 649)."""
 GUARDS = ("TYPE_CHECKING", "version_info", "hasattr(")
 CAUGHT = ("ImportError", "ModuleNotFoundError", "AttributeError", "NameError", "Exception")
@@ -64,7 +64,7 @@ def obstacles_in(bundle: Bundle) -> list[Obstacle]:
     for section, statements in _relevant(bundle):
         if statements or not parsed(section.source).every:
             found += [
-                Obstacle(section.name, line, name, frozenset(one for one in SUPPORTED if one >= since))
+                Obstacle(section.name, line, name, versions_since(since), REMEDIES.get(name, ""))
                 for line, name, since in newer_syntax(section.source)
             ]
         is_module = section in bundle.modules  # a module has its own namespace
@@ -103,7 +103,7 @@ def _relevant(bundle: Bundle) -> Iterator[tuple[Section, list[ast.stmt]]]:
 
 def _unguarded(statements: Iterable[ast.stmt]) -> Iterator[ast.AST]:
     """Yield all nodes in order, except where the code tests for a feature or handles its absence."""
-    waiting: list[ast.AST] = list(statements)[::-1]
+    waiting = list[ast.AST](statements)[::-1]
     while waiting:
         node = waiting.pop()
         if not _is_guard(node):

@@ -28,6 +28,7 @@ NEWER = {
     """def f(d):\n    return f"{'\\n'.join(d)}" """: (2, 12),
     'def f(d):\n    return f"{\n        d}"': (2, 12),
     'def f(d):\n    return f"{f"{d}"}"': (2, 12),
+    '''x = f"""a\n{"\\n".join("b")}"""''': (2, 12),
     'def f(d):\n    return t"{d}"': (2, 14),
     "try:\n    x = 1\nexcept KeyError, ValueError:\n    x = 2\n    x = 3": (3, 14),
     "from itertools import batched": (1, 12),
