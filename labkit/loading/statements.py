@@ -204,7 +204,9 @@ def _uses_of(statement: ast.stmt, postpones_annotations: bool = False) -> Uses |
         made |= {"*" for node in ast.walk(statement) if isinstance(node, ast.alias) and node.name == "*"}
     needed, own = frozenset(global_names(code, later=False)), _temporaries(statement, steps)
     own |= FOR_ANNOTATIONS
-    return Uses(statement, frozenset(made - FOR_ANNOTATIONS), frozenset(global_names(code)) - own, needed - own)
+    return Uses(
+        statement, frozenset(made - FOR_ANNOTATIONS), frozenset(global_names(code)) - own, needed - own
+    )
 
 
 def _temporaries(statement: ast.stmt, steps: list[dis.Instruction]) -> set[str]:
