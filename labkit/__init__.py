@@ -31,6 +31,7 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.consistency.models import KeyValue as KeyValue
     from labkit.consistency.models import Model as Model
     from labkit.consistency.models import Register as Register
+    from labkit.figures import compare_replicas as compare_replicas
     from labkit.figures import history_figure as history_figure
     from labkit.figures import panel as panel
     from labkit.figures import spacetime as spacetime
@@ -114,6 +115,7 @@ _HOME = {
     "check_linearizable": "consistency.linearizability",
     "check_project": "notebook.checking.milestones",
     "checks": "judging.verdict",
+    "compare_replicas": "figures",
     "dataset": "notebook.datasets",
     "debug": "notebook.checking.debugging",
     "dice": "judging.verdict",

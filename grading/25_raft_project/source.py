@@ -689,6 +689,34 @@ assert check_linearizable(cluster.history, KeyValueModel())
 # Each client waits 40 ms between operations, so the chart does not show your store's maximum throughput.
 # For more load, pass `operations=300, gap_ms=0` in a new cell; `servers=5` gives a larger cluster.
 #
+# ### Logs that diverge and converge
+# The next cell cuts off the leader together with one client, waits until the other two servers have committed new entries, and kills the leader.
+# The lower part of the panel compares what your servers have saved. Look for the old leader's uncommitted entry.
+
+# %% cluster recorded=leader_killed
+from labkit import compare_replicas, panel
+from support.divergence import converge_logs, diverge_logs
+
+diverged = await diverge_logs(load_project().Raft)
+diverged and panel(diverged)
+
+# %% [markdown]
+# Watch that entry while the next cell restarts the server: the new leader overwrites it.
+# `compare_replicas` draws the same picture for any cluster or simulated run.
+
+# %% run
+await converge_logs(diverged)
+diverged and compare_replicas(diverged)
+
+# %% claim solved
+if diverged:  # the run is not recorded
+    assert diverged.violation is None
+    assert [op.outcome for op in diverged.history] == ["ok"] * 5
+
+# %% [markdown]
+# Once a server has taken a snapshot, the comparison cannot know the index of its first entry.
+# To line up a compacted `self.log`, give your snapshot message a property `log_first_index` that returns this index.
+#
 # ### Your store in the CAP explorer
 # The **CAP theorem** says that during a network partition, a store cannot be both linearizable and available on every side.
 # The explorer of [lab 07](../07_cap_trade_offs/07a_stores.ipynb) runs two stores in five regions of the world: your Raft on the left, and on the right a store that always answers from the nearest replica.

@@ -20,7 +20,7 @@ GROUPS = {
     "Write a node": ("message", "Node", "Client"),
     "Run it in the simulator": ("simulate", "Simulation", "Link"),
     "Run it as real processes": ("start_cluster", "Cluster"),
-    "Inspect a run": ("debug", "spacetime", "history_figure", "panel", "show_source"),
+    "Inspect a run": ("debug", "spacetime", "history_figure", "compare_replicas", "panel", "show_source"),
     "Exercises, checks and hints": (
         "exercise", "check", "replay", "hint", "predict", "reveal", "solution", "progress", "use_answers",
         "practice", "hand_in", "check_project", "load_project",
@@ -50,6 +50,8 @@ HELPERS = {
     "nodes.trace": "Trace Event event_of TIME KIND NODE PEER DATA ID HANDLERS ENDS",
     "nodes.facts": "RAISED STORM",
     "nodes.counterexample": "Counterexample",
+    "nodes.replicas": "Replica compare",
+    "nodes.replica_tables": "Table Cell",
     "nodes.formatting": "brief cut",
     "nodes.plain": "counted differences words",
     "nodes.instrumentation": "add_effects copy_clock effect_count elapsed_ms take_effects time_ms"

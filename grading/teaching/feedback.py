@@ -18,6 +18,8 @@ from grading.lms.export import match_class
 from grading.lms.roster import Roster
 from grading.teaching.pages import data_url, render
 from labkit.figures import spacetime
+from labkit.figures.assets import stylesheet
+from labkit.figures.replicas import html
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.handle import origin
 from labkit.nodes.plain import counted
@@ -33,7 +35,7 @@ The page shows the final steps. The attached file contains the complete countere
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A check that did not pass. `diagram` and `file` are data URLs."""
+    """A check that did not pass. `diagram` and `file` are data URLs, and `replicas` is escaped HTML."""
 
     check: CheckResult
     is_open: bool = False
@@ -41,6 +43,7 @@ class Failure:
     diagram: str = ""
     alt: str = ""
     file: str = ""
+    replicas: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +85,9 @@ def write_archive(records: Sequence[Record], pages: dict[str, Path], path: Path)
 def page(records: Sequence[Record], name: str = "") -> str:
     """Render one student's feedback page."""
     labs = [_lab(for_student(record)) for record in records]
-    return render("feedback.html", name=name or _own_name(records[0]), labs=labs)
+    return render(
+        "feedback.html", name=name or _own_name(records[0]), labs=labs, replica_style=stylesheet("replicas")
+    )
 
 
 def display_names(records: Sequence[Record], roster: Roster | None) -> dict[str, str]:
@@ -172,11 +177,12 @@ def _failures(checks: Sequence[CheckResult]) -> Iterator[Failure]:
             yield Failure(check)
             continue
         file = data_url(json.dumps(check["counterexample"], sort_keys=True), "application/json")
-        steps = diagram = alt = ""
+        steps = diagram = alt = replicas = ""
         if example := counterexample_of(check):
             steps = example.text(STEPS_MAX)
+            replicas = html(example.replicas) if example.replicas else ""
             if example.steps and not (origin(example.what) and len(example.steps) == 1):
                 figure = spacetime(example, last=SHOWN)
                 diagram, alt = data_url(figure.svg(), "image/svg+xml"), figure.alt()
-        yield Failure(check, is_first, steps, diagram, alt, file)
+        yield Failure(check, is_first, steps, diagram, alt, file, replicas)
         is_first = False

@@ -126,6 +126,10 @@ class Cluster:
         """Return the public state of the given nodes and clients, or of all if no ids are given."""
         return self._fleet.observe(ids or self._fleet.members)
 
+    def storage(self, id: NodeId) -> dict[str, Any]:
+        """Return the values that a node has saved, even if it has crashed."""
+        return self._watch.storage(id)
+
     def is_up(self, id: NodeId) -> bool:
         """Return True unless the node has crashed. A paused node counts as up."""
         self._watch.pull()

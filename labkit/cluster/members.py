@@ -5,11 +5,11 @@ from __future__ import annotations
 from concurrent.futures import Future
 from typing import Any
 
-from labkit.cluster.host.record import EFFECT_COUNT, EFFECTS, READ_BYTES, Row, pack, parse
+from labkit.cluster.host.record import EFFECT_COUNT, EFFECTS, READ_BYTES, Row, pack, parse, saved_names
 from labkit.cluster.process import Process
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
-from labkit.nodes.trace import KIND, TIME
+from labkit.nodes.trace import DATA, KIND, TIME
 
 
 class LiveMember:
@@ -30,6 +30,7 @@ class LiveMember:
         self.asked: Future[Any] | None = None
         self.seen: dict[str, Any] = {}
         self._offset, self._rows, self._unparsed = 0, list[Row](), list[bytes]()
+        self._saves, self._scanned = dict[str, bytes](), 0
 
     def read(self) -> list[Row]:
         """Read the new part of the log. Return its most recent rows and all of its urgent rows."""
@@ -52,6 +53,15 @@ class LiveMember:
             self._rows += [row for data in self._unparsed for row in parse(data)[0]]
             self._unparsed.clear()
         return self._rows
+
+    def latest_saves(self) -> dict[str, bytes]:
+        """Return, for each name in the node's storage, the payload of the last row that saved it."""
+        rows = self.rows
+        for row in rows[self._scanned :]:
+            if row[KIND] == "save":
+                self._saves.update((name, row[DATA]) for name in saved_names(row[DATA]))
+        self._scanned = len(rows)
+        return self._saves
 
     def reap(self, now_us: int) -> list[Row]:
         """Clean up a dead process. Return its unread rows, plus a crash row if the log has none."""

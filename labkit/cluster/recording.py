@@ -181,6 +181,11 @@ class Recording:
         """Return a node's last known public state."""
         return self.observations[id]
 
+    def storage(self, id: NodeId) -> dict[str, Any]:
+        """Return the values that a node had saved when the recording ended."""
+        saves = (event.data for event in self.trace.of_kind("save") if event.node == id)
+        return {name: value for saved in saves for name, value in saved.items()}
+
     def save(self, path: str | Path) -> None:
         """Save the recording, including its program, as one JSON file."""
         raw = {

@@ -13,6 +13,7 @@ from labkit.debugger.values import snapshot, text
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
+from labkit.nodes.replicas import Replica
 from labkit.nodes.trace import Event, Trace
 
 Number = int | str
@@ -107,6 +108,15 @@ class Cursor:
     def storage(self, node: NodeId, step: Number | Step | None = None) -> dict[str, Any]:
         """Return a copy of the storage of `node` after `step` (by default, the current step)."""
         return dict(self.timeline.state(node, self._index(step)).storage)
+
+    def replicas(self) -> dict[NodeId, Replica]:
+        """Return the servers' state after the current step, for ``compare_replicas``."""
+        found = {}
+        for id in self.timeline.servers:
+            state = self.timeline.state(id, self.position)
+            before = self.step.before.attributes if id == self.step.node else None
+            found[id] = Replica(state.attributes or {}, state.storage, state.status, before)
+        return found
 
     @property
     def in_flight(self) -> list[Event]:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import InitVar, dataclass, field
+from functools import cached_property
 from typing import Any
 
 from labkit.debugger.stepper import Setup
@@ -71,6 +72,14 @@ class Timeline:
     def trace(self) -> Trace:
         """The events of all steps."""
         return Trace(self.nodes, [event for step in self.steps for event in step.events])
+
+    @cached_property
+    def servers(self) -> Sequence[NodeId]:
+        """The servers. If the system is unknown, these are the nodes that ran and invoked no operation."""
+        if self.setup:
+            return self.setup.system.node_ids
+        clients = {step.node for step in self.steps if step.event.kind == "invoke"}
+        return [id for id in self.nodes if id not in clients and self.of_node(id)]
 
     def index(self, number: int | str) -> int:
         """Return the index in ``steps`` of the step numbered `number`."""

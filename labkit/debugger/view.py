@@ -18,10 +18,13 @@ from labkit.debugger.session import Session
 from labkit.debugger.steps import Step
 from labkit.debugger.values import Path, entries, is_private, subscript, text
 from labkit.figures.display import image
+from labkit.figures.replicas import Element, elements
 from labkit.figures.theme import clean
 from labkit.nodes.formatting import cut
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
+from labkit.nodes.replicas import comparison
+from labkit.runs.replica_state import protocol_tables
 
 LISTED_STEPS, MAX_NODES, MAX_ENTRIES, MAX_LINES, MAX_OPTIONS = 11, 10, 100, 60, 80
 LISTED_LENGTH, VALUE_LENGTH, DETAIL_LENGTH = 44, 140, 600
@@ -130,12 +133,25 @@ class View:
             "columns": [(*column, repr(timeline.steps[column[0]])) for column in diagram.columns()],
             "list": self._list(),
             "step": self._step(debugger.step),
+            "replicas": self._replicas(),
             "nodes": [self._node(id) for id in self._shown_nodes()],
             "options": self._options(),
             "canBranch": timeline.setup is not None,
             "isBranch": debugger.branch_point is not None,
             "line": debugger.line,
         }
+
+    def _replicas(self) -> Element | None:
+        timeline, step = self.debugger.timeline, self.debugger.step
+        rows = (row for one in islice(timeline.steps, self.debugger.position + 1) for row in one.events)
+        setup, what = timeline.setup, timeline.violation.what if timeline.violation else ""
+        found = comparison(
+            f"Replicas after step {step.number}: {step.title(2 * VALUE_LENGTH)}",
+            self.debugger.replicas(),
+            f"{step.node} {what}",
+            lambda: protocol_tables(setup.judge, setup.system, rows) if setup else [],
+        )
+        return found and elements(found)
 
     def _list(self) -> dict[str, Any]:
         stops, steps = self._stops(), self.debugger.timeline.steps

@@ -13,7 +13,17 @@ from labkit.figures import charts, widgets
 from labkit.figures.display import Figure
 from labkit.figures.history import history_figure
 from labkit.figures.panel import panel
+from labkit.figures.replicas import compare_replicas
 from labkit.figures.spacetime import spacetime
 from labkit.figures.widgets import predict_view
 
-__all__ = ["Figure", "charts", "history_figure", "panel", "predict_view", "spacetime", "widgets"]
+__all__ = [
+    "Figure",
+    "charts",
+    "compare_replicas",
+    "history_figure",
+    "panel",
+    "predict_view",
+    "spacetime",
+    "widgets",
+]

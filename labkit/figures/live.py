@@ -113,6 +113,7 @@ class PanelView(Linked):
     """The cluster panel's widget. It receives ``state`` on each refresh and sends clicks to the kernel."""
 
     _esm = source(("core", "panel"))
+    _css = stylesheet() + stylesheet("replicas")
     state = traitlets.Dict().tag(sync=True)
 
 
@@ -127,7 +128,7 @@ class DebuggerView(Linked):
     """The debugger's widget. The kernel responds to each browser command with a new ``state``."""
 
     _esm = source(("core", "debugger"))
-    _css = stylesheet() + stylesheet("debugger")
+    _css = stylesheet() + stylesheet("debugger") + stylesheet("replicas")
     state = traitlets.Dict().tag(sync=True)
 
 

@@ -2,7 +2,8 @@
 
 It works with any object that has the interface of ``Simulation`` and ``Cluster``: ``observe``, ``crash``,
 ``restart``, ``pause``, ``resume``, ``cut``, ``heal``, ``set_link``, ``network.cuts``, ``trace`` and
-``history``. If the object also has ``invoke``, the user can act as a client. A simulation runs in slow
+``history``. If the object also has ``invoke``, the user can act as a client, and with ``storage``
+the panel compares what the nodes have saved. A simulation runs in slow
 motion. Each action is appended to ``actions`` as a line of Python that the user can run in the notebook.
 
 The panel runs on the notebook's event loop, without threads, so a cell that waits must use ``await``.
@@ -16,9 +17,11 @@ from collections.abc import Iterable
 from typing import Any
 
 from labkit.figures.presets import cuts_of_ring, groups_of
+from labkit.figures.replicas import Element, elements
 from labkit.figures.ring import Snapshot
 from labkit.figures.theme import clip, node_colours
 from labkit.nodes.formatting import observed
+from labkit.nodes.replicas import Replica, comparison
 from labkit.nodes.trace import ENDS, Event
 
 ERAS = ("current_term", "term", "view", "ballot")
@@ -74,6 +77,7 @@ class Panel:
             "now": self.cluster.now_ms, "isOver": self.is_over,
             "isSimulation": self.is_simulation, "playing": self.playing, "speed": self.speed,
             "nodes": [self._node(name, seen.get(name) or {}) for name in self.nodes],
+            "replicas": self._replicas(seen),
             "clients": list(self.clients),
             "colours": node_colours(self.nodes),
             "cuts": sorted(self.cuts), "link": self.link, "actions": self.actions,
@@ -98,6 +102,19 @@ class Panel:
         if hasattr(self.cluster, "observations"):  # query in parallel: a node may be slow to respond
             return dict(self.cluster.observations(*up))
         return {name: self.cluster.observe(name) for name in up}
+
+    def _replicas(self, seen: dict[str, dict[str, Any]]) -> Element | None:
+        """Compare what the nodes have saved, and any log that they keep only in memory."""
+        replicas = {}
+        for name in self.nodes:
+            storage = self.cluster.storage(name) if hasattr(self.cluster, "storage") else {}
+            state = seen.get(name) or {}
+            # The storage is read later than the attributes, so a saved log takes precedence.
+            shown = {key: state[key] for key in ("log", "commit_index") if key in state} | storage
+            status = self.status[name]
+            replicas[name] = Replica({} if status == "down" else shown, storage, status)
+        found = comparison("Saved state and logs", replicas)
+        return found and elements(found)
 
     def _node(self, name: str, seen: dict[str, Any]) -> dict[str, Any]:
         role = next((_plain(seen[key]) for key in ("role", "state") if key in seen), "")

@@ -11,6 +11,8 @@ from typing import Any, NamedTuple
 from labkit.nodes.counterexample import FormattedStep, Step
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
+from labkit.nodes.replica_tables import Comparison
+from labkit.nodes.replicas import Replica, comparison
 
 STEPS_MAX = 2_000
 """Only the last STEPS_MAX steps of a test case are reported."""
@@ -54,6 +56,21 @@ def last_case(taken: Sequence[Taken]) -> list[FormattedStep]:
 def last_case_steps(taken: Sequence[Taken]) -> list[HarnessStep]:
     """Return the record of every step in the last test case."""
     return [step.record for step in taken[_case_start(taken) :]]
+
+
+def last_case_state(taken: Sequence[Taken]) -> Comparison | None:
+    """Return the state of the nodes in the last test case, with the changes of its last step."""
+    replicas: dict[NodeId, Replica] = {}
+    for one in last_case_steps(taken):
+        earlier = replicas.get(one.step.node)
+        replicas = {id: replica._replace(before=None) for id, replica in replicas.items()}
+        saved = {
+            name: value for kind, *data in one.effects if kind == "save" for name, value in data[0].items()
+        }
+        replicas[one.step.node] = Replica(
+            one.attributes, one.storage | saved, "up", earlier.attributes if earlier else None
+        )
+    return comparison("State after the last step", replicas)
 
 
 def _case_start(taken: Sequence[Taken]) -> int:

@@ -32,10 +32,12 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.program import Program
+from labkit.nodes.replicas import ProtocolView
 from labkit.nodes.system import System
 from labkit.runs.explorer import Judge
 from labkit.runs.interception import Predicate, Rule
 from labkit.runs.network import Link, Stream
+from labkit.runs.replica_state import JudgeWithView
 from labkit.runs.runtime import Runtime
 from labkit.runs.simulation import Simulation
 
@@ -350,12 +352,14 @@ def drive(
     judge: Judge | None = None,
     monitor: Callable[[Any], Monitor] | None = None,
     driver: Callable[[Simulation, Any], D] = Driver,  # type: ignore[assignment]
+    view: ProtocolView | None = None,
 ) -> None:
     """Run ``scenario(driver)`` in `runs` seeded simulations of `system`. The first failure fails the check.
 
     `judge` checks each finished run, as ``linearizable`` does. ``monitor(run)`` creates an object whose
     ``scan()`` is called after every event, and returns a ``Violation`` or None. Both also see the untimed
-    replays that shrink a failure. `driver` is a subclass of ``Driver``.
+    replays that shrink a failure. `driver` is a subclass of ``Driver``. ``view(system, rows)`` returns
+    tables for the replica comparison, from the rows of a trace.
 
     Under ``verify``, the test fails if every run ends at a missed goal, and warns about a rule that never
     selects a message.
@@ -387,6 +391,8 @@ def drive(
         found = None if watching is None else violation_from("a monitor's scan()", watching.scan())
         return found or (violation_from("the judge", judge(run)) if judge else None)
 
-    scenarios(program, system, play, runs=runs, link=link, judge=verdict)
+    scenarios(
+        program, system, play, runs=runs, link=link, judge=JudgeWithView(verdict, view) if view else verdict
+    )
     if own and trial().replaying is None:
         own.report_unused_steps()

@@ -33,6 +33,7 @@ from labkit.runs.excerpt import Excerpt
 from labkit.runs.explorer import Experiment, schedule_of
 from labkit.runs.fault_list import fault_lines
 from labkit.runs.network import Link
+from labkit.runs.replica_state import final_comparison
 from labkit.runs.scripted import FAULTS, OPERATIONS, Omission, ScriptedSimulation, group_of
 from labkit.runs.shrink import STEPS_MAX, counterexample
 from labkit.runs.simulation import Simulation
@@ -251,9 +252,16 @@ def _described(
         with suppress(NotPlainData):
             setup["script"] = run.script()
     steps = tuple(formatted_step(step, excerpt) for step in excerpt.steps)
-    return replace(
+    found = replace(
         found, rule=violation.rule, what=violation.what, steps=steps, events=run.events, setup=setup
     )
+    # Without a script, the servers' state could reveal operations of a hidden check that no step shows.
+    if "script" not in setup and scenario.current.budget != "public":
+        return found
+    last = (steps[-1].step, excerpt.all[-1].before) if excerpt.all[-1] is excerpt.violating else None
+    final = {id: (state, watched.layouts[id]) for id, state in watched.final.items()}
+    replicas = final_comparison(run, scenario.experiment.judge, final, violation.what, last)
+    return replace(found, replicas=replicas)
 
 
 def _reduction(original: dict[str, int], run: ScriptedSimulation) -> str:

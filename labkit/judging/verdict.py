@@ -15,7 +15,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
-from labkit.judging.cases import Taken, last_case
+from labkit.judging.cases import Taken, last_case, last_case_state
 from labkit.judging.error_attribution import odd_form, own_fault
 from labkit.judging.evidence import NO_LONGER_FAILS, Cause, Evidence, Outcome
 from labkit.judging.goals import goals_line
@@ -309,14 +309,18 @@ def _counterexample(trial: Trial, violation: CheckViolation) -> Counterexample |
     steps = last_case(trial.taken) if trial.explains else []
     if not steps:
         return None
+    shown = condensed(steps, violation.what)
+    # If steps are left out, the nodes' state could reveal them, so a hidden check does not show it.
+    has_state = trial.budget == "public" or len(shown) == len(steps)
     return Counterexample(
         check=trial.check.exercise,
         rule=trial.check.title,
         what=violation.what,
-        steps=condensed(steps, violation.what),
+        steps=shown,
         events=len(steps),
         seed=trial.base_seed,
         setup={"kind": NODE_HARNESS, "name": trial.check.name},
+        replicas=last_case_state(trial.taken) if has_state else None,
     )
 
 

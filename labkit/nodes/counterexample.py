@@ -33,6 +33,7 @@ from labkit.nodes.formatting import (
 from labkit.nodes.legacy_text import read_result
 from labkit.nodes.message import NodeId, canonical, decode, encode
 from labkit.nodes.plain import counted
+from labkit.nodes.replica_tables import Comparison
 
 LINE_MAX, DETAILS_MAX = 100, 3
 """The maximum line width, and the maximum number of lines for the results of one step."""
@@ -154,7 +155,8 @@ class Counterexample:
 
     ``rule`` names the invariant, and ``what`` describes the violation. ``events`` is the length of the
     schedule before minimization. ``setup`` holds the JSON values that a replay needs to rebuild the system
-    (nodes, clients, options).
+    (nodes, clients, options). ``replicas`` compares the servers' state at the failure. It is stored with the
+    counterexample, but is not part of its hash.
     """
 
     check: str
@@ -164,6 +166,7 @@ class Counterexample:
     events: int
     seed: str
     setup: Mapping[str, Any]
+    replicas: Comparison | None = field(default=None, compare=False)
 
     @property
     def schedule(self) -> tuple[Step, ...]:
@@ -178,14 +181,15 @@ class Counterexample:
     @property
     def name(self) -> str:
         """The first 8 hex digits of the counterexample's hash. Pass this name to ``replay``."""
-        return hashlib.sha256(canonical(self.encoded()).encode()).hexdigest()[:8]
+        return hashlib.sha256(canonical(replace(self, replicas=None).encoded()).encode()).hexdigest()[:8]
 
     def encoded(self) -> dict[str, Any]:
         """Serialize the counterexample to JSON values."""
         steps = [step.encoded() for step in self.steps]
+        replicas = {"replicas": self.replicas.encoded()} if self.replicas else {}
         return {
             "check": self.check, "rule": self.rule, "what": self.what, "events": self.events,
-            "seed": self.seed, "setup": dict(self.setup), "steps": steps,
+            "seed": self.seed, "setup": dict(self.setup), "steps": steps, **replicas,
         }  # fmt: skip
 
     @classmethod
@@ -194,9 +198,10 @@ class Counterexample:
         try:
             steps = tuple(FormattedStep.from_encoded(step, classes) for step in raw["steps"])
             rest = {name: raw[name] for name in ("check", "rule", "what", "events", "seed", "setup")}
+            replicas = Comparison.from_encoded(raw["replicas"]) if "replicas" in raw else None
         except (KeyError, TypeError, ValueError) as error:
             raise ValueError(f"this is not a counterexample for this lab: {error}") from error
-        return cls(steps=steps, **rest)
+        return cls(steps=steps, replicas=replicas, **rest)
 
     def save(self, folder: Path) -> Path:
         """Atomically write the counterexample to ``<name>.json`` in `folder`."""

@@ -150,6 +150,10 @@ class Recorded:
         """Return the final observable state for each of `ids` (by default, every node and client)."""
         return {id: self.observe(id) for id in ids or self._recording.observations}
 
+    def storage(self, id: str) -> dict[str, Any]:
+        """Return a node's final storage. It is empty in the recordings of projects."""
+        return dict(self._recording.storage(id))
+
     def recording(self) -> Any:
         """Return the underlying recording."""
         return self._recording

@@ -144,6 +144,10 @@ class Runtime:
         """Return a member's handle, for direct inspection."""
         return self._members[id].handle
 
+    def storage(self, id: NodeId) -> dict[str, Any]:
+        """Return a copy of the stable storage of node `id`."""
+        return dict(self._members[id].disk.fields)
+
     def is_up(self, id: NodeId) -> bool:
         """Return True unless the node has crashed. A paused node counts as up."""
         return self._members[id].up

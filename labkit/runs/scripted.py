@@ -111,10 +111,6 @@ class ScriptedSimulation(Simulation):
         """Return the injected events that belong to `group`, which is FAULTS or OPERATIONS."""
         return [one for one in self.injected if group_of(one.kind) == group]
 
-    def storage(self, id: NodeId) -> dict[str, Any]:
-        """Return the contents of the stable storage of node `id`."""
-        return self._members[id].disk.fields
-
     def timers(self, id: NodeId) -> list[Any]:
         """Return the names of the pending timers of node `id`."""
         return list(self._members[id].timers)

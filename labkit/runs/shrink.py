@@ -13,6 +13,7 @@ result must not leave a message undelivered for longer than its link's maximum d
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
@@ -21,10 +22,13 @@ from labkit.nodes.formatting import REMOVED, changes, sendings
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import Handle, origin
 from labkit.nodes.printing import bounded
+from labkit.nodes.program import ProgramError
+from labkit.nodes.replica_tables import Comparison
 from labkit.nodes.state_layout import layout_of
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
 from labkit.runs.duplicates import duplicates_of
 from labkit.runs.explorer import Experiment
+from labkit.runs.replica_state import final_comparison
 from labkit.runs.timing_feasibility import fits
 from labkit.runs.world import World
 
@@ -219,8 +223,15 @@ def replay_steps(
     experiment: Experiment, schedule: Sequence[Step]
 ) -> tuple[list[FormattedStep], Violation | None]:
     """Replay `schedule`, and annotate each step with its state changes, messages and output."""
+    return _replayed(experiment, schedule)[:2]
+
+
+def _replayed(
+    experiment: Experiment, schedule: Sequence[Step]
+) -> tuple[list[FormattedStep], Violation | None, Comparison | None]:
+    """Like ``replay_steps``, and also compare the replicas after the last step."""
     world = experiment.world()
-    formatted = []
+    formatted, last = [], None
     for step in schedule:
         if world.violation:
             break
@@ -229,9 +240,15 @@ def replay_steps(
         taken = world.perform(step)
         if taken:
             formatted.append(_formatted_step(world, taken, before, mark, handle))
+            last = taken, before
     violation = experiment.verdict(world)
+    replicas = None
+    with suppress(ProgramError):  # a sandboxed node may have stopped responding
+        handles = {id: world.handle(id) for id in world.system.node_ids if world.is_up(id)}
+        final = {id: (handle.attributes(), layout_of(handle)) for id, handle in handles.items()}
+        replicas = final_comparison(world, experiment.judge, final, violation.what if violation else "", last)
     world.close()
-    return formatted, violation
+    return formatted, violation, replicas
 
 
 def counterexample(
@@ -246,12 +263,10 @@ def counterexample(
     short = shrink(experiment, schedule, violation.rule, origin(violation.what))
     if short is None:
         is_storm = violation.rule == STORM  # a message storm never ends, so show how it starts
-        formatted, again = (
-            [FormattedStep(step) for step in (schedule[:TAIL] if is_storm else schedule[-TAIL:])],
-            None,
-        )
+        formatted = [FormattedStep(step) for step in (schedule[:TAIL] if is_storm else schedule[-TAIL:])]
+        again = replicas = None
     else:
-        formatted, again = replay_steps(experiment, short)
+        formatted, again, replicas = _replayed(experiment, short)
     return Counterexample(
         check=check,
         rule=violation.rule,
@@ -263,6 +278,7 @@ def counterexample(
         | {"kind": "run" if short is None else "schedule"}
         | ({"pace": list(experiment.pace)} if experiment.pace else {})
         | ({} if short is None else {"duplicates": [list(row) for row in experiment.duplicates or ()]}),
+        replicas=replicas,
     )
 
 

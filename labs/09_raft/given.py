@@ -634,6 +634,11 @@ class Snapshot:
     last_included_term: int
     book: tuple[tuple[str, Any], ...]
 
+    @property
+    def log_first_index(self) -> int:
+        """The index of `log[0]`, by which reports and the debugger align logs."""
+        return self.last_included_index + 1
+
 
 NOTHING = Snapshot(0, 0, ())
 """The empty snapshot of a new node."""

@@ -53,6 +53,11 @@ class LogSnapshot:
     def short_form(self) -> str:
         return f"snapshot {self.index}"
 
+    @property
+    def vr_entries_first_index(self) -> int:
+        """The index of the first saved entry, by which the replica comparison aligns logs."""
+        return self.index + 1
+
 
 @message
 class VRPrepare:

@@ -44,10 +44,14 @@ def test_the_debugger_works_in_a_narrow_dark_notebook(tmp_path):
 
         view = output_of(notebook, 2).locator(".lk-debugger")
         current = view.locator(".lk-current")
+        cell = view.locator(".lk-replicas .lk-cell", has_text="<img").first
+        cell.click()
+        assert MARKUP in cell.evaluate("cell => getComputedStyle(cell, '::after').content")
         view.focus()
         for key, shown in [("s", "Step 9 "), ("Shift+F", "n3 restarts"), ("ArrowLeft", "n3 crashes")]:
             keyboard.press(key)
             expect(current).to_contain_text(shown)
+        expect(view.locator(".lk-replicas")).to_contain_text("n3 (before its crash)")
         keyboard.press("/")
         keyboard.type("voting for n2\n")
         expect(current).to_contain_text("prints voting for n2")

@@ -184,10 +184,10 @@ class TestPanel:
 
     def test_the_newest_log_entry_is_visible(self, notebook: Notebook) -> None:
         figure = output(notebook, "panel")
-        figure.locator(".lk-entries .lk-entry").first.wait_for()
+        figure.locator(".lk-strip .lk-cell").first.wait_for()
         assert figure.evaluate("""element => {
-          const edge = element.querySelector('.lk-side').getBoundingClientRect().right;
-          const last = [...element.querySelectorAll('.lk-entries div > :last-child')];
+          const edge = element.querySelector('.lk-panel').getBoundingClientRect().right;
+          const last = [...element.querySelectorAll('.lk-strip td:last-child')];
           return last.every(entry => entry.getBoundingClientRect().right <= edge);
         }""")
 

@@ -13,7 +13,8 @@
 
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
-from labkit import simulate, spacetime, start_cluster, use_answers
+from labkit import compare_replicas, panel, simulate, spacetime
+from labkit import start_cluster, use_answers
 from labkit.figures.charts import availability, log_table, sweep
 from given import *
 
@@ -358,6 +359,45 @@ for id in nodes:
 # %% claim solved
 assert cluster.violation is None and len(acknowledged) == 36
 assert all(set(acknowledged.values()) <= set(book(id)) for id in nodes)
+
+# %% [markdown]
+# ### Logs that diverge and converge
+# A node's disk can also hold entries that were never committed.
+# The next cell cuts off the leader together with the client tea, waits until the other nodes have committed jam's commands, and then kills the leader.
+# The lower part of the panel compares what the nodes have saved.
+
+# %% cluster recorded=diverged
+work = {client: [("submit", None, f"{client} 1")] for client in ("tea", "jam")}
+cluster = start_cluster(DurableRaft, nodes=3, client=ShopClient, workload=work,
+                        delay_ms=(1, 10), recorded="diverged")
+nodes = cluster.system.node_ids
+completed = lambda: sum(op.outcome == "ok" for op in cluster.history)
+await cluster.until(lambda: completed() >= 2 and leaders())
+old = next(iter(leaders()), "n1")
+cluster.partition((old, "tea"), [id for id in (*nodes, "jam") if id != old])
+for command in ("tea 2", "jam 2", "jam 3"):
+    cluster.invoke(command[:3], "submit", old, command)
+await cluster.until(lambda: completed() >= 4)
+cluster.crash(old)
+cluster.heal()
+panel(cluster)
+
+# %% [markdown]
+# The old leader's log ends with tea's command in the old term, at an index where the others have an entry of the new term.
+# Watch that entry while the next cell restarts the node: the new leader overwrites it.
+# `compare_replicas` draws the same picture for any cluster or simulated run.
+
+# %% run
+saved_logs = lambda: {cluster.storage(id).get("log") for id in nodes}
+cluster.restart(old)
+await cluster.until(lambda: completed() >= 5 and len(saved_logs()) == 1)
+cluster.close()
+compare_replicas(cluster, "log")
+
+# %% claim solved
+final_log = max(saved_logs(), key=len)
+assert {entry.command for entry in final_log} == {"tea 1", "tea 2", "jam 1", "jam 2", "jam 3"}
+assert cluster.violation is None
 
 # %% [markdown]
 # ## 7. Measure: the cost of durability

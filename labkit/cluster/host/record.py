@@ -21,7 +21,7 @@ import hashlib
 import os
 import re
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache, partial
 from pathlib import Path
 from threading import get_ident
@@ -168,6 +168,18 @@ def unpack(data: bytes, classes: Mapping[str, type]) -> Any:
         return msgpack.unpackb(data, use_list=False, object_hook=partial(_built, classes), max_ext_len=0)
     except (ValueError, TypeError, LookupError) as error:
         raise ValueError(f"not packed plain data: {error}") from error
+
+
+def saved_names(data: bytes) -> Iterator[str]:
+    """Yield the names in the payload of a ``save`` row, without decoding the values."""
+    import msgpack
+
+    unpacker = msgpack.Unpacker(max_buffer_size=0)
+    unpacker.feed(data)
+    for _ in range(unpacker.read_array_header()):
+        unpacker.read_array_header()
+        yield unpacker.unpack()
+        unpacker.skip()
 
 
 @cache

@@ -74,6 +74,27 @@ function isNew(drawn, name, value) {
   return drawn[name] !== before;
 }
 
+/**
+ * Show a replica comparison in `box`. `tree` is a result of `elements` in figures/replicas.py, or null.
+ * The box never shrinks, so that the controls below it stay in place. The selected cell stays selected.
+ */
+function drawReplicas(box, tree) {
+  if (!isNew(box, "tree", tree)) return;
+  const build = (part) => {
+    if (typeof part === "string") return part;
+    const [name, attributes, children] = part;
+    const made = element(name, attributes);
+    made.append(...children.map(build));
+    return made;
+  };
+  const selected = [...box.querySelectorAll("td")].indexOf(document.activeElement);
+  const isOpen = box.querySelector("details")?.open;
+  box.style.minHeight = isOpen ? "" : `${box.offsetHeight}px`;
+  box.replaceChildren(build(tree ?? ""));
+  if (isOpen) box.querySelector("details")?.setAttribute("open", "");
+  box.querySelectorAll("td")[selected]?.focus({ preventScroll: true });
+}
+
 /** Collapse `text` to one line, and truncate it to `limit` characters. */
 function brief(text, limit) {
   const line = text.replace(/\s+/g, " ");

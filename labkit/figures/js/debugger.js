@@ -47,6 +47,7 @@ function draw(page, state) {
   if (state.isOpen) {
     page.parts ??= build(page);
     drawControls(page.parts, state);
+    drawReplicas(page.parts.replicas, state.replicas);
     drawDiagram(page, state);
     drawList(page, state);
     drawStep(page, state.step);
@@ -90,6 +91,7 @@ function build({ root, send, sendLatest }) {
   parts.slider = add("input", "", place, { type: "range", min: 0, "aria-label": "Position in the run" });
   parts.slider.addEventListener("input", () => sendLatest("position", Number(parts.slider.value)));
   parts.notice = add("div", "lk-alert lk-notice", root, { role: "status" });
+  parts.replicas = add("div", "");
   const top = add("div", "lk-top");
   const stage = add("div", "lk-diagram", top);
   parts.picture = add("img", "", stage);

@@ -47,6 +47,7 @@ class PanelView {
     this.buildFaults(side);
     this.buildTable(side);
     if (this.state.clients.length > 0) this.buildClient(side);
+    this.replicas = element("div", {}, this.root);
     this.buildLog();
   }
 
@@ -123,7 +124,7 @@ class PanelView {
       const actions = element("td", { class: "lk-acts" }, row);
       const crash = button(actions, "", "", () => this.send("node", crash.dataset.act, name));
       const pause = button(actions, "", "", () => this.send("node", pause.dataset.act, name));
-      return { row, crash, pause, cells: [], log: null };
+      return { row, crash, pause };
     });
   }
 
@@ -165,6 +166,7 @@ class PanelView {
       if (isNew(this.drawn, name, [status, role, era, leads, theme.paper])) this.drawNode(node, place, theme);
     });
     this.drawTable();
+    drawReplicas(this.replicas, state.replicas);
     this.drawText();
     this.fly(theme);
     this.announce();
@@ -205,9 +207,8 @@ class PanelView {
   drawTable() {
     const { nodes } = this.state;
     const names = [...new Set(nodes.flatMap((node) => Object.keys(node.values)))].slice(0, 5);
-    const hasLog = nodes.some((node) => node.log?.length);
     this.head.replaceChildren();
-    ["node", "", ...names, ...(hasLog ? ["log"] : [])].forEach((name) =>
+    ["node", "", ...names].forEach((name) =>
       element(name ? "th" : "td", name ? { scope: "col" } : {}, this.head, name));
     nodes.forEach((node, place) => {
       const { row, crash, pause } = this.rows[place];
@@ -217,7 +218,6 @@ class PanelView {
       pause.disabled = isDown;
       while (row.children.length > 2) row.lastChild.remove();
       names.forEach((name) => element("td", {}, row, brief(node.values[name] ?? "", 24)));
-      if (hasLog) drawEntries(element("td", { class: "lk-wide-cell" }, row), node);
     });
   }
 
@@ -273,19 +273,6 @@ function label(made, act, name) {
   made.textContent = act;
   made.setAttribute("aria-label", `${act} ${name}`);
   made.title = `${act} ${name}`;
-}
-
-/** Draw a node's last 8 log entries, and the log's length if it has more. Outline committed entries. */
-function drawEntries(cell, node) {
-  const log = node.log || [];
-  const first = Math.max(0, log.length - 8);
-  const line = element("div", { class: "lk-entries" }, cell);
-  if (first > 0) element("span", { class: "lk-hint" }, line, `${log.length}: …`);
-  const last = element("div", {}, line);
-  log.slice(first).forEach((entry, place) => {
-    const isCommitted = typeof node.committed === "number" && first + place < node.committed;
-    element("span", { class: isCommitted ? "lk-entry lk-committed" : "lk-entry", title: entry }, last, brief(entry, 12));
-  });
 }
 
 /** Render `model.get("state")` into `el`. Returns a cleanup function. */

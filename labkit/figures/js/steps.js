@@ -42,7 +42,7 @@ class Detail {
     this.states = element("div", { class: "lk-states" }, this.box);
   }
 
-  draw({ now, chosen, other, side }) {
+  draw({ chosen, other, side }) {
     this.words.replaceChildren();
     this.states.replaceChildren();
     const moment = this.scene.moments[chosen];
@@ -50,7 +50,6 @@ class Detail {
       element("p", { class: "lk-hint" }, this.words,
         "Click an event, or step with ← and →, to highlight its causal past and future.");
       this.explainSigns();
-      if (this.scene.isSteps && this.scene.moments[now]) this.showStates(this.scene.moments[now]);
       return;
     }
     this.describe(moment);
@@ -106,25 +105,15 @@ class Detail {
       + `${counts[0]} concurrent. Shift-click a second event to compare.`);
   }
 
-  /** Show a table of each node's state after this event, with the event's changes in bold. */
+  /** List what each node has saved so far. A report has the replica comparison instead. */
   showStates(moment) {
-    const states = this.scene.stateAt(moment.index);
-    const names = [...new Set(states.flatMap((state) => [...state.keys()]))].slice(0, 8);
-    if (names.length === 0) return;
-    const table = element("table", {}, this.states);
-    element("caption", {}, table, this.scene.isSteps ? "State after this step" : "Persistent state after this event");
-    const head = element("tr", {}, element("thead", {}, table));
-    ["node", ...names].forEach((name) => element("th", { scope: "col" }, head, name));
-    const body = element("tbody", {}, table);
-    const changed = new Set(moment.changes.map(([name]) => name));
+    const states = this.scene.isSteps ? [] : this.scene.stateAt(moment.index);
+    if (states.every((state) => state.size === 0)) return;
+    element("p", { class: "lk-hint" }, this.states, "Persistent state after this event");
+    const list = element("ul", {}, this.states);
     states.forEach((state, node) => {
-      if (state.size === 0) return;
-      const row = element("tr", {}, body);
-      element("th", { scope: "row" }, row, this.scene.nodes[node]);
-      for (const name of names) {
-        const isNew = node === moment.node && changed.has(name);
-        element(isNew ? "strong" : "span", {}, element("td", {}, row), brief(state.get(name) ?? "", 40));
-      }
+      const values = [...state].map(([name, value]) => `${name} = ${value}`);
+      if (values.length) element("li", {}, list, `${this.scene.nodes[node]}: ${values.join("; ")}`);
     });
   }
 }

@@ -102,6 +102,7 @@ class Report:
     def __str__(self) -> str:
         """Format the report as text. If it is too long, drop the details of steps, and then whole steps."""
         above, below = self._halves()
+        above += _replica_lines(self._counterexample)
         found = self._drawn.counterexample if self._drawn and not self.whole else None
         # Any step of an excerpt may be the cause, so show as many of them as fit.
         more_steps = [(last, DETAILS_MAX) for last in range(len(found.ranking) if found else 0, SHOWN, -1)]
@@ -119,7 +120,7 @@ class Report:
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
         above, below = self._halves()
-        shown = "".join([as_html(above), self._picture(), as_html(below), self._folded()])
+        shown = "".join([as_html(above), self._replicas(), self._picture(), as_html(below), self._folded()])
         return {"text/plain": str(self), "text/html": shown}
 
     @property
@@ -201,6 +202,14 @@ class Report:
             return ""
         return f"<details><summary>All {len(found.steps)} steps</summary>{as_html([Steps(found)])}</details>"
 
+    def _replicas(self) -> str:
+        found = self._counterexample
+        if found is None or found.replicas is None:
+            return ""
+        from labkit.figures.replicas import Replicas  # imported late, like the diagram
+
+        return Replicas(found.replicas)._repr_html_() or ""
+
     def _picture(self) -> str:
         found = self._counterexample
         if found is None or (origin(found.what) and len(found.steps) == 1):
@@ -225,7 +234,9 @@ def skipped_milestones(milestones: Sequence[str], stuck: Report) -> str:
 def say(verdict: Verdict) -> str:
     """Format one verdict as text, with all its steps."""
     steps = [*_summary(verdict, BEFORE_STEPS), *_steps(verdict, None), *_summary(verdict, AFTER_STEPS)]
-    return "\n".join(map(str, [*_head(verdict), *steps, *_advice(verdict)]))
+    return "\n".join(
+        map(str, [*_head(verdict), *_replica_lines(verdict.counterexample), *steps, *_advice(verdict)])
+    )
 
 
 def _with_repeats(verdicts: Iterable[Verdict]) -> Iterator[tuple[Verdict, bool]]:
@@ -255,6 +266,12 @@ def _passed(verdict: Verdict) -> Row:
 def _summary(verdict: Verdict, labels: tuple[str, ...]) -> Iterator[Row]:
     rows = verdict.counterexample.summary if verdict.counterexample else []
     yield from (Field(label, text, label in (FAULTS, FINAL_STATE)) for label, text in rows if label in labels)
+
+
+def _replica_lines(found: Counterexample | None) -> Iterator[Row]:
+    """Yield the text form of the replica comparison. The HTML report draws it instead."""
+    if found and found.replicas and (essentials := found.replicas.essentials()):
+        yield from (Line(f"  {line}") for line in essentials.text().splitlines())
 
 
 def _head(verdict: Verdict, *, is_first: bool = True, whole: bool = False) -> Iterator[Row]:

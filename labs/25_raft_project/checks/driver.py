@@ -16,6 +16,7 @@ from given import ClientReply, RequestVote, RequestVoteReply
 import labkit
 from checks.election_invariants import ElectionMonitor
 from checks.limits import PROGRESS_MS, KeyValueModel
+from checks.log_view import known_logs
 from checks.service_invariants import MachineMonitor, SessionMonitor
 from checks.uptime import MajorityUptime
 from labkit import Link, NodeId, Operation, Simulation, System, expect, linearizable, reach
@@ -289,6 +290,7 @@ def drive(
             link=link,
             judge=judge,
             monitor=MONITORS[milestone],
+            view=known_logs if milestone > 1 else None,
             driver=partial(Driver, restarts=milestone >= 3),
         )
 

@@ -10,7 +10,7 @@ from typing import Any
 import given
 from given import KVClient
 
-from labkit import Node, simulate, start_cluster
+from labkit import Node, Simulation, simulate, start_cluster
 from labkit.cluster.recording import Recording, load_recording
 from labkit.loading.bundle import Bundle
 from labkit.nodes.trace import ENDS, Trace
@@ -37,11 +37,7 @@ async def kill_leader_under_load(
     """
     if servers < 3 or operations < 3:
         raise ValueError(f"Use at least 3 servers and 3 operations, not {servers} and {operations}.")
-    trial = simulate(raft, servers, client=KVClient, workload=_workload(3), until_ms=5_000)
-    if trial.violation or _completed(trial) < 3 * CLIENTS:
-        print(trial.violation.what if trial.violation else "The clients did not finish within 5 s.")
-        print("That happened in the simulator, so no processes were started. Pass milestone 4 first.")
-        print("The cells below show the simulated run.")
+    if trial := failed_trial(raft, servers):
         return trial
     cluster = start_cluster(
         raft,
@@ -61,6 +57,17 @@ async def kill_leader_under_load(
     if os.environ.get("LABKIT_RECORD") == "1":
         _redacted(cluster.recording()).save(RECORDING)
     return cluster
+
+
+def failed_trial(raft: type[Node], servers: int) -> Simulation | None:
+    """Try `raft` in the simulator. If it cannot serve a few operations, say so and return that run."""
+    trial = simulate(raft, servers, client=KVClient, workload=_workload(3), until_ms=5_000)
+    if not trial.violation and _completed(trial) == 3 * CLIENTS:
+        return None
+    print(trial.violation.what if trial.violation else "The clients did not finish within 5 s.")
+    print("That happened in the simulator, so no processes were started. Pass milestone 4 first.")
+    print("The cells below show the simulated run.")
+    return trial
 
 
 def _workload(operations: int) -> dict[str, Any]:

@@ -31,6 +31,7 @@ from checks.guarantees import Guarantees, Period, Settling
 from checks.histories import judge_store
 from checks.limits import ADMIN_OPERATIONS, HEALTHY, PROGRESS_MS, SETTLING_MS_PER_CONFIG, kind_of, text_of
 from checks.monitor import Monitor, mentions
+from checks.shard_view import shard_table
 from labkit import Link, NodeId, Simulation, System, expect, reach
 from labkit.judging.driver import Condition, Parties
 from labkit.judging.verdict import NotExercised, trial
@@ -329,5 +330,13 @@ def drive(
     """
     system, monitor = system_of(groups, controller, clients.split()), partial(Monitor, given_log=given_log)
     labkit.drive(
-        program, system, scenario, runs=runs, link=link, judge=judge_store, monitor=monitor, driver=Driver
+        program,
+        system,
+        scenario,
+        runs=runs,
+        link=link,
+        judge=judge_store,
+        monitor=monitor,
+        driver=Driver,
+        view=shard_table,
     )

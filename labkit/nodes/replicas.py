@@ -1,0 +1,285 @@
+"""Compare the state of replicas: logs are aligned by index, dicts by key, and scalars side by side."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from os.path import commonprefix
+from typing import Any, NamedTuple
+
+from labkit.nodes.formatting import brief, cut, short_form_of
+from labkit.nodes.handle import view
+from labkit.nodes.message import NodeId, is_message
+from labkit.nodes.replica_fields import ERAS, INDEXES, LOG, Items, commit_index, fields_of, sorted_fields
+from labkit.nodes.replica_tables import GAP, Cell, Comparison, Table
+
+TABLES_MAX, ROWS_MAX, COLUMNS_MAX = 12, 9, 10
+TABLE_WIDTH, STRIP_WIDTH, SCALAR_MAX, DETAIL_MAX = 120, 132, 44, 400
+"""Limits in characters, which make a table fit a notebook in a window of 1,280 pixels."""
+SAVED = "saved "
+UNALIGNED = "the log may be compacted, so these positions are not indexes"
+_FIRST = re.compile(r"role|^state$|term$|view$|ballot$|promised|voted|commit|applied|executed|config$")
+"""Matches the names of the scalars that are listed first."""
+_MENTIONED = re.compile(r"(?:index|slot|shard|entry) (\d{1,9})")
+_EMPTY = Items({}, "key")
+
+ProtocolView = Callable[[Any, Sequence[tuple[Any, ...]]], Sequence[Table]]
+"""A lab's own tables, computed from a run's ``System`` and the rows of its trace so far."""
+
+
+class Replica(NamedTuple):
+    """A node's state. If it is down, `attributes` are its last ones, or empty.
+
+    `before` holds its attributes before the current step, if it took that step.
+    """
+
+    attributes: Mapping[str, Any]
+    storage: Mapping[str, Any] = {}
+    status: str = "up"
+    before: Mapping[str, Any] | None = None
+
+
+class _Row(NamedTuple):
+    id: NodeId
+    label: str
+    fields: dict[str, Any]
+    before: dict[str, Any]
+    commit: int | None
+
+
+def compare(
+    replicas: Mapping[NodeId, Replica], *, about: str = "", around: Any = None, names: Sequence[str] = ()
+) -> list[Table]:
+    """Return the scalars and a table for each collection that several replicas have, logs first.
+
+    If not everything fits, the nodes, keys and indexes that the text `about` mentions are preferred, and the
+    entries near the index `around`. `names` selects fields.
+    """
+    words = re.findall(r"[\w./-]*\w", about)
+    groups = [_group(word) for word in words if word in replicas]
+    ids = sorted(replicas, key=lambda id: ([*groups, _group(id)].index(_group(id)), id not in words))
+    rows = _rows({id: one for id, one in replicas.items() if id in ids[:ROWS_MAX]})
+    wanted = [*re.findall(r"'([^']+)'", about), *map(int, _MENTIONED.findall(about))]
+    scalars, collections = [], []
+    for name in dict.fromkeys(name for row in rows for name in row.fields):
+        having = [row for row in rows if name in row.fields]
+        values = [fields[name] for row in having for fields in (row.fields, row.before) if name in fields]
+        if len(having) < min(2, len(rows)) and not name.startswith(SAVED):
+            continue
+        if names and name.removeprefix(SAVED).partition(".")[0] not in names:
+            continue
+        if not all(isinstance(value, Items) or value is None for value in values) or not any(values):
+            scalars.append(name)
+        elif keys := {key for value in values if value for key in value.entries}:
+            is_per_peer = keys <= replicas.keys()  # like match_index, which is not replicated
+            collections.append(_collection(name, having, wanted, around, is_per_peer=is_per_peer))
+    collections.sort(key=_importance)
+    scalar_tables = list(_scalars(sorted(scalars, key=lambda name: not _FIRST.search(name)), rows))
+    tables = [*scalar_tables[:1], *collections[:3], *scalar_tables[1:], *collections[3:]]
+    if tables and ids[ROWS_MAX:]:
+        tables[0] = tables[0]._replace(note=f"{ROWS_MAX} of {len(ids)} nodes are shown {tables[0].note}")
+    return tables
+
+
+def comparison(
+    title: str, replicas: Mapping[NodeId, Replica], about: str = "", own: Callable[[], Sequence[Table]] = list
+) -> Comparison | None:
+    """Compare replicas for display, after a lab's `own` tables. Return None if there is nothing to show."""
+    try:
+        first, tables = own(), compare(replicas, about=about)
+    except Exception:  # a value that cannot be compared must not change a verdict
+        return None
+    shown = [table.tags for table in first]
+    tables.sort(key=lambda table: any(_repeats(table.tags, tags) for tags in shown))
+    return Comparison(title, [*first, *tables][:TABLES_MAX]) if first or tables else None
+
+
+def _repeats(tags: Mapping[Any, str], shown: Mapping[Any, str]) -> bool:
+    """Whether a log has the same terms as one that is already shown, in the columns that both have."""
+    common = tags.keys() & shown.keys()
+    return any(tags[place] for place in common) and all(tags[place] == shown[place] for place in common)
+
+
+def _group(id: NodeId) -> str:
+    """Return "g1" for an id such as "g1a". Nodes with ids of any other form are in one group."""
+    return id[:-1] if re.fullmatch(r".*\d[a-z]", id) else ""
+
+
+def _rows(replicas: Mapping[NodeId, Replica]) -> list[_Row]:
+    """Merge each node's attributes and storage. A saved value is listed separately only if it differs."""
+    rows, saved = [], {}
+    for id, (attributes, storage, status, before) in replicas.items():
+        fields = sorted_fields(attributes, {**storage, **attributes})
+        earlier = sorted_fields(before, {**storage, **before}) if before else {}
+        status = "before its crash" if status == "down" and attributes else status
+        label = id if status == "up" else f"{id} ({status})"
+        rows.append(_Row(id, label, fields, earlier, commit_index(attributes)))
+        saved[id] = sorted_fields(storage, storage)
+    for name in dict.fromkeys(name for fields in saved.values() for name in fields):
+        live = [row for row in rows if name in row.fields]
+        is_same = live and all(_is_saved(row.fields[name], saved[row.id].get(name)) for row in live)
+        for row in rows:
+            if name in saved[row.id] and not is_same:
+                row.fields[SAVED + name] = saved[row.id][name]
+            if name in saved[row.id] and live and not replicas[row.id].attributes:
+                row.fields[name] = saved[row.id][name]  # a node that is down has only its storage
+    return rows
+
+
+def _is_saved(value: Any, saved: Any) -> bool:
+    if isinstance(value, Items):
+        value, saved = value.entries, saved.entries if isinstance(saved, Items) else {}
+    return bool(saved is None or value == saved or view(value) == view(saved))
+
+
+def _importance(table: Table) -> tuple[bool, ...]:
+    is_log = LOG.search(table.title) or (table.columns[0] == "index" and any(c.tag for c in table.cells))
+    return not is_log, not table.differing, not any(cell.is_changed for cell in table.cells)
+
+
+def _scalars(names: Sequence[str], rows: Sequence[_Row]) -> Iterator[Table]:
+    """Yield the scalars in as many tables as it takes to fit the width of a page."""
+    chunks, room = list[dict[str, list[Cell]]](), 0
+    for name in names:
+        cells = [_scalar(name, row) for row in rows]
+        width = max(len(name), *(len(cell.text) for cell in cells)) + 3
+        if width > room:
+            chunks, room = [*chunks, {}], TABLE_WIDTH
+        chunks[-1][name], room = cells, room - width
+    for chunk in chunks:
+        lines = zip(rows, zip(*chunk.values(), strict=True), strict=True)
+        shown = [
+            (row.label, cells) for row, cells in lines if any(c.text for c in cells) or row.label != row.id
+        ]
+        yield Table("", ["node", *chunk], shown)
+
+
+def _scalar(name: str, row: _Row) -> Cell:
+    if name not in row.fields:
+        return Cell()
+    new, old = (_whole(fields.get(name, row.fields[name])) for fields in (row.fields, row.before))
+    text, detail = _shown(new, SCALAR_MAX), _shown(new, DETAIL_MAX)
+    if new == old:
+        return Cell(text, "", detail)
+    change = f"{_shown(old, SCALAR_MAX)} → {text}"
+    detail += f"; was {_shown(old, DETAIL_MAX)}"
+    return Cell(change if len(change) <= SCALAR_MAX else text, "", detail, is_changed=True)
+
+
+def _whole(value: Any) -> Any:
+    if isinstance(value, Items):
+        return value.entries if value.keys == "key" else tuple(value.entries.values())
+    return value
+
+
+def _collection(
+    name: str, rows: Sequence[_Row], wanted: list[Any], around: Any, *, is_per_peer: bool
+) -> Table:
+    if is_per_peer or len({_group(row.id) for row in rows}) > 1:
+        rows = [
+            row for row in rows if any((one.get(name) or _EMPTY).entries for one in (row.fields, row.before))
+        ]
+    now = {row.id: (row.fields[name] or _EMPTY).entries for row in rows}
+    before = {row.id: (row.before.get(name) or row.fields[name] or _EMPTY).entries for row in rows}
+    kinds = {row.fields[name].keys for row in rows if now[row.id]}
+    is_aligned = "unknown" not in kinds
+    keys = [*dict.fromkeys(key for id in now for key in (*now[id], *before[id]))]
+    is_numbered = all(type(key) is int for key in keys)
+    keys.sort(key=None if is_numbered else str)
+    is_log = is_aligned and is_numbered and bool(LOG.search(name))
+    commits = {row.id: row.commit for row in rows if is_log and row.commit}
+
+    differing = _disagreements(now) if is_aligned and not is_per_peer else set()
+    disputed = [key for key in keys if key in differing]
+    changed = [key for id in now for key in _changed(before[id], now[id])]
+    if is_numbered:
+        ends = [max(entries) for entries in now.values() if entries]
+    else:  # the keys that some node lacks
+        ends = [key for key in keys if any(entries and key not in entries for entries in now.values())][:3]
+    important = [*disputed[:1], *wanted * is_aligned, *changed[:1], *commits.values(), *ends, *disputed[1:3]]
+    shown = _columns(keys, important, around)
+
+    is_mixed = len({type(entries[key]) for entries in now.values() for key in shown if key in entries}) > 1
+    columns = [[_entry(key, now[id], before[id], commits.get(id), is_mixed) for id in now] for key in shown]
+    lines = list(zip((row.label for row in rows), zip(*_fitted(columns), strict=True), strict=True))
+    heading = "position" if kinds & {"position", "unknown"} else "index" if is_numbered else "key"
+    heading = "index" if is_log else heading
+    note = f"first disagreement at {heading} {_shown(disputed[0], 40)}" if disputed else ""
+    headings = [heading, *(GAP if key is GAP else _shown(key, 24) for key in shown)]
+    marked = [place for place, key in enumerate(shown) if key in differing]
+    return Table(name, headings, lines, marked, note if is_aligned else UNALIGNED)
+
+
+def _changed(old: Mapping[Any, Any], new: Mapping[Any, Any]) -> list[Any]:
+    return [] if old is new else [key for key in {**new, **old} if old.get(key, GAP) != new.get(key, GAP)]
+
+
+def _disagreements(collections: Mapping[NodeId, Mapping[Any, Any]]) -> set[Any]:
+    """Return the keys for which two nodes of one group have different values. A missing entry is no value."""
+    seen: dict[str, dict[Any, Any]] = {}
+    differing = set()
+    for id, entries in collections.items():
+        known = seen.setdefault(_group(id), {})
+        for key, value in entries.items():
+            if (other := known.setdefault(key, value)) is not value and other != value:
+                differing.add(key)
+    return differing
+
+
+def _columns(keys: list[Any], important: Sequence[Any], around: Any) -> list[Any]:
+    """Choose the `important` keys, then their neighbours. ``GAP`` replaces each run of other keys."""
+    places = {key: place for place, key in enumerate(keys)}
+    centres = [places[around]] if around in places else [places[key] for key in important if key in places]
+    near = (centre + step for far in range(COLUMNS_MAX) for centre in centres or [0] for step in (-far, far))
+    chosen = sorted([place for place in dict.fromkeys(near) if 0 <= place < len(keys)][:COLUMNS_MAX])
+    columns = []
+    for previous, place in zip([-1, *chosen], [*chosen, len(keys)], strict=True):
+        columns += [GAP] * (place > previous + 1) + keys[place : place + 1]
+    return columns
+
+
+def _entry(
+    key: Any, entries: Mapping[Any, Any], before: Mapping[Any, Any], commit: int | None, is_mixed: bool
+) -> Cell:
+    """Describe one entry. If the entries are of mixed types, each names its own."""
+    was = f"was {_shown(before[key], DETAIL_MAX)}" if key in before else ""
+    if key not in entries:
+        return Cell("(removed)", "", was, is_changed=True) if was else Cell()
+    entry = entries[key]
+    fields = {name: part for name, part in fields_of(entry).items() if name not in INDEXES}
+    era = next((name for name in ERAS if name in fields), "")
+    tag = f"{era} {_label(fields.pop(era)).replace(' ', '.')}" if era else ""
+    is_changed = key not in before or before[key] != entry
+    detail = _shown(entry, DETAIL_MAX) + f"; {was}" * bool(is_changed and was)
+    text = _label(tuple(fields.values()) if era else entry)
+    if is_mixed and is_message(entry) and not short_form_of(entry):
+        text = f"{type(entry).__name__} {text}"
+    return Cell(text, cut(tag, 24), detail, commit is not None and key <= commit, is_changed)
+
+
+def _label(value: Any) -> str:
+    """List the values in an entry without names or brackets, as in "c1 3 put x"."""
+    parts = value if isinstance(value, tuple) else fields_of(value).values()
+    if short_form_of(value) or not parts:
+        return _shown(value, DETAIL_MAX)
+    return " ".join(_label(part) for part in list(parts)[:8] if part is not None) or "None"
+
+
+def _fitted(columns: Sequence[Sequence[Cell]]) -> Iterator[list[Cell]]:
+    """Shorten the widest columns to fit the page. If long texts differ, show the part where they begin to."""
+    lengths = [max(len(cell.text) for cell in cells) for cells in columns]
+    fitting = (w for w in range(SCALAR_MAX, 10, -1) if sum(min(w, n) + 2 for n in lengths) <= STRIP_WIDTH)
+    width = next(fitting, 10)
+    for cells, length in zip(columns, lengths, strict=True):
+        texts = list({cell.text for cell in cells if cell.text})
+        shared = commonprefix(texts) if len(texts) > 1 and length > width else ""  # noqa: RUF071 - not paths
+        start = max(0, len(shared) - width // 4)
+        rests = ["…" + cell.text[start:] if start and cell.text else cell.text for cell in cells]
+        yield [cell._replace(text=cut(rest, width)) for cell, rest in zip(cells, rests, strict=True)]
+
+
+def _shown(value: Any, limit: int) -> str:
+    try:
+        return str(brief(value, limit))
+    except Exception:  # a student's __repr__ may raise
+        return f"<{type(value).__name__}>"

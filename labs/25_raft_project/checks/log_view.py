@@ -1,0 +1,81 @@
+"""The logs and commit points that the monitor has inferred from messages, for reports and the debugger."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from types import SimpleNamespace
+from typing import Any
+
+from given import RequestVote
+
+from checks.election_invariants import Position
+from checks.log_invariants import EMPTY
+from checks.service_invariants import MachineMonitor
+from labkit import NodeId, System, message
+from labkit.nodes.replica_tables import Table
+from labkit.nodes.replicas import Replica, compare
+
+TITLE = "logs as last seen in messages"
+
+
+@message
+class KnownEntry:
+    """A log entry. Its `command` is unknown until a leader sends it."""
+
+    term: int
+    command: Any
+
+
+class LogTracker(MachineMonitor):
+    """Also tracks where each log ended when its server last revealed it, and each server's commit point."""
+
+    def __init__(self, run: Any) -> None:
+        super().__init__(run)
+        self.ends = dict.fromkeys(self.servers, EMPTY)
+        self.commits = dict.fromkeys(self.servers, 0)
+
+    def on_send(self, node: NodeId, peer: NodeId, message: Any) -> None:
+        super().on_send(node, peer, message)
+        if type(message) is RequestVote:
+            self.ends[node] = self.candidates[node, message.term]
+        elif not self.contains(self.ends[node], self.holds[node]):
+            self.ends[node] = self.holds[node]
+
+    def claim_committed(self, node: NodeId, index: int, action: str) -> None:
+        self.commits[node] = max(self.commits[node], index)
+        super().claim_committed(node, index, action)
+
+    def on_event(self, kind: str, node: NodeId, data: Any) -> None:
+        super().on_event(kind, node, data)
+        if kind == "crash":
+            self.commits[node] = 0
+
+    def _check_entry(self, node: NodeId, term: int, index: int, entry_term: int) -> None:
+        super()._check_entry(node, term, index, entry_term)
+        if not self.contains(self.ends[node], Position(entry_term, index)):  # the leader has sent it
+            self.ends[node] = Position(entry_term, index)
+
+    def _check_timeout(self, node: NodeId, term: int) -> None:
+        """Skip this invariant, which needs to know about clock faults."""
+
+    def replica(self, node: NodeId) -> Replica:
+        """Return what is known of a server's log, with its term and role as its status."""
+        end, term = self.ends[node], self.term[node]
+        entries = ((self.term_at(end.term, index), index) for index in range(1, end.place + 1))
+        log = {
+            index: KnownEntry(created, self.commands.get((created, index), "not sent") or "no-op")
+            for created, index in entries
+        }
+        status = f"{'leads' if self.leaders.get(term) == node else 'in'} term {term}"
+        return Replica(
+            {"log": log, "commit_index": max(self.commits[node], self.last_applied[node])}, {}, status
+        )
+
+
+def known_logs(system: System, rows: Sequence[tuple[Any, ...]]) -> list[Table]:
+    """Return the servers' logs after these rows of a trace. Each server has its own commit point."""
+    tracker = LogTracker(SimpleNamespace(system=system, trace=SimpleNamespace(rows=rows), fault_details={}))
+    tracker.scan()
+    tables = compare({id: tracker.replica(id) for id in tracker.servers}, names=["log"])
+    safe = f"safely committed up to index {tracker.committed.place}"
+    return [table._replace(title=TITLE, note="; ".join(filter(None, [table.note, safe]))) for table in tables]
