@@ -56,7 +56,7 @@ class Table(NamedTuple):
 
     def lines(self) -> list[str]:
         """Format the table for a terminal. Committed entries are in brackets, and changes have a star."""
-        for limit in range(40, 2, -1):
+        for limit in range(40, 2 if self.title else 15, -1):  # scalars may overflow, but stay legible
             rows = [
                 self.headings,
                 *([label, *(_text(c, limit) for c in cells)] for label, cells in self.rows),
