@@ -12,6 +12,7 @@ from labkit.nodes.handle import view
 from labkit.nodes.message import NodeId, is_message
 from labkit.nodes.replica_fields import ERAS, INDEXES, LOG, Items, commit_index, fields_of, sorted_fields
 from labkit.nodes.replica_tables import GAP, Cell, Comparison, Table
+from labkit.nodes.value_text import readable
 
 TABLES_MAX, ROWS_MAX, COLUMNS_MAX = 12, 9, 10
 TABLE_WIDTH, STRIP_WIDTH, SCALAR_MAX, DETAIL_MAX = 120, 132, 44, 400
@@ -158,7 +159,7 @@ def _scalar(name: str, row: _Row) -> Cell:
     if name not in row.fields:
         return Cell()
     new, old = (_whole(fields.get(name, row.fields[name])) for fields in (row.fields, row.before))
-    text, detail = _shown(new, SCALAR_MAX), _shown(new, DETAIL_MAX)
+    text, detail = _shown(new, SCALAR_MAX), _shown(new, DETAIL_MAX, is_exact=True)
     if new == old:
         return Cell(text, "", detail)
     change = f"{_shown(old, SCALAR_MAX)} → {text}"
@@ -250,7 +251,7 @@ def _entry(
     era = next((name for name in ERAS if name in fields), "")
     tag = f"{era} {_label(fields.pop(era)).replace(' ', '.')}" if era else ""
     is_changed = key not in before or before[key] != entry
-    detail = _shown(entry, DETAIL_MAX) + f"; {was}" * bool(is_changed and was)
+    detail = _shown(entry, DETAIL_MAX, is_exact=True) + f"; {was}" * bool(is_changed and was)
     text = _label(tuple(fields.values()) if era else entry)
     if is_mixed and is_message(entry) and not short_form_of(entry):
         text = f"{type(entry).__name__} {text}"
@@ -278,8 +279,8 @@ def _fitted(columns: Sequence[Sequence[Cell]]) -> Iterator[list[Cell]]:
         yield [cell._replace(text=cut(rest, width)) for cell, rest in zip(cells, rests, strict=True)]
 
 
-def _shown(value: Any, limit: int) -> str:
+def _shown(value: Any, limit: int, *, is_exact: bool = False) -> str:
     try:
-        return str(brief(value, limit))
+        return readable(value, limit, is_exact=True) if is_exact else str(brief(value, limit))
     except Exception:  # a student's __repr__ may raise
         return f"<{type(value).__name__}>"

@@ -174,3 +174,15 @@ def test_compare_replicas_selects_fields_and_explains_bad_input():
         compare_replicas(states, "lag")
     with pytest.raises(TypeError, match="cannot compare the replicas of a list"):
         compare_replicas([1])
+
+
+def test_a_cells_detail_ignores_the_short_form():
+    @message
+    class Put:
+        key: str
+
+        def short_form(self) -> str:
+            return "put"
+
+    (cell,) = table("log", {"log": (Put("k"),)}).cells
+    assert (cell.text, cell.detail) == ("put", "Put(key='k')")
