@@ -174,7 +174,7 @@ class NodeHarness:
         """Describe a step for a counterexample. This is only called if the check fails."""
         notes = [self._note(effect, after, disk) for effect in effects]
         sent = sendings(effect[1:] for effect in effects if effect[0] == "send")
-        changed = changes(*map(self._layout.displayed, (before, after))) if before else ()
+        changed = changes(self._layout.displayed(before), self._layout.displayed(after)) if before else ()
         return FormattedStep(step, changed, sent, "; ".join(filter(None, notes)), printed=printed_by(effects))
 
     def _note(self, effect: Effect, after: dict[str, Any], disk: dict[str, Any]) -> str:

@@ -120,13 +120,17 @@ def _walk_fields(value: Any, path: str, parents: tuple[int, ...]) -> Iterator[tu
             yield from _walk(getattr(value, name, None), f"{path}.{name}", parents)
 
 
-@lru_cache(maxsize=256)
 def private_names(cls: type) -> frozenset[str]:
     """Return the attribute names with a leading underscore that the given methods of `cls` use.
 
     A learner's own ``self._count`` is not among them, even in a subclass of a given class. Nor is a field
     that the class shows in its ``repr``, such as the contents of a store.
     """
+    return _private_names(cls)
+
+
+@lru_cache(maxsize=256)
+def _private_names(cls: type) -> frozenset[str]:
     members = (member for base in cls.__mro__ for member in vars(base).values())
     codes = [member.__code__ for member in members if isinstance(member, FunctionType)]
     used = {name for code in codes if _is_given(code) for name in code.co_names if name[0] == "_"}

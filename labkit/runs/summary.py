@@ -32,8 +32,8 @@ def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
     """Describe one step for the report: its state changes, its effects, and the faults that hit it."""
     event = step.event
     gone = [(brief(value), "", f"is gone from {step.node}") for value in excerpt.dropped_by(step)]
-    states = map(step.layout.displayed, (step.before, step.after))
-    news = changes(*states, about=excerpt.subjects.values) if step.previous else ()
+    before, after = map(step.layout.displayed, (step.before, step.after))
+    news = changes(before, after, about=excerpt.subjects.values) if step.previous else ()
     if step.node not in excerpt.servers:  # hide a client's private attributes
         news = tuple(change for change in news if not change[0].startswith("_"))
     holders = excerpt.subjects.held_in(step.before) | excerpt.subjects.held_in(step.after)

@@ -21,8 +21,12 @@ UNREADABLE = """root => {
   for (let text; (text = walker.nextNode());) {
     const parent = text.parentElement, range = document.createRange();
     if (!text.data.trim() || !parent.checkVisibility() || parent.closest('svg, select')) continue;
-    range.selectNodeContents(text);
-    const {right, bottom} = range.getBoundingClientRect();
+    const words = [...text.data.matchAll(/\\S+/g)].map(word => {  // a space may hang beyond a wrapped line
+      range.setStart(text, word.index);
+      range.setEnd(text, word.index + word[0].length);
+      return range.getBoundingClientRect();
+    });
+    const [right, bottom] = ['right', 'bottom'].map(side => Math.max(...words.map(word => word[side])));
     for (let box = parent; root.contains(box); box = box.parentElement) {
       const style = getComputedStyle(box), edge = box.getBoundingClientRect();
       if (style.overflowX === 'auto' && box !== root && box.contains(parent.closest('table'))) break;
