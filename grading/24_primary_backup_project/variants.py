@@ -37,14 +37,15 @@ def pinging_every(ms: int, *, ticks: int) -> Change:
 ALLOWED = Allowed(
     classes=["Replica"],
     cost_checks=["replication_costs", "state_transfer"],
+    costly=["*+messages_twice", "one_at_a_time+replies_late"],
     changes={
         # "A server may ignore a request, as long as the client's retries complete the operation in time."
         "some_replies_omitted": Change(OmitSends(Messages("Reply"), 0.03)),
         "stale_replies": Change(RepeatPrevious(Messages("Reply"))),
         "client_replies_twice": Change(SendTwice(Messages("Reply"))),
         "replies_repeated": Change(SendLate(REPLIES, 200, repeat=True), group="messages"),
-        "replies_late": Change(SendLate(REPLIES, 20), group="messages", costly=True),
-        "messages_twice": Change(SendTwice(BETWEEN_REPLICAS), group="messages", costly=True),
+        "replies_late": Change(SendLate(REPLIES, 20), group="messages"),
+        "messages_twice": Change(SendTwice(BETWEEN_REPLICAS), group="messages"),
         "more_saves": Change(SaveMore(Messages())),
         "shuffled": Change(ShuffleSends()),
         "pings_twice": Change(SendTwice(Messages("Ping")), group="pings"),

@@ -47,20 +47,29 @@ def in_reference(*edits: tuple[str, str], group: str = "") -> Change:
 ALLOWED = Allowed(
     classes=["Raft"],
     cost_checks=["initial_election", "replication_cost", "key_value_service", "bounded_storage"],
+    costly=[
+        "*+entries_twice",
+        "*+replies_twice+short_timers",
+        "*+replies_repeated+short_timers",
+        "ticking+replies_twice",
+        "ticking+replies_repeated",
+        "ticking+replies_late+long_timers",
+        "unusual+replies_late",
+    ],
     changes={
         "silent_refusals": Change(OmitSends(Messages("RequestVoteReply", where=("vote_granted", False)))),
         "stale_answers": Change(RepeatPrevious(Messages("ClientReply"))),
         "votes_twice": Change(SendTwice(Messages(f"RequestVote {VOTES_AND_ANSWERS}")), group="traffic"),
-        "entries_twice": Change(SendTwice(Messages("AppendEntries")), group="traffic", costly=True),
+        "entries_twice": Change(SendTwice(Messages("AppendEntries")), group="traffic"),
         "snapshots_twice": Change(SendTwice(Messages("InstallSnapshot"))),
         "replies_twice": Change(SendTwice(REPLIES), group="traffic"),
         "replies_repeated": Change(SendLate(REPLIES, 40, repeat=True), group="traffic"),
         "votes_repeated": Change(SendLate(Messages(VOTES_AND_ANSWERS), 200, repeat=True), group="traffic"),
-        "replies_late": Change(SendLate(REPLIES, 5), group="delays", costly=True),
+        "replies_late": Change(SendLate(REPLIES, 5), group="delays"),
         "votes_late": Change(SendLate(Messages("RequestVoteReply"), 60), group="delays"),
         "more_saves": Change(SaveMore(Messages())),
         "shuffled": Change(ShuffleSends()),
-        "short_timers": Change(constants=SHORT_TIMERS, group="timers", costly=True),
+        "short_timers": Change(constants=SHORT_TIMERS, group="timers"),
         "long_timers": Change(constants=LONG_TIMERS, group="timers"),
         "leader_answers_every_entry": in_reference(
             (REPLY_TO_CLIENT, "        if self.role is Role.LEADER:\n" + REPLY_TO_CLIENT), group="answers"

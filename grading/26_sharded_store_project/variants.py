@@ -32,7 +32,15 @@ def retrying_every(ms: int) -> Change:
 
 ALLOWED = Allowed(
     classes=["Controller", "ShardServer"],
-    cost_checks=["static_costs", "shards_really_move", "transactions"],
+    cost_checks=[
+        "static_costs",
+        "shards_really_move",
+        "transactions",
+        "lost_commit_messages",
+        "other_transactions",
+        "other_commits",
+    ],
+    costly=["no_wait+messages_twice+short_timers", "no_wait+messages_repeated+short_timers"],
     changes={
         # NotLeader and WrongGroup are hints. Without an answer, a client retries and queries the controller.
         "no_not_leader": Change(OmitSends(Messages("NotLeader"))),
@@ -41,10 +49,8 @@ ALLOWED = Allowed(
         "answers_twice": Change(SendTwice(ANSWERS), group="answers"),
         "answers_repeated": Change(SendLate(ANSWERS, 200, repeat=True), group="answers"),
         "answers_late": Change(SendLate(ANSWERS, 20), group="answers"),
-        "messages_twice": Change(SendTwice(BETWEEN_SERVERS), group="messages", costly=True),
-        "messages_repeated": Change(
-            SendLate(BETWEEN_SERVERS, 70, repeat=True), group="messages", costly=True
-        ),
+        "messages_twice": Change(SendTwice(BETWEEN_SERVERS), group="messages"),
+        "messages_repeated": Change(SendLate(BETWEEN_SERVERS, 70, repeat=True), group="messages"),
         "messages_late": Change(SendLate(BETWEEN_SERVERS, 15), group="messages"),
         "more_saves": Change(SaveMore(OWN)),
         "shuffled": Change(ShuffleSends()),

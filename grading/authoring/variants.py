@@ -31,14 +31,13 @@ class Change:
     """A change that a lab's page allows: a `rewrite`, which fits every design, or a change of some designs.
 
     `edits` maps a design to (old text, new text) pairs, and `constants` maps a design to new values of its
-    constants. A variant has at most one change of each `group`. A `costly` change may exceed a cost limit.
+    constants. A variant has at most one change of each `group`.
     """
 
     rewrite: rewrites.Rewrite | None = None
     edits: Mapping[str, Sequence[tuple[str, str]]] = field(default_factory=dict)
     constants: Mapping[str, Mapping[str, object]] = field(default_factory=dict)
     group: str = ""
-    costly: bool = False
 
     def fits(self, design: str) -> bool:
         """Whether this change can be applied to the design."""
@@ -47,11 +46,16 @@ class Change:
 
 @dataclass(frozen=True, slots=True)
 class Allowed:
-    """A lab's changes by name, the node `classes` that rewrites apply to, and the checks of cost limits."""
+    """A lab's changes by name, and the node `classes` that rewrites apply to.
+
+    `costly` names the smallest variants that exceed a cost limit; the design "*" stands for all designs. The
+    `cost_checks` may reject those variants, also with further changes.
+    """
 
     classes: Sequence[str] = ()
     changes: Mapping[str, Change] = field(default_factory=dict)
     cost_checks: Sequence[str] = ()
+    costly: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +73,10 @@ class Variant:
         """The inverse of ``str``."""
         design, *changes = text.split("+")
         return cls(design, tuple(changes))
+
+    def includes(self, other: Variant) -> bool:
+        """Whether this variant has the design and all changes of `other`, whose design may be "*"."""
+        return other.design in ("*", self.design) and {*other.changes} <= {*self.changes}
 
 
 class Variants:
@@ -109,7 +117,7 @@ class Variants:
 
     def tolerated(self, variant: Variant) -> tuple[str, ...]:
         """Return the names of the checks that may reject the variant. It must pass all others."""
-        is_costly = any(change.costly for change in self._changes(variant))
+        is_costly = any(variant.includes(Variant.parse(name)) for name in self.allowed.costly)
         return tuple(self.allowed.cost_checks) if is_costly else ()
 
     def source(self, variant: Variant) -> str:

@@ -64,11 +64,14 @@ def test_a_harmless_variant_passes_every_check_but_the_cost_limits_that_it_excee
 
 
 @pytest.mark.parametrize("lab", SAMPLE)
-def test_the_sample_contains_every_change_and_the_cost_checks_exist(lab):
+def test_the_sample_contains_every_change_and_the_declared_names_exist(lab):
     variants = variants_of(lab)
     sampled = {change for name in SAMPLE[lab] for change in Variant.parse(name).changes}
     assert sampled == set(variants.allowed.changes)
     assert set(variants.allowed.cost_checks) <= {check.name for check in variants.lab.checks}
+    for costly in map(Variant.parse, variants.allowed.costly):
+        assert costly.design in ("*", *variants.designs)
+        assert set(costly.changes) <= sampled
 
 
 @pytest.mark.slow

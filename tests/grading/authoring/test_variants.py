@@ -12,7 +12,7 @@ DECLARATION = """
 from grading.authoring.rewrites import *
 from grading.authoring.variants import Allowed, Change
 
-ALLOWED = Allowed(["Counter"], {{{changes}}}, cost_checks=["one_reply"])
+ALLOWED = Allowed(["Counter"], {{{changes}}}, cost_checks=["one_reply"], costly={costly})
 """
 SAVES = "'saves': Change(SaveMore(Messages()))"
 RENAMED = "'renamed': Change(edits={'reference': [('def on_start(self):', 'def on_start(self, x=1):')]})"
@@ -30,8 +30,8 @@ def project(tmp_path, capsys):
     return CounterProject(tmp_path, capsys)
 
 
-def declare(project, *changes):
-    (project.own / "variants.py").write_text(DECLARATION.format(changes=", ".join(changes)))
+def declare(project, *changes, costly=()):
+    (project.own / "variants.py").write_text(DECLARATION.format(changes=", ".join(changes), costly=costly))
 
 
 def soak(project):
@@ -41,7 +41,7 @@ def soak(project):
 
 
 def with_two_replies(project, *, costly, error="CheckViolation"):
-    declare(project, f"'twice': Change(SendTwice(Messages()), costly={costly})")
+    declare(project, "'twice': Change(SendTwice(Messages()))", costly=["*+twice"] if costly else [])
     project.add_check(f"from labkit.judging.verdict import {error}" + ONE_REPLY.format(error=error))
 
 
@@ -80,6 +80,13 @@ def test_a_costly_variant_may_fail_the_checks_of_cost_limits_and_no_others(proje
     path = project.own / "variants.py"
     path.write_text(path.read_text().replace("one_reply", "adds_up"))
     assert soak(project)[0] == 1
+
+
+def test_only_a_variant_that_includes_a_costly_one_may_exceed_a_limit(project):
+    declare(project, SAVES, RENAMED, "'a': Change(ShuffleSends())", costly=["reference+saves+a"])
+    names = ("reference+a+saves", "reference+saves+renamed+a", "reference+saves", "log+saves+a")
+    tolerated = [Variants(project.open()).tolerated(Variant.parse(name)) for name in names]
+    assert tolerated == [("one_reply",), ("one_reply",), (), ()]
 
 
 @pytest.mark.parametrize("error", ["NotExercised", "Undecided"])
