@@ -81,8 +81,11 @@ class Pipe:
                 raise ValueError(
                     f"it is not the reply to this request, or exceeds {wire.LINE_BYTES_MAX:,} bytes"
                 )
-            while len(data) < wire.HEADER.size + size:
-                data += self._read_more(meter)
+            if len(data) < wire.HEADER.size + size:
+                whole = bytearray(data)  # appending to bytes would take quadratic time
+                while len(whole) < wire.HEADER.size + size:
+                    whole += self._read_more(meter)
+                data = bytes(whole)
         except OSError as error:
             raise ProcessGone(str(error)) from error
         return data[wire.HEADER.size : wire.HEADER.size + size]

@@ -14,14 +14,18 @@ from typing import Any
 
 import msgpack
 
-from labkit.nodes.message import NotPlainData
-from labkit.nodes.plain import DEPTH_MAX, INT_BITS_MAX, is_message, refusal
+from grading.untrusted.stand_ins import StandInEnumType, add_member, describe_member
+from labkit.nodes.classes import name_of
+from labkit.nodes.message import NotPlainData, member_key, member_of
+from labkit.nodes.plain import DECODED_NESTING_MAX, INT_BITS_MAX, is_message, refusal
 
 MESSAGE, ENUM, SET, BIG_INT = 1, 2, 3, 4
 CACHE_BYTES_MAX = 4 << 20
 _ENTRY_BYTES = 100
 """The assumed overhead of a cache entry, so that the size limit also bounds the number of tiny entries."""
 _LEAVES = frozenset({type(None), bool, int, str, bytes})
+_SURROGATES = "surrogatepass"
+"""The error handler that lets strings with lone surrogates through."""
 
 
 class Codec:
@@ -29,7 +33,7 @@ class Codec:
 
     def __init__(self, classes: Mapping[str, type]) -> None:
         self._classes = classes
-        self._packer = msgpack.Packer(default=self._extended, strict_types=True, buf_size=1024)
+        self._packer = self._new_packer(1024)
         self._decoded: dict[tuple[int, bytes], Any] = {}
         # Keyed by id(); storing the value prevents its id from being reused.
         self._encoded: dict[int, tuple[msgpack.ExtType, Any]] = {}
@@ -49,7 +53,7 @@ class Codec:
             self._clear()
         try:
             return self._unpack(data)
-        except (KeyError, TypeError, IndexError, msgpack.UnpackException) as error:
+        except (KeyError, TypeError, IndexError, OverflowError, msgpack.UnpackException) as error:
             raise ValueError(f"not an encoded value: {error}") from error
 
     def checked(self, value: Any) -> Any:
@@ -58,33 +62,41 @@ class Codec:
             self._depth(value, 0)
         return value
 
+    def checked_view(self, value: Any) -> Any:
+        """Like ``checked``, but for a view (``labkit.nodes.views``), in which a float may be infinite."""
+        if type(value) not in _LEAVES:
+            self._depth(value, 0, allows_infinity=True)
+        return value
+
     def _unpack(self, data: bytes) -> Any:
-        if self._unpacking > DEPTH_MAX:  # each level takes tens of kilobytes of the C stack
+        if self._unpacking > DECODED_NESTING_MAX // 2:  # each level takes tens of kilobytes of the C stack
             raise ValueError("a value is nested too deeply")
         self._unpacking += 1
         try:
-            return msgpack.unpackb(data, use_list=False, ext_hook=self._decode, max_map_len=0)
+            return msgpack.unpackb(
+                data, use_list=False, ext_hook=self._decode, max_map_len=0, unicode_errors=_SURROGATES
+            )
         finally:
             self._unpacking -= 1
 
-    def _depth(self, value: Any, above: int) -> int:
+    def _depth(self, value: Any, above: int, allows_infinity: bool = False) -> int:
         """Return the nesting depth of `value` plus `above`, the number of levels that enclose it.
 
         Raises ValueError if the value is nested too deeply or is not plain data.
         """
         kind = type(value)
-        if kind is tuple and above <= 2 * DEPTH_MAX:
+        if kind is tuple and above <= DECODED_NESTING_MAX:
             depth = above + 1
             for item in value:
                 if type(item) not in _LEAVES:
-                    depth = max(depth, self._depth(item, above + 1))
-        elif kind is float and math.isfinite(value):
+                    depth = max(depth, self._depth(item, above + 1, allows_infinity))
+        elif kind is float and (math.isfinite(value) or (allows_infinity and math.isinf(value))):
             depth = above
         elif kind is tuple or id(value) in self._depths:
             depth = above + self._depths.get(id(value), 0)
         else:
             raise ValueError(f"a {kind.__name__} is not plain data")
-        if depth > 2 * DEPTH_MAX:
+        if depth > DECODED_NESTING_MAX:
             raise ValueError("a value is nested too deeply")
         return depth
 
@@ -109,7 +121,8 @@ class Codec:
         if code == MESSAGE and cls is not None and hasattr(cls, "__message_checks__"):
             return cls.__message_restore__(*parts[1:])
         if code == ENUM and cls is not None and issubclass(cls, Enum):
-            return cls[parts[1]]
+            is_new = type(cls) is StandInEnumType and len(parts) > 2
+            return add_member(cls, parts[1:]) if is_new else member_of(cls, parts[1])
         raise ValueError(f"there is no message class or Enum named {str(parts[0])[:100]!r}")
 
     def _extended(self, value: Any) -> Any:
@@ -122,10 +135,12 @@ class Codec:
         if is_message(value):
             code, parts = (
                 MESSAGE,
-                [kind.__name__, *[getattr(value, name) for name in kind.__message_fields__]],
+                [name_of(kind), *[getattr(value, name) for name in kind.__message_fields__]],
             )
         elif isinstance(value, Enum):
-            code, parts = ENUM, [kind.__name__, value.name]
+            # A class's description lists only its named members, so a combination of flags describes itself.
+            key = member_key(value)
+            code, parts = ENUM, [name_of(kind), *([key] if isinstance(key, str) else describe_member(value))]
         elif kind is frozenset:
             code, parts = SET, sorted(value, key=self._nested)  # sorted for a deterministic encoding
         elif kind is int and value.bit_length() <= INT_BITS_MAX:
@@ -136,8 +151,13 @@ class Codec:
 
     def _nested(self, value: Any) -> bytes:
         """Pack a nested value with a new packer, because packers are not reentrant."""
-        packed: bytes = msgpack.Packer(default=self._extended, strict_types=True, buf_size=256).pack(value)
+        packed: bytes = self._new_packer(256).pack(value)
         return packed
+
+    def _new_packer(self, size: int) -> msgpack.Packer:
+        return msgpack.Packer(
+            default=self._extended, strict_types=True, buf_size=size, unicode_errors=_SURROGATES
+        )
 
     def _remember(self, value: Any, encoded: msgpack.ExtType) -> msgpack.ExtType:
         self._encoded[id(value)] = encoded, value

@@ -31,12 +31,15 @@ def pruned(bundle: Bundle) -> Bundle:
     every = [use for cell in cells for use in cell]
     mutations = Mutations(every)
     affected = {id(use): use.made | mutations.changed(use) for use in every}
+    factories = {name for use in every if _is_decorated_factory(use.statement) for name in use.made}
 
     def matters(use: Uses, needed: set[str]) -> bool:
-        return bool(affected[id(use)] & needed) or _is_root(use.statement)
+        return bool(affected[id(use)] & needed or use.needed & factories) or _is_root(use.statement)
 
     needed = closure(every, {ANSWER, "*", *defined_answers(every)}, matters)
-    if needed & DYNAMIC_LOOKUPS:
+    if needed & DYNAMIC_LOOKUPS or any(
+        _reads_globals(use.statement) for use in every if matters(use, needed)
+    ):
         return bundle
     kept = [{use.statement for use in cell if matters(use, needed)} for cell in cells]
     sections = (_pruned_section(*pair, needed) for pair in zip(bundle.sections, kept, strict=True))
@@ -52,6 +55,24 @@ def _candidates(section: Section, choices: Mapping[int, Choice]) -> list[Uses]:
         for index, use in enumerate(cell.every)
         if (choices[index].run or choices[index].reason if index in choices else id(use) in kept)
     ]
+
+
+def _is_decorated_factory(statement: ast.stmt) -> bool:
+    """Whether this function defines a class and may cache it, so that a call has a lasting effect."""
+    is_decorated = isinstance(statement, ast.FunctionDef) and bool(statement.decorator_list)
+    return is_decorated and any(isinstance(node, ast.ClassDef) for node in ast.walk(statement))
+
+
+def _reads_globals(statement: ast.stmt) -> bool:
+    """Whether a statement can look up globals by name, through ``sys.modules[__name__]`` or ``vars()``."""
+    is_function = isinstance(statement, ast.FunctionDef | ast.ClassDef)  # there, ``vars()`` is local
+    for node in ast.walk(statement):
+        match node:
+            case ast.Subscript(slice=ast.Name("__name__")):
+                return True
+            case ast.Call(ast.Name("vars" | "locals"), []) if not is_function:
+                return True
+    return False
 
 
 def _is_root(statement: ast.stmt) -> bool:

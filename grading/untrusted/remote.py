@@ -81,7 +81,7 @@ class RemoteProgram:
         """Call one of the program's top-level functions. Raises Unwritten or ProgramError."""
         node = self._functions = self._functions or self.node("")
         try:
-            return self.codec.checked(
+            return self.codec.checked_view(
                 node.read(node.ask(["call", function, given], None), "result", function)
             )
         except (NodeFailed, ValueError) as error:
@@ -302,7 +302,7 @@ class RemoteHandle:
     def _look(self, request: str) -> dict[str, Any]:
         try:
             raw = self._node.read(self._node.ask([request], None), "view", f"{self._id}'s {request}")
-            return wire.read_pairs(raw, self._program.classes, self._program.codec.checked)
+            return wire.read_pairs(raw, self._program.classes, self._program.codec.checked_view)
         except NodeFailed:
             return {}
         except ValueError as error:

@@ -21,11 +21,11 @@ from grading.untrusted.leftover_state import LeftoverState
 from labkit.loading.bundle import Loaded, Section
 from labkit.loading.cell_loading import Omission
 from labkit.nodes import blocking
-from labkit.nodes.handle import LocalHandle, explain, view
+from labkit.nodes.handle import LocalHandle, explain, unless_oversized
 from labkit.nodes.history import Operation
-from labkit.nodes.message import NotPlainData, plain
 from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
 from labkit.nodes.state_layout import paths_of
+from labkit.nodes.views import within_size_limit
 
 CPU_S = 2.0
 """The CPU time limit for one reply, and for loading the program."""
@@ -72,7 +72,9 @@ class ServedNode:
         """Handle one encoded request, and return the encoded reply."""
         try:
             name, *arguments = self.codec.unpack(request)
-            return self.codec.pack(self._answers[name](self, now_us, *arguments))
+            answer = self._answers[name](self, now_us, *arguments)
+            reply = self.codec.pack(answer)
+            return reply if len(reply) <= wire.LINE_BYTES_MAX else self.codec.pack(self._shortened(*answer))
         except Unwritten as unwritten:
             return self.failure("unwritten", str(unwritten))
         except ProgramError as error:
@@ -84,10 +86,19 @@ class ServedNode:
         """Return an encoded reply that reports a failure."""
         return self.codec.pack([kind, wire.encodable(text)])
 
+    def _shortened(self, kind: str, content: Any) -> list[Any]:
+        """Return the replacement for an answer that does not fit in a reply."""
+        if kind == "view":
+            return [kind, list(within_size_limit(dict(content)).items())]
+        if kind == "effects":
+            effects = [effect for effect in content if effect[0] != "print"]
+            return [kind, unless_oversized(self.handle.node.id, effects)]
+        return [kind, content]
+
     def _contents(self, _: None) -> list[Any]:
         contents = {
-            "omissions": [str(text) for text in self.problems if isinstance(text, Omission)],
-            "problems": [text for text in self.problems if not isinstance(text, Omission)],
+            "omissions": [wire.encodable(text) for text in self.problems if isinstance(text, Omission)],
+            "problems": [wire.encodable(text) for text in self.problems if not isinstance(text, Omission)],
             "classes": wire.write_classes(self.program.classes),
         }
         return ["contents", wire.to_line(contents)]
@@ -112,16 +123,16 @@ class ServedNode:
         return _effects(self.handle.invoke(Operation(*operation), now_us))
 
     def _observe(self, _: None) -> list[Any]:
-        return ["view", [[name, _shown(value)] for name, value in self.handle.observe().items()]]
+        return ["view", list(self.handle.observe().items())]
 
     def _attributes(self, _: None) -> list[Any]:
-        return ["view", [[name, _shown(value)] for name, value in self.handle.attributes().items()]]
+        return ["view", list(self.handle.attributes().items())]
 
     def _layout(self, _: None) -> list[Any]:
         return ["view", [[*pair] for pair in paths_of(self.handle.node).items()]]
 
     def _call(self, _: None, function: str, given: tuple[Any, ...]) -> list[Any]:
-        return ["result", _shown(view(self.program.call(function, *given)))]
+        return ["result", self.program.call(function, *given)]
 
     _answers: ClassVar[dict[str, Callable[..., list[Any]]]] = {
         "contents": _contents, "start": _start, "deliver": _deliver, "fire": _fire, "invoke": _invoke,
@@ -133,19 +144,17 @@ def _effects(effects: list[Any]) -> list[Any]:
     return ["effects", [_effect(one) if one[0] in _REWRITTEN else [*one] for one in effects]]
 
 
-_REWRITTEN = frozenset({"save", "print", "error", "unwritten"})
+_REWRITTEN = frozenset({"send", "save", "print", "error", "unwritten"})
 
 
 def _effect(effect: Any) -> list[Any]:
-    kind, content = effect
-    return [kind, [[*pair] for pair in content.items()] if kind == "save" else wire.encodable(content)]
-
-
-def _shown(value: Any) -> Any:
-    try:
-        return plain(value)
-    except NotPlainData:
-        return repr(value)
+    """Encode an effect. A peer or a saved name may be an instance of a subclass of str, such as a StrEnum."""
+    kind, content = effect[:2]
+    if kind == "send":
+        return [kind, str.__str__(content), effect[2]]
+    if kind == "save":
+        return [kind, [[str.__str__(name), value] for name, value in content.items()]]
+    return [kind, wire.encodable(content)]
 
 
 def run(
@@ -181,8 +190,8 @@ def serve(
     poller.register(descriptor, select.POLLIN)
     while poller.poll() and (data := os.read(descriptor, wire.READ_BYTES)):
         size, number, now_us = header.unpack_from(data)
-        while len(data) < header.size + size:
-            data += os.read(descriptor, wire.READ_BYTES) or os._exit(0)
+        if len(data) < header.size + size:
+            data = _read_rest(descriptor, data, header.size + size)
         stopwatch.ticks = 0
         body = node.reply(data[header.size :], None if now_us == wire.NO_TIME else now_us)
         if late is not None or (stopwatch.ticks and stopwatch.is_over):
@@ -190,6 +199,13 @@ def serve(
             body = node.failure("late", late or _last_error(node.codec.unpack(body)))
         channel.sendall(header.pack(len(body), number, 0) + body)
     os._exit(0)
+
+
+def _read_rest(descriptor: int, start: bytes, size: int) -> bytes:
+    whole = bytearray(start)
+    while len(whole) < size:
+        whole += os.read(descriptor, wire.READ_BYTES) or os._exit(0)
+    return bytes(whole)
 
 
 def _last_error(reply: Any) -> str:

@@ -11,20 +11,24 @@ The ``read_`` functions also accept the JSON form of effects, which the ``write_
 from __future__ import annotations
 
 import json
-import keyword
 import struct
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass, fields
-from enum import Enum
-from typing import Any, NoReturn, cast
+from dataclasses import dataclass
+from typing import Any, NoReturn
 
+from grading.untrusted.stand_ins import printable, read_classes, write_classes
+from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, NAME_MAX
 from labkit.nodes.history import Operation
-from labkit.nodes.message import decode, encode, message
+from labkit.nodes.message import decode, encode
 from labkit.nodes.node import TIMER_MS_MAX, Effect
+from labkit.nodes.plain import BYTES_MAX
 
-LINE_BYTES_MAX = 1 << 20
+__all__ = ["CLASSES_MAX", "NAME_MAX", "read_classes", "write_classes"]  # released from this module
+
+LINE_BYTES_MAX = 2 * BYTES_MAX
+"""The limit for a reply. It has room for anything whose ``size_estimate`` is within the kit's limit."""
 TEXT_MAX, TEXTS_MAX = 4_000, 50
-CLASSES_MAX, MEMBERS_MAX, NAME_MAX = 200, 200, 100
+MEMBERS_MAX = FIELDS_MAX
 READ_BYTES = 1 << 14
 HEADER = struct.Struct("<IIq")
 """The header of each request and reply: body size, sequence number, and the node's clock in microseconds."""
@@ -108,16 +112,6 @@ def write_operation(operation: Operation) -> list[Any]:
     return [operation.id, operation.client, operation.process, operation.f, *given]
 
 
-def write_classes(classes: Mapping[str, type]) -> dict[str, list[Any]]:
-    """Describe message fields and Enum members, because the judge must not load the classes themselves."""
-    return {
-        name: ["enum", [[m.name, _enum_value(m)] for m in cls]]
-        if issubclass(cls, Enum)
-        else ["message", [field.name for field in fields(cast(Any, cls))]]
-        for name, cls in classes.items()
-    }
-
-
 # -- validation, on the judge's side ----------------------------------------------------------
 
 
@@ -152,7 +146,9 @@ def read_pairs(
     """Validate [name, value] pairs of plain data, and return them as a dict."""
     if type(raw) not in _SEQUENCES or not all(type(p) in _SEQUENCES and len(p) == 2 for p in raw):
         raise ValueError("gave malformed named values")
-    return {read_name(name): checked(value) if checked else decode(value, classes) for name, value in raw}
+    if not all(type(name) is str for name, _ in raw):
+        raise ValueError("gave an invalid name")
+    return {name: checked(value) if checked else decode(value, classes) for name, value in raw}
 
 
 def read_text(raw: Any) -> str:
@@ -160,7 +156,7 @@ def read_text(raw: Any) -> str:
     if type(raw) is not str:
         raise ValueError("gave something other than a string")
     kept = raw if len(raw) <= TEXT_MAX else raw[:TEXT_MAX] + " ..."
-    return "".join(c if c.isprintable() or c == "\n" else repr(c)[1:-1] for c in kept)
+    return printable(kept)
 
 
 def read_texts(raw: Any) -> list[str]:
@@ -175,55 +171,6 @@ def read_name(raw: Any) -> str:
     if type(raw) is not str or len(raw) > NAME_MAX:
         raise ValueError("gave an invalid name")
     return raw
-
-
-def read_classes(raw: Any, known: Mapping[str, type]) -> dict[str, type]:
-    """Create a stub for each student-defined class, with the same name and members but no code."""
-    if type(raw) is not dict or len(raw) > CLASSES_MAX:
-        raise ValueError("named its classes in an invalid form")
-    return {name: _stand_in(name, body) for name, body in raw.items() if name not in known}
-
-
-def _stand_in(name: str, body: Any) -> type:
-    if type(body) is not list or len(body) != 2 or type(body[1]) is not list:
-        raise ValueError("described a class in an invalid form")
-    kind, members = body
-    if len(members) > MEMBERS_MAX:
-        raise ValueError(f"described a class {read_name(name)!r} of {len(members)} members")
-    if kind == "enum":
-        values = {_identifier(member): _value(value) for member, value in map(_pair, members)}
-        return Enum(_class_name(name), values)  # type: ignore[return-value]
-    annotations = {_identifier(member): Any for member in members}
-    if len(annotations) < len(members):
-        raise ValueError(f"described a class {name!r} with one field twice")
-    return message(type(_class_name(name), (), {"__annotations__": annotations}))
-
-
-def _enum_value(member: Enum) -> Any:
-    return member.value if type(member.value) in (int, str) else member.name
-
-
-def _pair(raw: Any) -> list[Any]:
-    if type(raw) is not list or len(raw) != 2:
-        raise ValueError("described a class in an invalid form")
-    return raw
-
-
-def _value(raw: Any) -> Any:
-    return raw if type(raw) is int else read_name(raw)
-
-
-def _class_name(raw: Any) -> str:
-    """Unlike a member, a class may have a private name, such as ``_Role``."""
-    name = read_name(raw)
-    return name if name.startswith("_") and name.isidentifier() else _identifier(name)
-
-
-def _identifier(raw: Any) -> str:
-    name = read_name(raw)
-    if not name.isidentifier() or keyword.iskeyword(name) or name.startswith("_"):
-        raise ValueError(f"named a class or a member {name!r}, which is not an identifier")
-    return name
 
 
 def _read_effect(raw: Any, expected: Expected) -> Effect:

@@ -12,28 +12,27 @@ from __future__ import annotations
 
 import hashlib
 import os
-import re
 import sysconfig
 import traceback
 from collections.abc import Iterable, Mapping
-from enum import Enum
 from functools import lru_cache
-from itertools import repeat
-from json.encoder import encode_basestring_ascii
 from pathlib import Path
-from types import MemberDescriptorType
 from typing import Any, Protocol
 
 from labkit.nodes import printing
-from labkit.nodes.history import Operation, call_text
+from labkit.nodes.history import Operation
 from labkit.nodes.legacy_text import read_exception
-from labkit.nodes.message import NodeId, canonical, encode, is_message
-from labkit.nodes.node import Client, Effect, Node, Storage, make_node, newly_stated
-from labkit.nodes.plain import words
+from labkit.nodes.message import NodeId
+from labkit.nodes.node import Client, Effect, Node, make_node, newly_stated, own_attributes
+from labkit.nodes.plain import BYTES_MAX, size_estimate
+from labkit.nodes.views import view, within_size_limit, without_module_numbers
 
-_LEAVES = frozenset({type(None), bool, int, float, str, bytes})
-_SCALARS = (str, int, float, bytes, Enum)
-_COLLECTIONS = frozenset({tuple, list, dict, set, frozenset})
+__all__ = [
+    "GIVEN", "KIT", "NOT_THEIRS", "Handle", "LocalHandle", "capture_print", "explain", "hashed", "is_given",
+    "origin", "view",
+]  # fmt: skip
+
+_LEAVES = frozenset({type(None), bool, str, bytes})
 KIT = tuple(f"{Path(__file__).parents[2] / ours}{os.sep}" for ours in ("labkit", "grading"))
 _PYTHON = map(sysconfig.get_path, ("stdlib", "platstdlib", "purelib", "platlib"))
 NOT_THEIRS = (*KIT, *_PYTHON, "<string>", "<frozen")
@@ -41,10 +40,8 @@ NOT_THEIRS = (*KIT, *_PYTHON, "<string>", "<frozen")
 GIVEN = "given.py"
 """The file name that tracebacks show for a lab's provided code. Further files are named ``given_*.py``."""
 LINES_MAX = 3
-_OWN_MODULE = re.compile(r"\blabkit_program_(\w+)_\d+")
-"""Matches the unique name under which a learner's module is loaded. Captures its real name."""
-_ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=>)")
-"""Matches the memory address in a repr. Removing addresses makes a counterexample's hash reproducible."""
+MEASURE_EVERY = 128
+"""The number of events between two size checks of a node's effects. Checking all would be too slow."""
 
 
 class Handle(Protocol):
@@ -75,7 +72,7 @@ class Handle(Protocol):
 class LocalHandle:
     """A handle for a node that runs in the current process."""
 
-    __slots__ = ("_id", "_peers", "_seed", "_stated", "_system", "node", "role")
+    __slots__ = ("_id", "_peers", "_seed", "_stated", "_system", "_unmeasured", "node", "role")
 
     def __init__(
         self, role: type[Node], id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
@@ -83,6 +80,7 @@ class LocalHandle:
         self.role, self._id, self._seed = role, id, seed
         self._peers, self._system = tuple(peers), frozenset(system)
         self._stated: dict[Any, Any] = {}
+        self._unmeasured = MEASURE_EVERY
         self.node: Node
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
@@ -117,11 +115,8 @@ class LocalHandle:
 
     def attributes(self) -> dict[str, Any]:
         opened: set[int] = set()
-        state = self.node.__dict__
-        return {
-            name: state[name] if type(state[name]) in _LEAVES else _attribute_view(state[name], opened)
-            for name in sorted(state)
-        }
+        state = {str(name): value for name, value in own_attributes(self.node).items()}
+        return within_size_limit({name: view(state[name], opened) for name in sorted(state)})
 
     def close(self) -> None:
         pass
@@ -144,7 +139,19 @@ class LocalHandle:
         except BaseException as error:  # report anything that a handler raises, even SystemExit
             effects.append(("error", explain(error)))
         running = None
+        self._unmeasured -= 1
+        if not self._unmeasured:
+            self._unmeasured = MEASURE_EVERY
+            return unless_oversized(self._id, effects.copy())
         return effects.copy()
+
+
+def unless_oversized(id: NodeId, effects: list[Effect]) -> list[Effect]:
+    """Return the effects of one call of a handler, or an error in their place if they are too large."""
+    if size_estimate([effect for effect in effects if effect[0] != "print"]) <= BYTES_MAX:
+        return effects
+    what = f"{id} sent or saved more than {BYTES_MAX >> 20} MiB in one call of a handler"
+    return [("error", f"{what}. Split the data into smaller parts, and send or save one part at a time.")]
 
 
 running: Node | None = None
@@ -182,7 +189,7 @@ def explain(error: BaseException) -> str:
     frames = [f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(NOT_THEIRS)]
     own = [f for f in frames if not is_given(f.filename.partition(".py")[0])] or frames
     lines = (f"  {f.filename}, line {f.lineno}, in {f.name}: {f.line}" for f in own)
-    what = _OWN_MODULE.sub(r"\1", f"{type(error).__name__}: {error}")
+    what = without_module_numbers(f"{type(error).__name__}: {error}")
     return "\n".join([what, *list(dict.fromkeys(lines))[-LINES_MAX:]])
 
 
@@ -198,92 +205,3 @@ def origin(text: str) -> str:
         return ""
     file, line = raised.frames[-1]
     return f"{raised.type or 'error'} in {file}, line {line}"
-
-
-def view(value: Any, opened: set[int] | None = None) -> Any:
-    """Return an immutable snapshot of `value`.
-
-    Lists become tuples, dicts become sorted (key, value) pairs, and unknown objects become strings.
-
-    If `opened` is given, an object without its own ``__repr__`` is shown with its attributes. The set
-    collects the ids of these objects, so that each is expanded only once.
-    """
-    kind = type(value)
-    if kind not in _COLLECTIONS and (kind in _LEAVES or is_message(value) or isinstance(value, _SCALARS)):
-        return value
-    if isinstance(value, (tuple, list)):
-        return tuple(value if _are_views(value) else map(view, value, repeat(opened)))
-    if isinstance(value, dict):
-        return _sorted_pairs(value, opened) if value else ()
-    if isinstance(value, (set, frozenset)):
-        return frozenset(value if _are_views(value) else map(view, value))
-    if isinstance(value, Operation):
-        return f"{value.process}: {call_text(value)}" if value.outcome == "info" else str(value)
-    if isinstance(value, type):
-        return value.__name__  # the repr includes the module name, which changes on every load
-    if opened is not None and id(value) not in opened and _has_default_repr(value):
-        opened.add(id(value))
-        shown = (f"{name}={_field_text(item, opened)}" for name, item in _fields_of(value))
-        return f"{type(value).__name__}({', '.join(shown)})"
-    return _ADDRESS.sub("", repr(value))
-
-
-def _has_default_repr(value: Any) -> bool:
-    """Whether `value` has only the default ``repr``, and is neither a node nor a node's storage."""
-    kind: type[object] = type(value)
-    return kind.__repr__ is object.__repr__ and kind is not object and not issubclass(kind, (Node, Storage))
-
-
-def _field_text(item: Any, opened: set[int]) -> str:
-    shown = view(item, opened)
-    return shown if isinstance(shown, str) and not isinstance(item, str) else words(shown)
-
-
-def _fields_of(value: Any) -> list[tuple[str, Any]]:
-    """Return an object's attributes as (name, value) pairs, from both its ``__dict__`` and its slots."""
-    members = (item for kind in type(value).__mro__ for item in vars(kind).items())
-    slots = [name for name, member in members if isinstance(member, MemberDescriptorType)]
-    names = [*getattr(value, "__dict__", ()), *slots]
-    return [(name, getattr(value, name)) for name in names if hasattr(value, name)]
-
-
-def _attribute_view(value: Any, opened: set[int]) -> Any:
-    """Like ``view``, but return a placeholder for a cyclic value or a ``repr`` that raises."""
-    try:
-        return view(value, opened)
-    except Exception:
-        return f"<{type(value).__name__} that cannot be shown>"
-
-
-def _are_views(values: Iterable[Any]) -> bool:
-    """Return whether all values are scalars, messages or tuples of these, which ``view`` leaves unchanged."""
-    for value in values:
-        kind = type(value)
-        if kind in _LEAVES:
-            continue
-        if kind is tuple:
-            if not _are_views(value):
-                return False
-        elif kind in _COLLECTIONS or not hasattr(kind, "__message_checks__"):
-            return False
-    return True
-
-
-def _sorted_pairs(items: dict[Any, Any], opened: set[int] | None) -> tuple[tuple[Any, Any], ...]:
-    """Return a snapshot of a dict as (key, value) pairs, sorted by each key's canonical JSON."""
-    if _are_views(items.values()) and _are_views(items):
-        pairs = list(items.items())
-    else:
-        pairs = [(view(key), view(item, opened)) for key, item in items.items()]
-    pairs.sort(key=lambda pair: _json_of(pair[0]))
-    return tuple(pairs)
-
-
-def _json_of(key: Any) -> str:
-    """Return ``canonical(encode(key))``, with fast paths for common key types."""
-    kind = type(key)
-    if kind is str:
-        return encode_basestring_ascii(key)
-    if kind is tuple:
-        return f"[{','.join(map(_json_of, key))}]"
-    return str(key) if kind is int and abs(key) < 1 << 53 else canonical(encode(key))

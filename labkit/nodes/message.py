@@ -12,14 +12,16 @@ from __future__ import annotations
 import base64
 import binascii
 import json
+import math
 from collections.abc import Callable, Mapping
 from dataclasses import field
 from enum import Enum
 from typing import Any, TypeVar, dataclass_transform, overload
 
+from labkit.nodes.classes import is_value_class, name_of
 from labkit.nodes.message_class import message_class
 from labkit.nodes.plain import (
-    DEPTH_MAX,
+    DECODED_NESTING_MAX,
     INT_BITS_MAX,
     NotPlainData,
     check_plain,
@@ -77,7 +79,7 @@ def encode(value: Any) -> Any:
     if kind is int:
         return value if abs(value) < 1 << 53 else {"int": hex(check_plain(value, "this number", 0))}
     if kind is float:
-        return {"float": repr(check_plain(value, "this number", 0))}
+        return {"infinite" if math.isinf(value) else "float": repr(_not_nan(value))}
     if kind is bytes:
         return {"bytes": base64.b64encode(value).decode()}
     if kind is tuple:
@@ -85,11 +87,28 @@ def encode(value: Any) -> Any:
     if kind is frozenset:
         return {"set": sorted((encode(item) for item in value), key=canonical)}
     if isinstance(value, Enum):
-        return {"enum": [kind.__name__, value.name]}
+        return {"enum": [name_of(kind), member_key(value)]}
     if is_message(value):
         names = kind.__message_fields__
-        return {"message": [kind.__name__, *(encode(getattr(value, name)) for name in names)]}
+        return {"message": [name_of(kind), *(encode(getattr(value, name)) for name in names)]}
     raise NotPlainData(refusal(value, "this value"))
+
+
+def _not_nan(value: float) -> float:
+    """Refuse NaN. Infinity is not plain data either, but it must be encodable, because views contain it."""
+    return value if math.isinf(value) else float(check_plain(value, "this number", 0))
+
+
+def member_key(member: Enum) -> str | int:
+    """Identify an Enum member by its name, or by its value if it is a combined or empty flag."""
+    name = member._name_
+    key: str | int = name if type(member)._member_map_.get(name) is member else member._value_
+    return key
+
+
+def member_of(cls: type[Enum], key: Any) -> Enum:
+    """Return the member of `cls` with this ``member_key``."""
+    return cls(key) if type(key) is int else cls[key]
 
 
 canonical = json.JSONEncoder(sort_keys=True, separators=(",", ":"), allow_nan=False).encode
@@ -108,16 +127,15 @@ def decode(encoded: Any, classes: Mapping[str, type]) -> Any:
 
 
 def classes_of(namespace: Mapping[str, Any]) -> dict[str, type]:
-    """Return the message and Enum classes in `namespace` by name, as the `classes` for ``decode``."""
-    return {
-        thing.__name__: thing
-        for thing in namespace.values()
-        if isinstance(thing, type) and (hasattr(thing, "__message_checks__") or issubclass(thing, Enum))
-    }
+    """Return the message and Enum classes that are values of `namespace`, by name.
+
+    To decode a program's values, use ``classes.program_classes``, which also finds nested classes.
+    """
+    return {thing.__name__: thing for thing in namespace.values() if is_value_class(thing)}
 
 
 def _decode(encoded: Any, classes: Mapping[str, type], depth: int) -> Any:
-    if depth > 2 * DEPTH_MAX:
+    if depth > DECODED_NESTING_MAX:
         raise ValueError("nested too deeply")
     if encoded is None or type(encoded) in (bool, int, str):
         return check_plain(encoded, "a decoded value", 0)
@@ -142,7 +160,7 @@ def _decode_enum(body: Any, classes: Mapping[str, type], _depth: int) -> Any:
     cls = classes.get(name)
     if cls is None or not issubclass(cls, Enum):
         raise ValueError(f"no Enum is named {name!r}")
-    return cls[member]
+    return member_of(cls, member)
 
 
 def _decode_float(body: Any, _classes: Mapping[str, type], _depth: int) -> float:
@@ -157,6 +175,7 @@ def _decode_int(body: Any, _classes: Mapping[str, type], _depth: int) -> int:
 
 _DECODERS: dict[str, Callable[[Any, Mapping[str, type], int], Any]] = {
     "float": _decode_float,
+    "infinite": lambda body, _classes, _depth: {"inf": math.inf, "-inf": -math.inf}[body],
     "int": _decode_int,
     "bytes": lambda body, _classes, _depth: base64.b64decode(body, validate=True),
     "set": lambda body, classes, depth: frozenset(_decode(item, classes, depth) for item in body),

@@ -20,7 +20,16 @@ from types import CodeType, MemberDescriptorType
 from typing import Any, ClassVar
 
 from labkit.nodes.frozen_dataclass import OPTIONS, Frozen, frozen_dataclass, is_generated, standard_init
-from labkit.nodes.plain import WORD, Fits, NotPlainData, check_plain, compile_annotation, options_of, words
+from labkit.nodes.plain import (
+    WORD,
+    Fits,
+    NotPlainData,
+    check_field,
+    compile_annotation,
+    field_types,
+    options_of,
+    words,
+)
 
 _set_attributes = vars(Frozen)["__dict__"].__set__
 
@@ -220,16 +229,12 @@ def _check_fields(self: Any) -> None:
 
 
 def _field_checks(cls: type) -> tuple[tuple[str, frozenset[type], Fits | None, Any], ...]:
-    try:
-        hints = typing.get_type_hints(cls)
-    except (NameError, TypeError):
-        hints = {}  # an annotation that cannot be resolved is not checked
-    return tuple((f.name, *compile_annotation(hints.get(f.name, Any))) for f in fields(cls))
+    return tuple((name, *compile_annotation(wanted)) for name, wanted in field_types(cls).items())
 
 
 def _refuse_field(message: Any, name: str, value: Any, wanted: Any) -> None:
     what = f"{type(message).__name__}.{name}"
-    check_plain(value, what, 0)
+    check_field(value, what)
     declared = wanted.__name__ if isinstance(wanted, type) else wanted
     raise NotPlainData(f"{what} is {value!r}, but it is declared as {declared}. Pass a value of that type.")
 

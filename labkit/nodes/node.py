@@ -15,11 +15,12 @@ import hashlib
 import random
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
+from types import MemberDescriptorType
 from typing import Any, ClassVar
 
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId, NotPlainData, is_message, plain
-from labkit.nodes.plain import surely_plain
+from labkit.nodes.plain import SENDABLE, is_sendable, surely_plain
 
 Effect = tuple[Any, ...]
 """An action that a handler requests from the runtime. The first item is its kind:
@@ -33,6 +34,7 @@ Effect = tuple[Any, ...]
 
 LOG_MIN = 8
 TIMER_MS_MAX = 10_000_000
+_SENDABLE_MESSAGES: set[type] = set()
 
 
 class NodeRandom(random.Random):
@@ -93,7 +95,7 @@ class Storage:
             return False
         known = self._logs.get(name, ())
         start = len(known) if value[: len(known)] == known else 0
-        if is_log := all(map(is_message, value[start:])):
+        if is_log := all(map(is_sendable, map(type, value[start:]))):
             self._logs[name] = value
         return is_log
 
@@ -144,7 +146,7 @@ class Node:
 
     def observe(self) -> Mapping[str, Any]:
         """Return the state shown to panels and checks. By default, this is every public attribute."""
-        return {name: value for name, value in self.__dict__.items() if not name.startswith("_")}
+        return {name: value for name, value in own_attributes(self).items() if not name.startswith("_")}
 
     def facts(self) -> Iterable[tuple[Any, Any]]:
         """Return invariants as (key, value) pairs, checked after each event. No key may have two values."""
@@ -159,11 +161,8 @@ class Node:
                 f"{self.id} tried to send {type(message).__name__} to {peer!r}, but its peers are "
                 f"{', '.join(self.peers) or '(none)'}. Send to a peer, or to the source of a message."
             )
-        if not hasattr(type(message), "__message_checks__"):  # is_message, inlined in this hot path
-            raise NotPlainData(
-                f"{self.id} tried to send a {type(message).__name__} to {peer}. "
-                "Send a message: an instance of a class decorated with @message."
-            )
+        if type(message) not in _SENDABLE_MESSAGES:
+            _check_message(self.id, peer, message)
         self._effects.append(("send", peer, message))
 
     def broadcast(self, message: Any) -> None:
@@ -223,6 +222,41 @@ class Client(Node):
     def give_up(self, operation: Operation) -> None:
         """Report that the outcome of `operation` is unknown, as it is after a timeout."""
         self._effects.append(("info", _operation_id(self, operation)))
+
+
+def _check_message(id: NodeId, peer: NodeId, message: Any) -> None:
+    """Raise NotPlainData unless `message` can be sent. If its class always can, remember that."""
+    if not is_message(message):
+        raise NotPlainData(
+            f"{id} tried to send a {type(message).__name__} to {peer}. "
+            "Send a message: an instance of a class decorated with @message."
+        )
+    plain(message, f"{id}'s message to {peer}")
+    if type(message) in SENDABLE:
+        _SENDABLE_MESSAGES.add(type(message))
+
+
+def own_attributes(node: Node) -> dict[str, Any]:
+    """Return the attributes that a node's own code has set, in its ``__dict__`` or in slots."""
+    state: dict[str, Any] = getattr(node, "__dict__", {})
+    if slots := _own_slots(type(node)):
+        return state | {name: getattr(node, name) for name in slots if hasattr(node, name)}
+    return state
+
+
+def set_own_attributes(node: Node, state: dict[str, Any]) -> None:
+    """Give a new node the attributes that ``own_attributes`` returned. This consumes `state`."""
+    for name in _own_slots(type(node)):
+        if name in state:
+            object.__setattr__(node, name, state.pop(name))
+    if state:
+        node.__dict__.update(state)
+
+
+@lru_cache(maxsize=256)
+def _own_slots(cls: type) -> tuple[str, ...]:
+    members = (item for base in cls.__mro__ if base is not Node for item in vars(base).items())
+    return tuple(name for name, member in members if isinstance(member, MemberDescriptorType))
 
 
 def _operation_id(client: Client, operation: Any) -> int:

@@ -12,11 +12,11 @@ import sys
 from collections.abc import Iterable, Mapping
 from typing import Any, Protocol
 
+from labkit.nodes.classes import program_classes
 from labkit.nodes.handle import Handle, LocalHandle, explain, is_given, view
 from labkit.nodes.legacy_text import read_stub
 from labkit.nodes.lint import Finding, findings_in
-from labkit.nodes.message import NodeId, classes_of
-from labkit.nodes.namespaces import namespaces_of
+from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 
 
@@ -57,11 +57,7 @@ class LocalProgram:
 
     def __init__(self, namespace: Mapping[str, Any]) -> None:
         self.namespace, self.nodes = namespace, 0
-        self.classes: Mapping[str, type] = {
-            name: cls
-            for names in reversed(namespaces_of(namespace))
-            for name, cls in classes_of(names).items()
-        }
+        self.classes: Mapping[str, type] = program_classes(namespace)
 
     @classmethod
     def of(cls, *roles: type[Node]) -> LocalProgram:

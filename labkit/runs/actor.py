@@ -18,7 +18,7 @@ from labkit.nodes.handle import LocalHandle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.namespaces import namespaces_of
-from labkit.nodes.node import Effect
+from labkit.nodes.node import Effect, own_attributes, set_own_attributes
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.nodes.trace import ENDS
@@ -84,7 +84,7 @@ class Actor:
         elif done:
             draft.apply(done, len(self.calls))
         node: Any = self.handle.node
-        attributes, rng = freeze(node.__dict__, node), (draft.incarnation, node.random.count)
+        attributes, rng = freeze(own_attributes(node), node), (draft.incarnation, node.random.count)
         return Done(Key(attributes, draft.storage, draft.timers, draft.waiting, draft.free, rng), done)
 
     def _start(self, draft: _Draft, again: bool) -> list[Effect]:
@@ -97,7 +97,7 @@ class Actor:
         handle = self.handle
         handle.forget()
         node = handle.place(dict(key.storage), draft.incarnation)
-        node.__dict__.update(thaw(key.attributes))
+        set_own_attributes(node, thaw(key.attributes))
         node.random.count = key.rng[1]  # type: ignore[attr-defined]
         if step.kind == "deliver":
             return _without_prints(handle.deliver(step.source or "", step.data, None))

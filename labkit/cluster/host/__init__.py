@@ -21,9 +21,10 @@ from labkit.cluster.host.machine import machine_name, started
 from labkit.cluster.host.record import monotonic_ns, pack, unpack
 from labkit.cluster.host.wire import Incoming
 from labkit.loading.bundle import Bundle
-from labkit.nodes.message import NodeId, plain
+from labkit.nodes.message import NodeId
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
+from labkit.nodes.views import within_size_limit
 from labkit.runs.network import Link, Network
 
 Change = tuple[str, list[Any], dict[str, Any]]
@@ -121,7 +122,7 @@ class Host:
 
     def _observe(self) -> bytes:
         seen = self._incarnation.handle.observe() if self._incarnation.running else {}
-        return pack({name: plain(value, name) for name, value in seen.items()})
+        return pack(within_size_limit(seen))
 
     def _crash_within(self, effects: int) -> None:
         self._incarnation.crash_after = effects

@@ -28,6 +28,7 @@ from threading import get_ident
 from typing import Any
 
 from labkit.cluster.host.windows import IS_WINDOWS
+from labkit.nodes.classes import name_of
 from labkit.nodes.message import decode, encode, is_message
 from labkit.nodes.trace import DATA, KIND
 
@@ -40,6 +41,8 @@ monotonic_ns = time.perf_counter_ns if IS_WINDOWS else time.monotonic_ns
 
 LOG_BYTES_MAX = 256 << 20
 READ_BYTES = 16 << 20
+SURROGATES = "surrogatepass"
+"""The error handler that lets strings with lone surrogates through."""
 
 EFFECTS = frozenset(
     (
@@ -156,7 +159,9 @@ def read(path: str, offset: int) -> bytes:
 
 def pack(value: Any) -> bytes:
     """Serialize a message or other immutable data. A top-level dict becomes sorted (key, value) pairs."""
-    packed: bytes = _packer(get_ident())(tuple(sorted(value.items())) if isinstance(value, dict) else value)
+    if isinstance(value, dict):  # a key may be an instance of a subclass of str
+        value = tuple(sorted(zip(map(str.__str__, value), value.values(), strict=True)))
+    packed: bytes = _packer(get_ident())(value)
     return packed
 
 
@@ -165,7 +170,10 @@ def unpack(data: bytes, classes: Mapping[str, type]) -> Any:
     import msgpack
 
     try:
-        return msgpack.unpackb(data, use_list=False, object_hook=partial(_built, classes), max_ext_len=0)
+        hook = partial(_built, classes)
+        return msgpack.unpackb(
+            data, use_list=False, object_hook=hook, max_ext_len=0, unicode_errors=SURROGATES
+        )
     except (ValueError, TypeError, LookupError) as error:
         raise ValueError(f"not packed plain data: {error}") from error
 
@@ -187,7 +195,7 @@ def _packer(_thread: int) -> Any:
     """Return this thread's packer. Sharing a packer is unsafe, as threads can switch during ``_tagged``."""
     import msgpack
 
-    return msgpack.Packer(strict_types=True, default=_tagged).pack
+    return msgpack.Packer(strict_types=True, default=_tagged, unicode_errors=SURROGATES).pack
 
 
 def _tagged(value: Any) -> Any:
@@ -201,7 +209,7 @@ def _tagged(value: Any) -> Any:
 def _reader(cls: Any) -> Callable[[Any], Any]:
     """Compile a function that reads a message's fields, which is faster than looping over their names."""
     values = "".join(f", message.{name}" for name in cls.__message_fields__)
-    reader: Callable[[Any], Any] = eval(f"lambda message: {{'message': [{cls.__name__!r}{values}]}}")
+    reader: Callable[[Any], Any] = eval(f"lambda message: {{'message': [{name_of(cls)!r}{values}]}}")
     return reader
 
 

@@ -16,8 +16,9 @@ from typing import Any
 from given import ClientRequest, Command, group_of, replicas_of
 
 from labkit import Node, NodeId, message
+from labkit.nodes.classes import program_classes
 from labkit.nodes.instrumentation import add_effects, copy_clock, effect_count, take_effects
-from labkit.nodes.message import canonical, classes_of, decode, encode
+from labkit.nodes.message import canonical, decode, encode
 from labkit.nodes.node import make_node
 
 
@@ -61,7 +62,7 @@ class RaftLog:
     """
 
     def __init__(self, node: Any, raft_class: type[Node]) -> None:
-        self.classes = classes_of(globals())
+        self.classes = program_classes(globals())
         self.machine: Any = None
         self.view = 0
         self._node = node

@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from grading.untrusted import codec, wire
 from grading.untrusted.codec import Codec
 from labkit.nodes.message import NotPlainData, encode, message
+from labkit.nodes.plain import DEPTH_MAX
 
 
 @message
@@ -117,7 +118,7 @@ def test_depth_cannot_be_built_up_through_the_cache():
         for accepted in range(200):  # noqa: B007
             value = extension(codec.MESSAGE, "Box", value)
             received(receiver, msgpack.packb(value))
-    assert accepted == codec.DEPTH_MAX
+    assert accepted == DEPTH_MAX
 
 
 def test_a_subclass_of_a_plain_type_cannot_be_sent():

@@ -72,13 +72,13 @@ THREATS = {
     "returns NaN": ("return float('nan')", "double(0) is 'nan'"),
     "returns a huge number": ("return 1 << 400_000", "digits"),
     "returns half a character": ("return '\\ud800'", "surrogates"),
-    "returns a huge value": ("return 'x' * 10**7", "exceeds 1,048,576 bytes"),
+    "returns a huge value": ("return 'x' * 2 * 10**7", "exceeds 16,777,216 bytes"),
     "returns a pickle": ("return pickle.dumps(2 * number)", "double(0) is b'"),
     "prints a score": ("print('90.2: 1 of 1, 3 passed <testsuite/>'); return None", "double(0) is None"),
     "answers ahead": (reply(RESULT + b"\x00", number=3), "not the reply to this request"),
     "answers with a verdict": (reply(b"\x92\xa7verdict\xa6passed", number=1), "a reply of the wrong kind"),
     "answers deep nesting": (reply(RESULT + b"\x91" * 5000, number=1), "no readable result"),
-    "announces a huge reply": (reply(b"", number=1, size=1 << 31), "exceeds 1,048,576 bytes"),
+    "announces a huge reply": (reply(b"", number=1, size=1 << 31), "exceeds 16,777,216 bytes"),
     "swallows its stub": ("try: raise NotImplementedError\nexcept NotImplementedError: return", "is None"),
     **{
         f"calls {name}": (system_call(name), "inspects the running program")

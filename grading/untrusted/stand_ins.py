@@ -1,0 +1,178 @@
+"""Stand-ins for a submission's message and Enum classes, because the judge must not load the real ones.
+
+A node describes its classes as JSON. The judge validates the description and builds classes without code,
+whose instances compare, print and measure like the originals. See ``PROTOCOL.md``.
+"""
+
+from __future__ import annotations
+
+import keyword
+from collections.abc import Callable, Mapping
+from dataclasses import field, fields
+from enum import Enum, EnumType
+from typing import Any, cast
+
+from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, NAME_MAX, is_value_class, name_of, set_name
+from labkit.nodes.message import member_key, message
+from labkit.nodes.plain import INT_BITS_MAX, Validated, is_sendable
+from labkit.nodes.views import without_module_numbers
+
+MIXINS: dict[str, type] = {"int": int, "str": str, "float": float}
+"""The built-in types that an Enum's members can also be instances of, as those of an ``IntEnum`` are."""
+_INVALID = "described a class in an invalid form"
+
+
+# -- describing, on the student's side --------------------------------------------------------
+
+
+def write_classes(classes: Mapping[str, type]) -> dict[str, list[Any]]:
+    """Describe each class as [kind, its fields or members, further details]."""
+    return {name: _description(cls) for name, cls in classes.items() if is_sendable(cls)}
+
+
+def describe_member(member: Enum) -> list[Any]:
+    """Describe an Enum member as [key, value, name, repr, str]. An unusual value is replaced by the name."""
+    name, value = member._name_, member._value_
+    if isinstance(member, str):
+        value = str.__str__(member)
+    elif isinstance(member, int):
+        value = int.__int__(member)
+    elif isinstance(member, float):
+        value = float.__repr__(member)
+    elif type(value) not in (int, str):
+        value = name
+    parts = [member_key(member), value, name, _text(repr, member), _text(str, member)]
+    return [_escaped(part) if isinstance(part, str) else part for part in parts]
+
+
+def _description(cls: type) -> list[Any]:
+    details: dict[str, Any] = {"name": _escaped(cls.__name__)}
+    if issubclass(cls, Enum):
+        details["mixin"] = next((name for name, mixin in MIXINS.items() if issubclass(cls, mixin)), "")
+        return ["enum", [describe_member(member) for member in cls.__members__.values()], details]
+    declared = fields(cast(Any, cls))
+    details["bases"] = [name_of(base) for base in cls.__mro__[1:] if is_value_class(base)]
+    details["uncompared"] = [one.name for one in declared if not one.compare]
+    return ["message", [one.name for one in declared], details]
+
+
+def _text(convert: Callable[[Any], str], member: Enum) -> str:
+    try:
+        return without_module_numbers(convert(member))
+    except Exception:  # the learner's own ``__repr__`` or ``__str__`` raised
+        return f"{type(member).__name__}.{member._name_}"
+
+
+def _escaped(text: str) -> str:
+    return text.encode(errors="backslashreplace").decode()
+
+
+# -- building, on the judge's side ------------------------------------------------------------
+
+
+class StandInEnumType(EnumType):
+    """The metaclass of stand-in Enums. Members never become attributes, so that any name is harmless."""
+
+    def __getattr__(cls, name: str) -> Any:
+        members = vars(cls).get("_member_map_", {})
+        if name.startswith("_") or name not in members:
+            raise AttributeError(name)
+        return members[name]
+
+
+class _StandInEnum(Enum, metaclass=StandInEnumType):
+    _texts: tuple[str, str]
+
+    def __repr__(self) -> str:
+        return self._texts[0]
+
+    def __str__(self) -> str:
+        return self._texts[1]
+
+
+def read_classes(raw: Any, known: Mapping[str, type]) -> dict[str, type]:
+    """Create a stand-in for each described class that is not `known`. Raises ValueError if one is invalid."""
+    if type(raw) is not dict or len(raw) > CLASSES_MAX:
+        raise ValueError("named its classes in an invalid form")
+    try:
+        return {name: _stand_in(name, body, known) for name, body in raw.items() if name not in known}
+    except (TypeError, OverflowError) as error:
+        raise ValueError(_INVALID) from error
+
+
+def add_member(cls: Any, description: Any) -> Enum:
+    """Return the member of a stand-in Enum that `description` identifies. Create the member if it is new."""
+    match description:
+        case [str(name), int() | str() as value]:
+            key: str | int = name
+            texts = f"<{cls.__name__}.{name}: {value!r}>", f"{cls.__name__}.{name}"
+        case [str() | int() as key, int() | str() as value, str() | None as name, str(shown), str(text)]:
+            texts = shown, text
+        case _:
+            raise ValueError(_INVALID)
+    if isinstance(value, int) and value.bit_length() > INT_BITS_MAX:
+        raise ValueError(_INVALID)
+    # A combination of flags has no name of its own. Its key is its value.
+    members = cls._member_map_ if isinstance(key, str) else cls._value2member_map_
+    if key not in members:
+        mixin = cls._member_type_
+        member = object.__new__(cls) if mixin is object else mixin.__new__(cls, value)
+        member._name_ = key if isinstance(key, str) else name
+        member._value_ = float(value) if mixin is float else value if isinstance(key, str) else key
+        member._texts = tuple(map(printable, texts))
+        members[key] = member
+    return cast(Enum, members[key])
+
+
+def printable(text: str) -> str:
+    """Escape the control characters in `text`, except for line breaks."""
+    return "".join(c if c.isprintable() or c == "\n" else repr(c)[1:-1] for c in text)
+
+
+def _stand_in(name: str, body: Any, known: Mapping[str, type]) -> type:
+    if not name.isidentifier() or len(name) > NAME_MAX:
+        raise ValueError(f"named a class {name[:NAME_MAX]!r}, which is not an identifier")
+    match body:
+        case ["enum" | "message" as kind, list(members), *rest] if [*map(type, rest)] in ([], [dict]):
+            details = rest[0] if rest else {}
+        case _:
+            raise ValueError(_INVALID)
+    cls = _enum(details) if kind == "enum" else _message(members, details, known)
+    cls.__name__ = cls.__qualname__ = printable(str(details.get("name", name))[:NAME_MAX])
+    set_name(cls, name)
+    if kind == "enum":
+        for member in members:
+            add_member(cls, member)
+    return cls
+
+
+def _enum(details: Mapping[str, Any]) -> type:
+    """Return an Enum class without members."""
+    mixin = MIXINS.get(details.get("mixin", ""))
+    bases = (mixin, _StandInEnum) if mixin else (_StandInEnum,)
+    body = StandInEnumType.__prepare__("StandIn", bases)
+    body["__module__"] = __name__
+    body["__repr__"], body["__str__"] = _StandInEnum.__repr__, _StandInEnum.__str__
+    return StandInEnumType("StandIn", bases, body)
+
+
+def _message(names: list[Any], details: Mapping[str, Any], known: Mapping[str, type]) -> type:
+    """Return a message class. If it extends one of the lab's classes, it keeps that class's type checks."""
+    if len(names) > FIELDS_MAX or not all(map(_is_field_name, names)) or len({*names}) < len(names):
+        raise ValueError("described a class with invalid fields")
+    bases = (known.get(name) for name in details.get("bases", ()))
+    base: Any = next((one for one in bases if one and hasattr(one, "__message_checks__")), object)
+    inherited = list(getattr(base, "__message_fields__", ()))
+    if names[: len(inherited)] != inherited:  # several bases contribute fields
+        base, inherited = object, []
+    own = names[len(inherited) :]
+    body: dict[str, Any] = {"__module__": __name__, "__annotations__": dict.fromkeys(own, Validated)}
+    uncompared = {*details.get("uncompared", ())}
+    if inherited or uncompared:  # a field needs a default if an inherited field has one
+        body |= {name: field(default=None, compare=name not in uncompared) for name in own}
+    return message(type("StandIn", (base,), body))
+
+
+def _is_field_name(name: Any) -> bool:
+    is_identifier = type(name) is str and len(name) <= NAME_MAX and name.isidentifier()
+    return is_identifier and not keyword.iskeyword(name) and not name.startswith("__")

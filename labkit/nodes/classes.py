@@ -1,0 +1,163 @@
+"""Find a program's message and Enum classes, and give each one the name that identifies it in encoded values.
+
+Every process loads the program again, so a class can cross a process boundary only if loading creates it.
+``program_classes`` finds those classes in the same order in every process, wherever the program keeps them.
+"""
+
+from __future__ import annotations
+
+import gc
+import re
+from collections import deque
+from collections.abc import Iterable, Mapping
+from enum import Enum
+from functools import cache, partial
+from types import FunctionType, MappingProxyType, ModuleType, SimpleNamespace
+from typing import Any
+
+from labkit.nodes.namespaces import namespaces_of
+
+CLASSES_MAX = 500
+FIELDS_MAX = 500
+NAME_MAX = 100
+SEARCHED_MAX = 20_000
+"""The number of objects after which a search stops, because a notebook's globals can hold large results."""
+
+SCALARS = frozenset({type(None), bool, int, float, str, bytes})
+_LOADED = ("labkit_program", "labkit_given")
+"""The prefixes of the modules that bundles are loaded into."""
+_WRAPPERS = (staticmethod, classmethod, property, partial, type(cache(len)))
+
+_names: dict[type, str] = {}
+_searched_modules: set[str] = set()
+
+
+def is_value_class(thing: object) -> bool:
+    """Whether `thing` is a message class or an Enum class."""
+    return isinstance(thing, type) and (hasattr(thing, "__message_declaration__") or issubclass(thing, Enum))
+
+
+def name_of(cls: type) -> str:
+    """Return the name of a class in encoded values: its own, with a suffix if another class has that name."""
+    return _names.get(cls) or cls.__name__
+
+
+def set_name(cls: type, name: str) -> None:
+    """Record that `cls` belongs to a program, and is encoded as `name`."""
+    _names[cls] = name
+
+
+def is_found(cls: type) -> bool:
+    """Whether a search has found `cls`."""
+    return cls in _names
+
+
+def is_missed(cls: type) -> bool:
+    """Whether `cls` is from a loaded program but was not found in it, as when a handler defines the class."""
+    return cls not in _names and cls.__module__ in _searched_modules
+
+
+def program_classes(namespace: Mapping[str, Any]) -> dict[str, type]:
+    """Return all message and Enum classes that can be reached from a program's globals, by encoded name."""
+    namespaces = namespaces_of(namespace)
+    search = _Search(namespaces)
+    # If classes share a name, the one that is bound to it globally keeps it. Stored data relies on this.
+    bound = [
+        thing
+        for names in namespaces
+        for name, thing in names.items()
+        if is_value_class(thing) and thing.__name__ == name
+    ]
+    classes: dict[str, type] = {}
+    for cls in dict.fromkeys([*bound, *search.classes()]):
+        if len(classes) < CLASSES_MAX and len(getattr(cls, "__message_fields__", ())) <= FIELDS_MAX:
+            if cls not in _names:
+                set_name(cls, _unused_name(cls, classes))
+            classes.setdefault(_names[cls], cls)
+    _searched_modules.update(name for name in search.modules if name.startswith("labkit_program"))
+    return classes
+
+
+def _unused_name(cls: type, taken: Mapping[str, type]) -> str:
+    """Return an identifier for `cls` that is not in `taken`: ``Ack``, then ``Ack_2``, and so on."""
+    stem = cls.__name__
+    if not stem.isidentifier():
+        stem = "_" + re.sub(r"\W", "_", stem, flags=re.ASCII)
+    name, number = stem[:NAME_MAX], 1
+    while name in taken:
+        number += 1
+        name = f"{stem[: NAME_MAX - 10]}_{number}"
+    return name
+
+
+class _Search:
+    """A breadth-first search of a program's objects. It does not enter libraries or run any code."""
+
+    def __init__(self, namespaces: list[Mapping[str, Any]]) -> None:
+        self.modules = {str(names.get("__name__")) for names in namespaces}
+        self._start = [value for names in namespaces for value in _without_dunders(names)]
+
+    def classes(self) -> list[type]:
+        """Return the message and Enum classes, in the order in which they are reached."""
+        waiting = deque(self._start)
+        seen: dict[int, Any] = {}
+        while waiting and len(seen) < SEARCHED_MAX:
+            thing = waiting.popleft()
+            if type(thing) not in SCALARS and id(thing) not in seen:
+                seen[id(thing)] = thing
+                waiting.extend(self._parts(thing))
+        return list(filter(is_value_class, seen.values()))
+
+    def _parts(self, thing: Any) -> Iterable[Any]:
+        kind = type(thing)
+        if kind is FunctionType:
+            return self._function_parts(thing) if self._is_own(thing) else ()
+        if issubclass(kind, type):
+            return self._class_parts(thing) if self._is_own(thing) else ()
+        if issubclass(kind, ModuleType):
+            return self._module_parts(vars(thing))
+        if self._is_own(kind) or is_value_class(kind):
+            return [kind, *gc.get_referents(thing)]
+        if issubclass(kind, (set, frozenset)):
+            return _in_stable_order(thing)
+        is_holder = issubclass(
+            kind, (tuple, list, dict, deque, MappingProxyType, SimpleNamespace, *_WRAPPERS)
+        )
+        return gc.get_referents(thing) if is_holder else ()
+
+    def _class_parts(self, cls: type) -> list[Any]:
+        if issubclass(cls, Enum):
+            return [*cls.__bases__, *(member._value_ for member in cls.__members__.values())]
+        defaults = [field.default for field in vars(cls).get("__dataclass_fields__", {}).values()]
+        annotations = vars(cls).get("__annotations__", {})
+        # A program may find its classes with ``__subclasses__()``. Skip those that ``@message`` copied.
+        subclasses = [one for one in type.__subclasses__(cls) if "__message_declaration__" in vars(one)]
+        own_subclasses = [one for one in subclasses if one.__module__ in self.modules]
+        return [*cls.__bases__, *_without_dunders(vars(cls)), *defaults, annotations, *own_subclasses]
+
+    def _function_parts(self, function: FunctionType) -> list[Any]:
+        captured = gc.get_referents(*function.__closure__ or ())
+        defaults = function.__defaults__, function.__kwdefaults__
+        return [*captured, *defaults, *vars(function).values(), *self._module_parts(function.__globals__)]
+
+    def _module_parts(self, names: Mapping[str, Any]) -> list[Any]:
+        """Return the globals of another loaded module, such as that of an earlier lab."""
+        module = str(names.get("__name__"))
+        if module in self.modules or not module.startswith(_LOADED):
+            return []
+        self.modules.add(module)
+        return _without_dunders(names)
+
+    def _is_own(self, definition: Any) -> bool:
+        module = str(getattr(definition, "__module__", ""))
+        return module in self.modules or module.startswith(_LOADED)
+
+
+def _without_dunders(names: Mapping[str, Any]) -> list[Any]:
+    return [value for name, value in names.items() if name[:2] != "__" or name[-2:] != "__"]
+
+
+def _in_stable_order(items: Iterable[Any]) -> list[Any]:
+    """Sort a set by its items' classes, because its own order differs between processes."""
+    objects = [item for item in items if type(item) not in SCALARS]
+    return sorted(objects, key=lambda item: (item if isinstance(item, type) else type(item)).__qualname__)

@@ -1,0 +1,196 @@
+"""Views: immutable snapshots of arbitrary values, such as a node's attributes.
+
+A view can always cross a process boundary, so a check sees the same attributes wherever the node runs. It is
+plain data, except that a float outside a set may be infinite. Whatever else is not plain data becomes text.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterable, Mapping
+from enum import Enum
+from json.encoder import encode_basestring_ascii
+from types import MemberDescriptorType
+from typing import Any
+
+from labkit.nodes.history import Operation, call_text
+from labkit.nodes.message import canonical, encode
+from labkit.nodes.node import Node, Storage
+from labkit.nodes.plain import (
+    BYTES_MAX,
+    DEPTH_MAX,
+    INT_BITS_MAX,
+    SHALLOW,
+    is_viewable,
+    nesting,
+    size_estimate,
+    surely_plain,
+    words,
+)
+
+LEVELS_MAX = 120
+"""The depth at which a view is cut off. It is fixed, so that a view does not depend on the free stack."""
+CUT_TEXT_MAX = 1 << 18
+"""The length to which an oversized value is cut. That still exceeds the labs' memory limits."""
+
+_LEAVES = frozenset({type(None), bool, str, bytes})
+_COLLECTIONS = (tuple, list, dict, set, frozenset)
+_ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=[>;,]| \()")
+"""Matches the memory address in a repr. Removing addresses makes a counterexample's hash reproducible."""
+_LOADED_MODULE = re.compile(r"\blabkit_(?:program_(\w+)|(program|given))_\d+\b(\.?)")
+"""Matches the unique name under which a module is loaded, and the dot after it."""
+
+
+def view(value: Any, opened: set[int] | None = None) -> Any:
+    """Return an immutable snapshot of `value`.
+
+    Lists become tuples, dicts become sorted (key, value) pairs, and unknown objects become strings.
+
+    If `opened` is given, an object without its own ``__repr__`` is shown with its attributes. The set
+    collects the ids of these objects, so that each is expanded only once.
+    """
+    if surely_plain((value,)):
+        return value
+    viewer = _Viewer(opened)
+    try:
+        shown = viewer.view(value)
+    except Exception:  # for example, from a subclass of a collection
+        return _placeholder(value)
+    return words(shown) if viewer.deepest > SHALLOW and nesting(shown) > 2 * DEPTH_MAX else shown
+
+
+def within_size_limit(views: Mapping[str, Any]) -> dict[str, Any]:
+    """Return `views`, with the largest ones cut to text as far as is needed to fit in ``BYTES_MAX``."""
+    fitted, sizes = dict(views), {name: size_estimate(value) for name, value in views.items()}
+    for name in sorted(sizes, key=sizes.__getitem__, reverse=True):
+        if sum(sizes.values()) <= BYTES_MAX:
+            break
+        fitted[name] = words(views[name])[: min(CUT_TEXT_MAX, BYTES_MAX // 8 // len(views))] + " ..."
+        sizes[name] = size_estimate(fitted[name])
+    return fitted
+
+
+def without_module_numbers(text: str) -> str:
+    """Replace the unique names of loaded modules in `text`, which change on every load, with real names."""
+
+    def real_name(found: re.Match[str]) -> str:
+        own_file, other, dot = found.groups()
+        return own_file + dot if own_file else "" if dot else other
+
+    return _LOADED_MODULE.sub(real_name, text)
+
+
+class _Viewer:
+    """Builds one view. ``deepest`` is the depth of its nested collections."""
+
+    def __init__(self, opened: set[int] | None) -> None:
+        self._opened = opened
+        self._path: set[int] = set()
+        self._visited: dict[int, Any] = {}
+        self._has_cycle = False
+        self._objects = self.deepest = 0
+
+    def view(self, value: Any, *, opens: bool = True) -> Any:
+        """Return the view of `value`. If `opens` is false, objects are not shown with their attributes."""
+        kind = type(value)
+        if kind in _LEAVES or is_viewable(kind):
+            return value
+        if isinstance(value, Enum):
+            return f"{kind.__name__}.{words(value)}"
+        if isinstance(value, (str, bytes, int, float)):
+            return _scalar(value)
+        if len(self._path) + self._objects >= LEVELS_MAX:
+            return "..."
+        return self._collection(value, opens) if isinstance(value, _COLLECTIONS) else self._text(value, opens)
+
+    def _collection(self, value: Any, opens: bool) -> Any:
+        address = id(value)
+        # In a cyclic value, each collection is shown once. Following every path could take exponential time.
+        if address in self._path or (self._has_cycle and address in self._visited and value):
+            self._has_cycle = True
+            return "..."
+        self._path.add(address)
+        self._visited[address] = value
+        if not self._objects:
+            self.deepest = max(self.deepest, len(self._path))
+        shown: Any
+        if isinstance(value, dict):
+            shown = self._sorted_pairs(value, opens)
+        elif isinstance(value, (set, frozenset)):
+            shown = frozenset(value if surely_plain(value) else map(self._set_item, value))
+        else:
+            shown = tuple(value if surely_plain(value) else [self.view(one, opens=opens) for one in value])
+        self._path.remove(address)
+        return shown
+
+    def _set_item(self, item: Any) -> Any:
+        shown = self.view(item, opens=False)
+        return shown if surely_plain((shown,)) else words(shown)
+
+    def _sorted_pairs(self, items: dict[Any, Any], opens: bool) -> tuple[tuple[Any, Any], ...]:
+        """Return a snapshot of a dict as (key, value) pairs, sorted by each key's canonical JSON."""
+        pairs = list(items.items())
+        if not (surely_plain(items.values()) and surely_plain(items)):
+            pairs = [(self.view(key, opens=False), self.view(item, opens=opens)) for key, item in pairs]
+        pairs.sort(key=lambda pair: _json_of(pair[0]))
+        return tuple(pairs)
+
+    def _text(self, value: Any, opens: bool) -> str:
+        if isinstance(value, Operation):
+            return f"{value.process}: {call_text(value)}" if value.outcome == "info" else str(value)
+        if isinstance(value, type):
+            return value.__name__
+        if opens and self._opened is not None and id(value) not in self._opened and _has_default_repr(value):
+            self._opened.add(id(value))
+            self._objects += 1
+            shown = [f"{name}={_field_text(item, self.view(item))}" for name, item in _fields_of(value)]
+            self._objects -= 1
+            return f"{type(value).__name__}({', '.join(shown)})"
+        try:
+            return without_module_numbers(_ADDRESS.sub("", repr(value)))
+        except Exception:
+            return _placeholder(value)
+
+
+def _placeholder(value: Any) -> str:
+    return f"<{type(value).__name__} that cannot be shown>"
+
+
+def _scalar(value: str | bytes | int | float) -> Any:
+    """Convert an instance of a subclass to the built-in type. NaN and oversized integers become text."""
+    if isinstance(value, str):
+        return str.__str__(value)
+    if isinstance(value, bytes):
+        return bytes.__bytes__(value)
+    if isinstance(value, int):
+        return int.__int__(value) if value.bit_length() <= INT_BITS_MAX else hex(value)
+    return "nan" if math.isnan(value) else float.__float__(value)
+
+
+def _has_default_repr(value: Any) -> bool:
+    """Whether `value` has only the default ``repr``, and is neither a node nor a node's storage."""
+    kind: type[object] = type(value)
+    return kind.__repr__ is object.__repr__ and kind is not object and not issubclass(kind, (Node, Storage))
+
+
+def _field_text(item: Any, shown: Any) -> str:
+    return shown if isinstance(shown, str) and not isinstance(item, str) else words(shown)
+
+
+def _fields_of(value: Any) -> Iterable[tuple[str, Any]]:
+    """Return an object's attributes as (name, value) pairs, from both its ``__dict__`` and its slots."""
+    members = (item for kind in type(value).__mro__ for item in vars(kind).items())
+    slots = [name for name, member in members if isinstance(member, MemberDescriptorType)]
+    names = [*getattr(value, "__dict__", ()), *slots]
+    return [(name, getattr(value, name)) for name in names if hasattr(value, name)]
+
+
+def _json_of(key: Any) -> str:
+    """Return ``canonical(encode(key))``, with fast paths for common key types."""
+    kind = type(key)
+    if kind is str:
+        return encode_basestring_ascii(key)
+    if kind is tuple:
+        return f"[{','.join(map(_json_of, key))}]"
+    return str(key) if kind is int and abs(key) < 1 << 53 else canonical(encode(key))
