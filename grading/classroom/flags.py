@@ -32,6 +32,9 @@ CAUSES = (
     (r"\b(MemoryError)\b", "exceeded the memory limit ({})"),
     Cause.PROCESS_ENDED,
     Cause.NOT_LOADED,
+    Cause.REDEFINED_CLASS,
+    Cause.SHARED_STATE,
+    Cause.WALL_CLOCK,
 )
 """The failures that may indicate a saving or execution problem rather than a bug, in order of priority.
 

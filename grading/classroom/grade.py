@@ -13,7 +13,7 @@ import platform
 import sys
 import traceback
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
 
@@ -142,7 +142,9 @@ class Grading:
                     found[question] = [Verdict(check, "unwritten", NOT_WRITTEN) for check in checks]
                     continue
                 if work.code and work.code.problem:
-                    found[question] = [Verdict(check, "failed", work.code.problem) for check in checks]
+                    found[question] = [
+                        Verdict(replace(c, look_at=""), "failed", work.code.problem) for c in checks
+                    ]
                     continue
                 verdicts = self._examiner.verdicts(judge, work, checks)
                 if not all(verdict.passed for verdict in verdicts):

@@ -172,6 +172,8 @@ def _failures(checks: Sequence[CheckResult]) -> Iterator[Failure]:
     Only the first counterexample is expanded by default, because the others usually have the same cause.
     """
     is_first = True
+    if len({check["what"] for check in checks}) == 1 and not any("look_at" in check for check in checks):
+        checks = checks[:1]  # one cause, such as a load error, has stopped them all
     for check in checks:
         if "counterexample" not in check:
             yield Failure(check)

@@ -19,7 +19,8 @@ from grading.untrusted.pruning import pruned
 from grading.untrusted.remote import RemoteProgram
 from grading.untrusted.sandbox import require
 from labkit.judging.evidence import Cause
-from labkit.judging.verdict import Check, Verdict, run_check
+from labkit.judging.load_errors import with_load_error
+from labkit.judging.verdict import Check, Verdict, explained, run_check
 from labkit.loading.bundle import Bundle, is_in_file
 from labkit.loading.cell_loading import Omission
 from labkit.nodes.program import Program, ProgramError
@@ -52,9 +53,8 @@ class LabJudge:
         if self._host is None:
             program = TrustedProgram(bundle)
             checks = _named(self._lab.checks_over(program.given), names)
-            return [
-                _with_problems(run_check(c, program, seed=seed(c), budget=budget), program) for c in checks
-            ]
+            verdicts = (run_check(check, program, seed=seed(check), budget=budget) for check in checks)
+            return [_with_problems(verdict, program, bundle) for verdict in verdicts]
         checks = _named(self._lab.checks, names)
         if self._meter.is_exhausted:
             return [self._not_graded(check) for check in checks]
@@ -64,7 +64,8 @@ class LabJudge:
         except ProgramError as error:
             return [Verdict(check, "failed", str(error), causes=self._load_causes(error)) for check in checks]
         with closing(remote):
-            return [_with_problems(self._verdict(remote, c, seed(c), budget), remote) for c in checks]
+            verdicts = (self._verdict(remote, check, seed(check), budget) for check in checks)
+            return [_with_problems(verdict, remote, bundle) for verdict in verdicts]
 
     def _verdict(self, program: RemoteProgram, check: Check, seed: str, budget: str) -> Verdict:
         """Run one check within the time limits, and return its verdict.
@@ -128,15 +129,20 @@ def _run(program: RemoteProgram, check: Check, seed: str, budget: str, *, record
         verdict = run_check(check, program, seed=seed, budget=budget)
         if program.has_ended_process and not verdict.passed:
             return replace(verdict, causes={**verdict.causes, Cause.PROCESS_ENDED: ENDED})
-        return verdict
+        if program.meter.exceeded:
+            return verdict
+        return explained(verdict, program.causes(has_failed=not verdict.passed))
     finally:
         program.reset()
 
 
-def _with_problems(verdict: Verdict, program: Judged) -> Verdict:
-    """Unless the check passed, append the program's first load error to the verdict as a possible cause."""
+def _with_problems(verdict: Verdict, program: Judged, bundle: Bundle) -> Verdict:
+    """Replace a failure with the load error that caused it, or append the first one as a possible cause."""
     if not program.problems or verdict.passed:
         return verdict
+    errors = [problem for problem in program.problems if not isinstance(problem, Omission)]
+    if (replaced := with_load_error(verdict, errors, bundle.sections)) is not verdict:
+        return replaced
     problem = program.problems[0]
     place = "the file" if is_in_file(problem) else "a cell"
     cause = Cause.OMISSION if isinstance(problem, Omission) else Cause.PARTLY_LOADED

@@ -19,6 +19,8 @@ from grading.untrusted import wire
 from grading.untrusted.channel import HostFailed, Pipe, ProcessGone, Template, Zygote
 from grading.untrusted.codec import CACHE_BYTES_MAX, Codec
 from grading.untrusted.limits import ENDED, NOT_LOADED, LimitExceeded, Meter
+from labkit.judging.evidence import Cause
+from labkit.judging.inspector import INSPECTED
 from labkit.loading.bundle import Bundle
 from labkit.loading.cell_loading import Omission
 from labkit.nodes.handle import hashed
@@ -52,6 +54,8 @@ class RemoteProgram:
         self._open: dict[RemoteNode, None] = {}
         self._idle: deque[RemoteNode] = deque()
         self._functions: RemoteNode | None = None
+        self._ran: dict[RemoteNode, None] = {}  # the processes that have run code during this check
+        self._causes: dict[Cause, str] = {}
         self._replies: dict[frozenset[str], dict[bytes, Any]] = {}
         self._lost = self._cached_bytes = 0
         self.has_ended_process = False  # whether a node's process has exited instead of replying
@@ -80,6 +84,7 @@ class RemoteProgram:
     def call(self, function: str, *given: Any) -> Any:
         """Call one of the program's top-level functions. Raises Unwritten or ProgramError."""
         node = self._functions = self._functions or self.node("")
+        self._ran[node] = None
         try:
             return self.codec.checked_view(
                 node.read(node.ask(["call", function, given], None), "result", function)
@@ -97,13 +102,31 @@ class RemoteProgram:
             node = self._idle.popleft()
             with suppress(NodeFailed):
                 if (reply := node.ask(["start", True, *request], now_us)) != _USED:
+                    self._ran[node] = None
                     return node, reply
+                if node in self._ran and Cause.SHARED_STATE not in self._causes:
+                    self._ask_for_causes(node, has_failed=False)
             node.close()
         node = self.node(slot)
+        self._ran[node] = None
         try:
             return node, node.ask(["start", False, *request], now_us)
         except NodeFailed as failed:
             return node, str(failed)
+
+    def causes(self, *, has_failed: bool) -> dict[Cause, str]:
+        """Return the misuse of Python that the nodes' processes have observed during this check."""
+        # One process that has run a node is enough to analyze the source code.
+        analyst = next((node for node in self._ran if node is not self._functions), None)
+        for node in list(self._ran):
+            self._ask_for_causes(node, has_failed=has_failed and node is analyst)
+        return self._causes
+
+    def _ask_for_causes(self, node: RemoteNode, *, has_failed: bool) -> None:
+        with suppress(NodeFailed, ProgramError, TypeError, ValueError):  # the verdict stands without them
+            for cause, text in node.read(node.ask(["causes", has_failed], None), "causes", "the program"):
+                if Cause(cause) in INSPECTED:
+                    self._causes.setdefault(Cause(cause), wire.read_text(text))
 
     def rest(self, incarnations: Iterable[RemoteNode]) -> None:
         """Return a finished run's processes to the idle pool, or close them if the pool is full."""
@@ -126,6 +149,7 @@ class RemoteProgram:
     def forget(self, node: RemoteNode) -> None:
         """Stop tracking a process whose socket the judge has closed."""
         self._open.pop(node, None)
+        self._ran.pop(node, None)
 
     def replies(self, system: frozenset[str]) -> dict[bytes, Any]:
         """Return the cache for the cluster with these node ids. It maps raw replies to validated effects."""
@@ -146,6 +170,7 @@ class RemoteProgram:
         self._idle.clear()
         self.rest(list(self._open))
         self._functions, self._lost = None, 0
+        self._ran, self._causes = {}, {}
 
     def close(self) -> None:
         """Kill all processes of this program."""

@@ -18,6 +18,7 @@ from typing import Any, ClassVar, NoReturn
 from grading.untrusted import wire
 from grading.untrusted.codec import Codec
 from grading.untrusted.leftover_state import LeftoverState
+from labkit.judging.inspector import Inspector
 from labkit.loading.bundle import Loaded, Section
 from labkit.loading.cell_loading import Omission
 from labkit.nodes import blocking
@@ -67,6 +68,7 @@ class ServedNode:
         self.program, self.leftover_state, self.problems = program, remains, problems
         self.codec = Codec(program.classes)
         self.handle: LocalHandle  # set by each "start" request
+        self._inspector = Inspector(program.namespace)
 
     def reply(self, request: bytes, now_us: int | None) -> bytes:
         """Handle one encoded request, and return the encoded reply."""
@@ -134,9 +136,13 @@ class ServedNode:
     def _call(self, _: None, function: str, given: tuple[Any, ...]) -> list[Any]:
         return ["result", self.program.call(function, *given)]
 
+    def _causes(self, _: None, has_failed: bool) -> list[Any]:
+        found = self._inspector.causes(ran_nodes=self.program.nodes > 0, has_failed=has_failed)
+        return ["causes", [[cause.value, wire.encodable(text)] for cause, text in found.items()]]
+
     _answers: ClassVar[dict[str, Callable[..., list[Any]]]] = {
         "contents": _contents, "start": _start, "deliver": _deliver, "fire": _fire, "invoke": _invoke,
-        "observe": _observe, "attributes": _attributes, "layout": _layout, "call": _call,
+        "observe": _observe, "attributes": _attributes, "layout": _layout, "call": _call, "causes": _causes,
     }  # fmt: skip
 
 

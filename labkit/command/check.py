@@ -13,6 +13,7 @@ from dataclasses import replace
 from labkit.cluster.limits import cores
 from labkit.command.check_targets import Target, targets_of
 from labkit.command.seed_sweep import SeedSweep
+from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Check, Verdict
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.runner import Executor, in_process, in_workers, replaying
@@ -94,6 +95,8 @@ def _run(targets: Sequence[Target], options: argparse.Namespace) -> int:
             break
         if left and report.never_returned and project_of(target.lab):  # all milestones run the same program
             print(skipped_milestones([later.exercise for later in targets[-left:]], report), end="\n\n")
+            break
+        if left and project_of(target.lab) and any(Cause.NOT_LOADED in one.causes for one in report.verdicts):
             break
     if first_collapsed:
         print(f"To see a later failure in full, name its milestone and check:  {first_collapsed}")

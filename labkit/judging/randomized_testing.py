@@ -18,6 +18,7 @@ from labkit.judging.evidence import search_skipped, searched
 from labkit.judging.replayed import Replayed
 from labkit.judging.timed import Play, fail, play_one
 from labkit.judging.verdict import NoLongerFails, NotExercised, Trial, expect, trial
+from labkit.nodes import nondeterminism
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
@@ -163,7 +164,8 @@ def portfolio(
     current, rules = trial(), (tuple(derive), judge)
     if isinstance(program, LocalProgram):
         for finding in program.findings(role for _, role in system.members):
-            expect(False, str(finding))
+            if not finding.is_observable:
+                nondeterminism.observed.setdefault(nondeterminism.OTHER, str(finding))
     timed, known = Experiment(program, system, *rules), len(current.evidence)
 
     def under(attack: Callable[..., object]) -> Play:

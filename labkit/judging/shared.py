@@ -1,140 +1,116 @@
 """Detect mutable state that simulated nodes share by accident.
 
 Simulated nodes are objects in one process, so they share default arguments, globals, closure variables and
-class attributes. In a real cluster and in the grader, each node has its own copy. A program must therefore
-leave all of these unchanged during a check.
+class attributes. In a real cluster, each node has its own copy. A program must therefore leave all of these
+unchanged during a check. Only the caches of pure functions are exempt.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
-from types import FunctionType, GeneratorType, ModuleType
-from typing import Any
-from weakref import WeakKeyDictionary
+from contextlib import suppress
+from enum import Enum
+from functools import partial
+from types import FunctionType, ModuleType
+from typing import Any, NamedTuple
 
-from labkit.nodes.namespaces import file_of, namespaces_of
-from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
-
-_FIXED = frozenset({type(None), bool, int, float, str, bytes, type, property, ModuleType})
-_FULL_REPR_MODULES = ("builtins", "collections", "itertools")
-"""Modules whose types have a ``repr`` that shows their whole content."""
-
-
-@contextmanager
-def nothing_shared(program: Any) -> Iterator[None]:
-    """Fail the enclosed check with ProgramError if the program's nodes modified shared state."""
-    if not isinstance(program, LocalProgram):  # the program has no nodes in this process
-        yield
-        return
-    if program not in _known:
-        _known[program] = _Shareable(program)
-    found, nodes = None, program.nodes
-    try:
-        yield
-    except Unwritten:
-        raise
-    except Exception as error:  # shared state may be the cause, so report that first
-        found = error
-    name = _known[program].changed()
-    if name and program.nodes > nodes:  # a check that created no nodes may change globals, such as a cache
-        raise ProgramError(
-            f"a node modified {name}, which all simulated nodes share; "
-            "real nodes share no memory, so keep this state in an attribute of self"
-        ) from found
-    if found is not None:
-        raise found
+from labkit.judging.memoization import is_memo
+from labkit.nodes.frozen_dataclass import functions_in
+from labkit.nodes.namespaces import file_of, is_learners, namespaces_of
+from labkit.nodes.snapshots import SCALARS, CachedFunction, is_in_program, snapshot
 
 
-_CACHES = frozenset({"__slotnames__", "__warningregistry__"})
-"""Attributes that Python itself adds to a class or module, in ``copy``, ``pickle`` and ``warnings.warn``."""
+class _Variable(NamedTuple):
+    """A place that can hold shared state. `user` is the only function that can see it, if there is one."""
+
+    description: str
+    name: str
+    value: Any
+    user: FunctionType | None = None
 
 
-class _Shareable:
-    """Tracks a program's shared state: its global, class and function attributes, and their contents."""
+class SharedState:
+    """Tracks a program's global, class and function attributes, and their contents."""
 
-    def __init__(self, program: LocalProgram) -> None:
-        main, *others = namespaces_of(program.namespace)
-        modules = [("", main), *((file_of(names).removesuffix("py"), names) for names in others)]
-        fixed = {id(value) for value in program.classes.values()}
-        holders = [
-            (f"{module}{name}.", vars(value))
-            for module, names in modules
-            for name, value in names.items()
-            if (type(value) is type and _is_in_program(value) and id(value) not in fixed)
-            or (isinstance(value, FunctionType) and value.__module__ == names.get("__name__"))
-        ]
-        self._named = [*modules, *holders]
-        self._held = dict(part for prefix, names in self._named for part in _parts(prefix, names))
-        self._before = self._state()
+    def __init__(self, namespace: Mapping[str, Any]) -> None:
+        self._namespace = namespace
+        self._before = _Scan(namespace)
 
-    def _state(self) -> tuple[list[Any], list[Any]]:
-        return [dict(names) for _, names in self._named], list(map(_state, self._held.values()))
-
-    def changed(self) -> str:
-        """Return the name of a variable that has changed since the last call, or "" if none has."""
-        before, (named, held) = self._before, (now := self._state())
+    def modified(self) -> str:
+        """Describe a variable that has changed since the last call, or return "" if none has."""
+        before, now = self._before, _Scan(self._namespace)
         self._before = now
-        if now == before:
-            return ""
-        changed = [name for name, old, new in zip(self._held, before[1], held, strict=True) if old != new]
-        for (prefix, _), old, new in zip(self._named, before[0], named, strict=True):
-            changed += [
-                f"{prefix}{name}" for name in new if name not in _CACHES and old.get(name) is not new[name]
-            ]
-        return changed[0] if changed else ""
+        names = [name for name, function in now.cached.items() if function.take_modified()]
+        for description, variable in now.variables.items():
+            if now.states[description] != before.states.get(description):
+                users = [variable.user] if variable.user else now.functions
+                if not (description in before.states and is_memo(variable.value, variable.name, users)):
+                    return description
+        return next(iter([*names, *sorted(before.states.keys() - now.states.keys())]), "")
 
 
-_known: WeakKeyDictionary[LocalProgram, _Shareable] = WeakKeyDictionary()
-"""A cache, so that a program is scanned once for all its checks."""
+class _Scan:
+    """All the variables of a program at one moment, with a snapshot of each."""
+
+    def __init__(self, namespace: Mapping[str, Any]) -> None:
+        self.functions: list[FunctionType] = []
+        self.cached: dict[str, CachedFunction] = {}
+        main, *others = namespaces_of(namespace)
+        self._seen = {id(names) for names in (main, *others)}
+        modules = [("", main), *((file_of(names).removesuffix("py"), names) for names in others)]
+        found = (one for prefix, names in modules for one in self._members(prefix, names))
+        self.variables = {one.description: one for one in found}
+        self.states = {name: _state(one.value) for name, one in self.variables.items()}
+
+    def _members(self, prefix: str, names: Mapping[str, Any]) -> Iterator[_Variable]:
+        for name, value in list(names.items()):
+            if not (name.startswith("__") and name.endswith("__")):  # Python adds some of these itself
+                yield _Variable(prefix + name, name, value)
+                yield from self._inside(prefix + name, value)
+            elif type(value) is FunctionType and name != "__annotate_func__":  # such as a helper's __init__
+                yield from self._inside(prefix + name, value)
+
+    def _inside(self, name: str, value: Any) -> Iterator[_Variable]:
+        """Yield the variables that belong to a class, a function or the module of the given code."""
+        if type(value) in SCALARS or id(value) in self._seen:
+            return
+        self._seen.add(id(value))
+        if isinstance(value, type):
+            if is_in_program(value) and not issubclass(value, Enum):
+                yield from self._members(f"{name}.", vars(value))
+        elif isinstance(value, ModuleType):
+            if value.__name__.startswith("labkit_given"):
+                names = (one for one in vars(value).items() if not one[0].startswith("__"))
+                yield from (_Variable(f"{name}.{key}", key, one) for key, one in names)
+        elif type(value) is not FunctionType or is_learners(value.__globals__):
+            yield from self._in_function(name, value)
+
+    def _in_function(self, name: str, value: Any) -> Iterator[_Variable]:
+        inner = getattr(value, "__func__", value) if isinstance(value, staticmethod | classmethod) else value
+        if isinstance(cached := getattr(inner, "__dict__", {}).get("__wrapped__"), CachedFunction):
+            self.cached[f"a cached result of {name}"] = cached
+        for function in functions_in(value.func if isinstance(value, partial) else value):
+            if is_learners(function.__globals__) and function not in self.functions:
+                self.functions.append(function)
+                yield from self._members(f"{name}.", vars(function))
+                for variable in _kept_by(name, function):
+                    yield variable
+                    yield from self._inside(variable.description, variable.value)
 
 
-def _parts(prefix: str, names: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
-    """Yield (description, value) for each possibly mutable value in `names`.
-
-    For a function, yield the possibly mutable values of its default arguments and closure variables.
-    """
-    for name, value in names.items():
-        if type(value) is FunctionType:
-            if value.__defaults__ or value.__kwdefaults__ or value.__closure__:
-                yield from _captured(prefix + name, value, set())
-        elif type(value) not in _FIXED and not name.startswith("__"):
-            yield prefix + name, value
-
-
-def _captured(name: str, function: FunctionType, seen: set[int]) -> Iterator[tuple[str, Any]]:
+def _kept_by(name: str, function: FunctionType) -> Iterator[_Variable]:
     """Yield the values that a function keeps between calls: default arguments and closure variables."""
     code, defaults = function.__code__, function.__defaults__ or ()
-    needs_super_only = code.co_freevars == ("__class__",) and not (defaults or function.__kwdefaults__)
-    if needs_super_only or id(function) in seen or not _is_in_program(function):
-        return
-    seen.add(id(function))
-    arguments = code.co_varnames[code.co_argcount - len(defaults) : code.co_argcount]
-    given = {**dict(zip(arguments, defaults, strict=True)), **(function.__kwdefaults__ or {})}
-    cells = zip(code.co_freevars, function.__closure__ or (), strict=True)
-    kept = [(f"the default argument {argument} of {name}", value) for argument, value in given.items()]
-    kept += [(f"the closure variable {variable} of {name}", cell.cell_contents) for variable, cell in cells]
-    for inner, value in kept:
-        if isinstance(value, FunctionType):
-            yield from _captured(inner, value, seen)
-        elif type(value) not in _FIXED:
-            yield inner, value
+    arguments = code.co_varnames[: code.co_argcount]
+    given = dict(zip(reversed(arguments), reversed(defaults), strict=False)) | (function.__kwdefaults__ or {})
+    for argument, value in given.items():
+        yield _Variable(f"the default argument {argument} of {name}", argument, value, function)
+    for variable, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
+        with suppress(ValueError):  # the cell is empty
+            if variable != "__class__":
+                description = f"the closure variable {variable} of {name}"
+                yield _Variable(description, variable, cell.cell_contents, function)
 
 
-def _state(value: Any) -> Any:
-    """Return a comparable snapshot of `value`, or None for types that are unlikely to hold program state."""
-    kind = type(value)
-    if kind is GeneratorType:
-        return repr(value.gi_frame and value.gi_frame.f_locals)
-    if kind.__module__ in _FULL_REPR_MODULES:
-        return repr(value.__reduce__() if hasattr(value, "__length_hint__") else value)
-    return (
-        repr(getattr(value, "__dict__", None))
-        if _is_in_program(kind) and not isinstance(value, type)
-        else None
-    )
-
-
-def _is_in_program(thing: Any) -> bool:
-    """Whether `thing` is defined in the learner's program or in the code that the lab provides."""
-    return str(thing.__module__).startswith("labkit_")
+def _state(value: Any) -> list[Any]:
+    return [value] if type(value) is FunctionType or type(value) in SCALARS else snapshot(value)

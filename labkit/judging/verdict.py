@@ -14,19 +14,22 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
+from weakref import WeakKeyDictionary
 
 from labkit.judging.cases import Taken, last_case, last_case_state
 from labkit.judging.error_attribution import odd_form, own_fault
 from labkit.judging.evidence import NO_LONGER_FAILS, Cause, Evidence, Outcome
 from labkit.judging.goals import goals_line
+from labkit.judging.inspector import ALWAYS_FAIL, EXPLAIN, Inspector
 from labkit.judging.replayed import Replayed, base_seed_of
-from labkit.judging.shared import nothing_shared
 from labkit.judging.watchdog import StillRunning, watched
-from labkit.nodes import printing
+from labkit.nodes import nondeterminism, printing
 from labkit.nodes.counterexample import NODE_HARNESS, Counterexample
 from labkit.nodes.counterexample_summary import condensed
+from labkit.nodes.handle import origin
 from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
-from labkit.nodes.program import MissingFunction, Program, ProgramError, Unwritten
+from labkit.nodes.program import LocalProgram, MissingFunction, Program, ProgramError, Unwritten
+from labkit.nodes.streams import output_by_step
 
 Status = Literal["passed", "failed", "unwritten", "waits", "not exercised", "unknown"]
 
@@ -232,17 +235,62 @@ def run_trial(current: Trial, program: Program) -> Verdict:
     current.program, sample = program, printing.Sample()
     token = printing.sample.set(sample)
     try:
-        verdict = _verdict(current, program)
+        verdict = (_inspected if isinstance(program, LocalProgram) else _verdict)(current, program)
     finally:
         printing.sample.reset(token)
     return replace(verdict, printed=sample.lines()) if sample.steps else verdict
+
+
+_inspectors: WeakKeyDictionary[LocalProgram, Inspector] = WeakKeyDictionary()
+
+
+def _inspected(trial: Trial, program: Any) -> Verdict:
+    """Run a check on nodes in this process. Collect their output, and look for misuse of Python."""
+    if program not in _inspectors:
+        _inspectors[program] = Inspector(program.namespace)
+    nodes = program.nodes
+    nondeterminism.observed.clear()  # a simulation outside of any check may have left entries
+    with output_by_step():
+        verdict = _verdict(trial, program)
+    causes = _inspectors[program].causes(ran_nodes=program.nodes > nodes, has_failed=not verdict.passed)
+    return explained(verdict, causes)
+
+
+def explained(verdict: Verdict, causes: Mapping[Cause, str]) -> Verdict:
+    """Return the verdict with the causes that an ``Inspector`` found."""
+    if not causes or verdict.status in ("unwritten", "waits"):
+        return verdict
+    if fatal := next((cause for cause in ALWAYS_FAIL if cause in causes), None):
+        return failed_because(verdict, fatal, causes[fatal])
+    verdict = replace(verdict, causes={**verdict.causes, **causes})
+    if cause := main_cause(verdict):
+        return replace(verdict, what=f"{causes[cause]}\nThis may be why the check failed: {verdict.what}")
+    return verdict
+
+
+def main_cause(verdict: Verdict) -> Cause | None:
+    """Return the cause that a report must name in place of the property that the check tests, if any."""
+    if verdict.status not in ("failed", "not exercised"):
+        return None
+    for cause in (Cause.NOT_LOADED, *ALWAYS_FAIL, *EXPLAIN):
+        # The clock does not explain an exception or a handler that does not return.
+        if cause in verdict.causes and not (cause is Cause.WALL_CLOCK and origin(verdict.what)):
+            return cause
+    return None
+
+
+def failed_because(verdict: Verdict, cause: Cause, what: str) -> Verdict:
+    """Replace a verdict with a failure that only `cause` explains."""
+    return replace(
+        verdict, status="failed", what=what, evidence="", counterexample=None, causes={cause: what}
+    )
 
 
 def _verdict(trial: Trial, program: Program) -> Verdict:
     check = trial.check
     with _activated(trial):
         try:
-            with nothing_shared(program), watched():
+            with watched():
                 check.function(program)
         except CheckViolation as violation:
             led = replace(check, look_at=violation.look_at or check.look_at)

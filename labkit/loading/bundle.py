@@ -38,20 +38,25 @@ from labkit.loading.sections import (
 )
 from labkit.loading.selection import Choice, select
 from labkit.loading.statements import reachable, uses
+from labkit.loading.substitutes import Substitutes
 from labkit.loading.undefined_names import undefined_names
-from labkit.nodes.blocking import guarded_input, guarded_time
+from labkit.nodes.blocking import guarded_input
 from labkit.nodes.handle import GIVEN, explain
 from labkit.nodes.message import canonical, classes_of
 from labkit.nodes.namespaces import file_of, namespaces_of
 from labkit.nodes.node import Node
+from labkit.nodes.streams import output_by_step
 
 __all__ = [
-    "LATER_FILE", "REFERENCE", "Bundle", "Loaded", "Section", "base", "base_module", "is_in_file", "loading",
-    "main_file", "module_from", "own_sources", "precompile_files", "precompiled", "run_text",
+    "CLASH", "LATER_FILE", "REFERENCE", "Bundle", "Loaded", "Section", "base", "base_module", "is_in_file",
+    "loading", "main_file", "module_from", "own_sources", "precompile_files", "precompiled", "run_text",
 ]  # fmt: skip
 
 LATER_FILE = re.compile(r"^\f# (given_\w+\.py)\n", re.MULTILINE)
 """Matches the separator between the files that are concatenated in ``Bundle.given``. Captures a file name."""
+
+CLASH = "__class_name_clash__"
+"""If two classes of a program have the same name, this global holds the error message."""
 
 _loading: ContextVar[Loaded | None] = ContextVar("loading", default=None)
 _bases: ContextVar[Mapping[str, types.ModuleType] | None] = ContextVar("bases", default=None)
@@ -82,10 +87,11 @@ class Loaded:
         """
         sections, token = list(sections), _loading.set(self)
         try:
-            if modules:
-                self._run_with_modules(sections, of, modules)
-            else:
-                self._run(sections, of)
+            with output_by_step():  # the program may keep a reference to sys.stderr, as a log handler does
+                if modules:
+                    self._run_with_modules(sections, of, modules)
+                else:
+                    self._run(sections, of)
         finally:
             _loading.reset(token)
         if self.given is not None:
@@ -117,7 +123,8 @@ class Loaded:
         return [answer for answer in answers if isinstance(answer, type)]
 
     def _fail_at_start(self, message: str) -> None:
-        """Make the answer classes raise TypeError when a node starts."""
+        """Make every check fail with `message`, and the answer classes raise TypeError when a node starts."""
+        self.namespace[CLASH] = message
 
         def on_start(_self: Node) -> None:
             raise TypeError(message)
@@ -126,25 +133,26 @@ class Loaded:
             answer.on_start = on_start
 
     def _refuse_redefinitions(self, given: Mapping[str, Any], sections: Sequence[Any]) -> None:
-        """Make the answer classes raise at boot if the program redefines a given message or node class.
+        """Fail the program if it redefines a given message or node class.
 
         Such classes are looked up by name. After a redefinition, the notebook, the sandbox and a
-        cluster would resolve the same name to different classes.
+        cluster would resolve the same name to different classes. If the answers are only functions, a class
+        counts only if it is a message or Enum class that they use.
         """
-        if not self._answer_classes():
-            return
-        nodes = [name for name, value in given.items() if isinstance(value, type) and issubclass(value, Node)]
-        names = [*classes_of(given), *nodes]
-        reused = next((name for name in names if self.namespace.get(name) is not given.get(name)), None)
-        if reused:
-            places = [
-                f" ({section.name}, line {use.statement.lineno})"
-                for section, source in zip(sections, own_sources(sections), strict=True)
-                for use in uses(source)
-                if reused in use.made and isinstance(use.statement, ast.ClassDef)
-            ]
+        names, sources = list(classes_of(given)), own_sources(sections)
+        places = {
+            use.statement.name: f" ({section.name}, line {use.statement.lineno})"
+            for section, source in zip(sections, sources, strict=True)
+            for use in uses(source)
+            if isinstance(use.statement, ast.ClassDef)
+        }
+        if self._answer_classes():
+            names += [name for name, one in given.items() if isinstance(one, type) and issubclass(one, Node)]
+        else:
+            names = [name for name in names if name in places and name in select(sources).needed]
+        if reused := next((name for name in names if self.namespace.get(name) is not given.get(name)), None):
             self._fail_at_start(
-                f"your code redefines {reused}, which is a given class{''.join(places[:1])}. "
+                f"your code redefines {reused}, which is a given class{places.get(reused, '')}. "
                 "Rename or delete yours. If it is in a cell, restart the kernel and rerun the cells."
             )
 
@@ -198,8 +206,9 @@ class Bundle:
         loaded = Loaded(fresh_module("program").__dict__, given)
         if self.given:
             loaded.given = _load_given(self.given, self.bases, of)
-        known = {"time": guarded_time} | ({"given": loaded.given} if loaded.given else {})
-        loaded.namespace["__builtins__"] = program_builtins(known) | {"input": guarded_input}
+        names = program_builtins({"given": loaded.given} if loaded.given else {})
+        own = {"__import__": Substitutes(names["__import__"]), "input": guarded_input}
+        loaded.namespace["__builtins__"] = names | own
         return loaded
 
     def encoded(self) -> dict[str, Any]:

@@ -29,6 +29,8 @@ MUTATING_FUNCTIONS = frozenset({
     "insort_left", "insort_right", "setattr", "setitem", "shuffle",
 })  # fmt: skip
 """Functions that mutate their first argument."""
+LOGGING_SETUP = frozenset({"addHandler", "basicConfig", "dictConfig", "setFormatter", "setLevel"})
+"""Calls that configure logging. They count as changing "*", a name that every program needs."""
 CONTAINER_TYPES = frozenset({"OrderedDict", "defaultdict", "deque", "dict", "list", "set"})
 
 
@@ -206,6 +208,8 @@ def _add_aliased(aliases: list[tuple[set[str], set[str]]], names: set[str]) -> N
 
 def _add_call(call: ast.Call, effects: Effects) -> None:
     name = getattr(call.func, "id", getattr(call.func, "attr", ""))
+    if name in LOGGING_SETUP or (name, _root(call.func)) == ("disable", "logging"):
+        effects.changed.add("*")
     is_unbound = name in MUTATING_METHODS and _root(call.func) in CONTAINER_TYPES
     methods = (one for one in call.args if isinstance(one, ast.Attribute) and one.attr in MUTATING_METHODS)
     effects.changed.update(map(_root, methods))  # passed as a callback: ``map(table.append, values)``

@@ -51,6 +51,11 @@ class Finding:
     file: str = ""
     """The file that contains `line`, if the program has several."""
 
+    @property
+    def is_observable(self) -> bool:
+        """Whether a check notices this problem when the code runs: the clock, randomness or shared state."""
+        return self.instead in (CLOCK, DICE, "self") or self.instead.endswith("in on_start")
+
     def __str__(self) -> str:
         place = f"{self.file}, line" if self.file else "line"
         return f"{self.where} {self.what} ({place} {self.line}). Use {self.instead}."
@@ -92,7 +97,7 @@ def _shared_attributes(cls: type) -> Iterator[Finding]:
 def _changes(cls: type) -> Iterator[tuple[str, int]]:
     """Yield (attribute, line) for in-place updates such as ``self.log.append(x)`` or ``self.log[1] = x``."""
     for _, function in _functions(cls):
-        tree, first = _parsed(function)
+        tree, first = syntax_tree(function.__code__)
         for node in ast.walk(tree):
             by_call = isinstance(node, ast.Attribute) and node.attr in CHANGING
             by_index = isinstance(node, ast.Subscript) and not isinstance(node.ctx, ast.Load)
@@ -168,20 +173,20 @@ def _origin(value: Any) -> str:
     return getattr(value, "__module__", None) or "" if callable(value) else ""
 
 
-def _parsed(function: types.FunctionType) -> tuple[ast.Module, int]:
-    """Return the function's syntax tree and first line number, or an empty tree if it cannot be parsed.
+def syntax_tree(code: types.CodeType) -> tuple[ast.Module, int]:
+    """Return a function's syntax tree and first line number, or an empty tree if it cannot be parsed.
 
     Parsing fails if the source is unavailable, or if the function is a lambda inside a larger expression.
     """
     try:
-        lines, first = inspect.getsourcelines(function)
+        lines, first = inspect.getsourcelines(code)
         return ast.parse(textwrap.dedent("".join(lines))), first
     except (OSError, TypeError, SyntaxError):
         return ast.Module([], []), 0
 
 
 def _set_loops(where: str, function: types.FunctionType) -> Iterator[Finding]:
-    tree, first = _parsed(function)
+    tree, first = syntax_tree(function.__code__)
     for node in ast.walk(tree):
         if isinstance(node, ast.For | ast.comprehension) and _is_set(node.iter):
             line = first + node.iter.lineno - 1

@@ -74,6 +74,8 @@ def message_class(cls: type, options: Mapping[str, bool]) -> type:
     for base in cls.__mro__[1:]:
         _restore_declaration(base)
     made = frozen_dataclass(cls, Message, options)
+    if "__message_fields__" in vars(cls) and "__message_declaration__" not in vars(cls):
+        del cls.__message_fields__  # type: ignore[attr-defined]  # only the copy is a message class
     made.__message_declaration__ = made.__dataclass_fields__, made.__dataclass_params__
     if "__repr__" not in vars(made) and (options.get("repr", True) or made.__repr__ is object.__repr__):
         made.__repr__ = _repr_of(tuple(field.name for field in fields(made) if field.repr))

@@ -18,3 +18,8 @@ def file_of(namespace: Mapping[str, Any]) -> str:
     """Return the name of the file that has this namespace, or "" unless the program has several files."""
     files = namespace.get(FILES, {}).items()
     return next((file for file, names in files if names is namespace and file.endswith(".py")), "")
+
+
+def is_learners(namespace: Mapping[str, Any]) -> bool:
+    """Whether these are the globals of a learner's loaded code, and not of the code that a lab provides."""
+    return str(namespace.get("__name__")).startswith("labkit_program_")

@@ -12,10 +12,11 @@ threads. In a crash, the node loses its attributes but keeps its ``storage``.
 from __future__ import annotations
 
 import hashlib
+import inspect
 import random
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
-from types import MemberDescriptorType
+from types import FunctionType, MemberDescriptorType
 from typing import Any, ClassVar
 
 from labkit.nodes.history import Operation
@@ -32,6 +33,7 @@ Effect = tuple[Any, ...]
   handler raised, or ``("unwritten", text)`` when it raised NotImplementedError
 """
 
+HANDLERS = ("on_start", "on_message", "on_timer", "on_invoke")
 LOG_MIN = 8
 TIMER_MS_MAX = 10_000_000
 _SENDABLE_MESSAGES: set[type] = set()
@@ -100,6 +102,31 @@ class Storage:
         return is_log
 
 
+def why_it_never_runs(function: object) -> tuple[str, str] | None:
+    """Return (reason, advice) if calling `function` only creates a coroutine or a generator, or else None."""
+    flags = function.__code__.co_flags if isinstance(function, FunctionType) else 0
+    if flags & (inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR):
+        return "is async", "Remove async and await; to wait for something, set a timer and return."
+    if flags & inspect.CO_GENERATOR:
+        return "is a generator", "Remove yield; to send a message, call self.send."
+    return None
+
+
+def _refuse_unusable_members(cls: type) -> None:
+    """Raise TypeError if a handler of a node class cannot run, or if the kit's attributes hide a method."""
+    for name in HANDLERS:
+        if reason := why_it_never_runs(getattr(cls, name, None)):
+            raise TypeError(
+                f"{cls.__name__}.{name} {reason[0]}, but a handler must be an ordinary method. {reason[1]}"
+            )
+    for name in ("id", "peers", "random", "storage"):
+        member = getattr(cls, name)
+        if isinstance(member, FunctionType) or (isinstance(member, property) and member.fset is None):
+            raise TypeError(
+                f"{cls.__name__}.{name} has the name of the kit's attribute self.{name}. Rename yours."
+            )
+
+
 class Node:
     """One process of a distributed system. Subclass it and write its handlers; the runtime calls them.
 
@@ -126,6 +153,7 @@ class Node:
                 f"{cls.__name__} defines __init__, but the runtime creates nodes itself. "
                 "Set the attributes in on_start(self), which runs at boot and after every restart."
             )
+        _refuse_unusable_members(cls)
         cls._states_facts = cls.facts is not Node.facts
 
     # -- handlers, written by the learner ---------------------------------------------------

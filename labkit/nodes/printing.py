@@ -54,6 +54,11 @@ class Sample:
             self.steps.append((_describe(node, arguments), []))
         self.steps[-1][1].append(text)
 
+    def replace_last(self, old: str, new: str) -> None:
+        """Replace the last recorded text, if it is `old`. A line may be written in several parts."""
+        if self.steps and self.steps[-1][1][-1] is old:
+            self.steps[-1][1][-1] = new
+
     def lines(self) -> tuple[tuple[str, tuple[str, ...]], ...]:
         """Return (step description, truncated output) for each recorded handler call."""
         return tuple((step, bounded(texts)) for step, texts in self.steps)

@@ -14,7 +14,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from labkit.nodes import stops
+from labkit.nodes import nondeterminism, stops
 from labkit.nodes.counterexample import Step
 from labkit.nodes.facts import RAISED, FactBook, Violation
 from labkit.nodes.message import NodeId
@@ -23,6 +23,7 @@ from labkit.nodes.program import LocalProgram, Unwritten
 from labkit.nodes.trace import ENDS, event_of
 from labkit.runs.actor import Actor, Done, Key
 from labkit.runs.explorer import Experiment
+from labkit.runs.frozen import NotComparable
 from labkit.runs.runtime import by_kind
 
 REPEATABLE = "the same state and event give the same result"
@@ -195,6 +196,8 @@ class Space:
         if broken is None and self._is_repeated(member, step):
             again = member.run(key_before, step)
             if again != done:
+                if nondeterminism.observed.keys() - {nondeterminism.OTHER}:  # this gets a warning instead
+                    raise NotComparable("a handler uses the wall clock or unseeded randomness")
                 broken = Violation(REPEATABLE, _difference(step, done, again))
         emitted = self._all_emitted(member.id, step, done.effects)
         after = before if before and done.key == key_before else self._local(place, done.key)

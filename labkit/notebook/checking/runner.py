@@ -7,13 +7,16 @@ saved counterexample. Each check has the same verdict with every executor.
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from labkit.judging import parallel
-from labkit.judging.verdict import Check, Verdict
+from labkit.judging.evidence import Cause
+from labkit.judging.inspector import EXPLAIN, ONLY_WARN
+from labkit.judging.load_errors import with_load_error
+from labkit.judging.verdict import Check, Verdict, main_cause
 from labkit.loading.bundle import Bundle, Loaded, is_in_file
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram
@@ -23,13 +26,15 @@ from labkit.notebook.checking.blame import at_fault
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.changes import changed_requirements
 from labkit.notebook.course.lab import Lab
-from labkit.notebook.display.report import Report
+from labkit.notebook.display.report import Report, headline
 from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program.project import project_of
-from labkit.notebook.program.warnings import unused_return_value
+from labkit.notebook.program.warnings import data_file_warnings, unused_return_value
 from labkit.runs.duplicates import saved_duplicates
 from labkit.runs.explorer import Experiment
 from labkit.runs.shrink import replay_steps
+
+STRAY_GIVEN = "{} did not come with the lab, so checks ignore it, as the grader does. Rename or delete it."
 
 Executor = Callable[[Suite, Ticker], Report]
 """A function that runs a suite's checks, shows its progress on a ticker, and returns the verdicts."""
@@ -39,13 +44,18 @@ def run_job(job: Job, executor: Executor, ticker: Ticker | None = None) -> Repor
     """Run the job's checks with `executor`, save their counterexamples, and return the report."""
     suite = Suite(job)
     report = executor(suite, ticker or Ticker())
-    verdicts = report.verdicts
+    problems, sections = suite.loaded.problems, job.bundle.sections
+    verdicts = tuple(with_load_error(verdict, problems, sections) for verdict in report.verdicts)
     for verdict in verdicts:
         if verdict.status == "failed":
             failures.save(job.lab, verdict)
     if advice := unused_return_value(job.bundle.sections, job.exercise, suite.program.classes):
         verdicts = tuple(replace(one, check=replace(one.check, look_at=advice)) for one in verdicts)
-    warnings = [*_load_warnings(suite.loaded), *report.warnings]
+    verdicts = _with_cause_first(verdicts)
+    is_loaded = not any(Cause.NOT_LOADED in verdict.causes for verdict in verdicts)
+    warnings = [*(_load_warnings(suite.loaded) if is_loaded else suite.loaded.omissions), *report.warnings]
+    warnings += [*_cause_warnings(verdicts), *data_file_warnings(job.bundle, job.lab.folder)]
+    warnings += [STRAY_GIVEN.format(path.name) for path in job.lab.stray_given_files()]
     if not report.passed:
         warnings += _changed_requirements(suite)
     return replace(report, verdicts=verdicts, warnings=tuple(warnings))
@@ -161,6 +171,16 @@ def _replay_hidden(program: LocalProgram, example: Counterexample) -> Verdict:
     return Verdict(check, "unknown", what, counterexample=replace(example, steps=steps))
 
 
+def _with_cause_first(verdicts: Sequence[Verdict]) -> tuple[Verdict, ...]:
+    """Merge the failures that have a cause outside the protocol into one, with that cause as its title."""
+    first = next(filter(main_cause, verdicts), None)
+    if first is None or (cause := main_cause(first)) is None:
+        return tuple(verdicts)
+    others = (verdict for verdict in verdicts if main_cause(verdict) is not cause)
+    check = replace(first.check, title=headline(first.causes[cause]), source="")
+    return (replace(first, check=check), *others)
+
+
 # -- warnings ------------------------------------------------------------------------------------
 
 
@@ -170,6 +190,13 @@ def _load_warnings(loaded: Loaded) -> Iterator[str]:
         yield f"{'The file' if is_in_file(problem) else 'A cell'} failed to load: {problem}"
     if missing := loaded.missing_names():
         yield f"Not defined in your program: {', '.join(missing)}. Add the definition or import."
+
+
+def _cause_warnings(verdicts: Sequence[Verdict]) -> Iterator[str]:
+    """Yield one warning for each kind of nondeterminism that was observed, unless a failure names it."""
+    for cause in (*EXPLAIN, *ONLY_WARN):
+        if cause not in map(main_cause, verdicts):
+            yield from [verdict.causes[cause] for verdict in verdicts if cause in verdict.causes][:1]
 
 
 def _changed_requirements(suite: Suite) -> Iterator[str]:

@@ -14,7 +14,8 @@ import json
 import os
 import re
 import types
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import lru_cache
 from itertools import chain, takewhile
@@ -25,7 +26,7 @@ from typing import Any
 from labkit.judging.verdict import Check
 from labkit.loading.moved import moved_modules
 from labkit.notebook.course.check_modules import Importer
-from labkit.notebook.course.folder import copies_in, is_course, lab_folders
+from labkit.notebook.course.folder import RECORD, copies_in, is_course, lab_folders
 
 COURSE = "distributed-systems"
 """The default name of the folder that ``labkit lab`` creates."""
@@ -85,15 +86,32 @@ class Lab:
 
     def load_checks_modules(self, given: types.ModuleType | None) -> dict[str, types.ModuleType]:
         """Load the modules that define the public checks, and return them by name."""
-        return load_modules(self.files(CHECKS), given, moved=moved_modules(self.folder))
+        with _reading_checks(self.folder):
+            return load_modules(self.files(CHECKS), given, moved=moved_modules(self.folder))
 
     def files(self, name: str) -> list[Path]:
         """Return the lab's files of one kind: for "given", ``given.py``, ``given_b_log.py`` and so on."""
-        return files_of(self.folder, name)
+        found = files_of(self.folder, name)
+        strays = self.stray_given_files() if name == "given" else []
+        return [path for path in found if path not in strays]
+
+    def stray_given_files(self) -> list[Path]:
+        """Return the files that are named like given code, but did not come with the lab. They are ignored.
+
+        Only a course folder that ``labkit lab`` created has a record of the files that came with it.
+        """
+        with suppress(OSError, ValueError, LookupError, TypeError):
+            released, lab = json.loads((self.root / RECORD).read_bytes())["known"], f"labs/{self.folder.name}"
+            if f"{lab}/given.py" in released:
+                return [one for one in files_of(self.folder, "given") if f"{lab}/{one.name}" not in released]
+        return []
 
     def questions(self) -> list[str]:
         """Return the ids that have public checks, such as "9.1" and "9.E", by parsing the check files."""
-        named = [name for path in self.files(CHECKS) for name in _checked_ids(path.read_bytes())]
+        named: list[str] = []
+        for path in self.files(CHECKS):
+            with _reading_checks(path):
+                named += _checked_ids(path.read_bytes())
         return list(dict.fromkeys(named))
 
     def hints(self) -> Mapping[str, tuple[str, ...]]:
@@ -111,6 +129,19 @@ class Lab:
         """The solutions that an instructor has released, by exercise."""
         remedy = "delete it, or ask your instructor for a new copy"
         return _by_exercise(self.folder / "answers.json", str, remedy)
+
+
+@contextmanager
+def _reading_checks(place: Path) -> Iterator[None]:
+    """Turn a syntax error in a file of checks, at or under `place`, into CourseError."""
+    try:
+        yield
+    except (SyntaxError, UnicodeError) as error:
+        file = place if place.is_file() else getattr(error, "filename", None) or place
+        what = f"line {error.lineno}: {error.msg}" if isinstance(error, SyntaxError) else "it is not UTF-8"
+        raise CourseError(
+            f"{file} is damaged ({what}). Undo your change, or delete it and run labkit lab to restore it."
+        ) from None
 
 
 def _by_exercise(path: Path, kind: type, remedy: str) -> dict[str, Any]:

@@ -6,13 +6,14 @@ in the learner's code is reported only once, even if it stops several checks.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
 from labkit.judging.evidence import Cause, Outcome
 from labkit.judging.goals import MISSED
-from labkit.judging.verdict import Verdict
+from labkit.judging.verdict import Verdict, main_cause
 from labkit.loading.cell_loading import Omission
 from labkit.nodes.counterexample import (
     DETAILS_MAX,
@@ -41,6 +42,7 @@ COVERAGE = {
 """The outcomes that a passing check always shows, even if its evidence is collapsed."""
 NOT_STARTED = ("unwritten", "waits")
 """The statuses of a check that is blocked by an unwritten exercise."""
+HEADLINE_MAX = 160
 WHAT_MAX = 600
 """The maximum length of a failure message, which can be very long if it compares two node states."""
 PRINTING_STEPS = 5
@@ -225,6 +227,11 @@ def name_of(exercise: str) -> str:
     return f"{'Exercise' if exercise[-1].isdigit() else 'Part'} {exercise}"
 
 
+def headline(message: str) -> str:
+    """Return the first sentence of the message about a cause, as the title of a report."""
+    return cut(re.split(r"\. |; |\n", message)[0].removesuffix("."), HEADLINE_MAX)
+
+
 def skipped_milestones(milestones: Sequence[str], stuck: Report) -> str:
     """Return a line for each milestone that was not checked because the program hung during `stuck`."""
     reason = f"skipped, because your code does not return in {stuck.exercise}"
@@ -315,6 +322,8 @@ def look_at(verdict: Verdict) -> str:
     A check's advice is about the property that it tests, so it does not explain an exception. It is still
     given if the exception is in another exercise, since that traceback leads away from the checked code.
     """
+    if main_cause(verdict):
+        return ""
     failure = verdict.what.removesuffix(verdict.causes.get(Cause.PARTLY_LOADED, ""))
     exercise, frames = verdict.check.exercise, read_exception(failure).frames
     if not frames:

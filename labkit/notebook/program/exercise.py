@@ -26,7 +26,7 @@ from labkit.loading.bundle import Bundle, Section, loading
 from labkit.nodes import stops
 from labkit.nodes.lint import advice_on
 from labkit.nodes.loading_guard import refuse_while_loading
-from labkit.nodes.node import Node
+from labkit.nodes.node import Node, why_it_never_runs
 from labkit.notebook.course.cells import OWN, Cell, answered_in, kind_of, program_cells, read_notebook
 from labkit.notebook.course.lab import CourseError, Lab, is_strict, lab_of
 from labkit.notebook.display.report import Report
@@ -62,6 +62,7 @@ def exercise(id: str, into: type | None = None) -> Callable[[F], F]:
                 f"write {_base(into)}.{function.__name__}(self, ...) instead."
             )
         loaded = loading()
+        _refuse_async_handler(function)
         if into is not None:
             setattr(into, function.__name__, function)
             if issubclass(into, Node):
@@ -76,6 +77,13 @@ def exercise(id: str, into: type | None = None) -> Callable[[F], F]:
         return function
 
     return decorate
+
+
+def _refuse_async_handler(function: Any) -> None:
+    if function.__name__.startswith("on_") and (reason := why_it_never_runs(function)):
+        raise TypeError(
+            f"{function.__name__} {reason[0]}, but a handler must be an ordinary method. {reason[1]}"
+        )
 
 
 def unwritten(id: str) -> Any:

@@ -16,6 +16,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
+from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Check, Verdict
 from labkit.loading.bundle import Bundle, Section
 from labkit.loading.mutations import effects_of
@@ -24,7 +25,7 @@ from labkit.nodes.handle import is_given
 from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.course.cells import Cell, is_in_program, is_stub, kind_of, program_cells
 from labkit.notebook.course.lab import CourseError, Lab
-from labkit.notebook.display.report import Report
+from labkit.notebook.display.report import Report, headline
 from labkit.notebook.program.imports import (
     ReadModule,
     find_modules,
@@ -83,9 +84,11 @@ class Code:
 
     def report(self, milestone: str) -> Report | None:
         """Return a report that explains why the program is missing or cannot run, or None if it can run."""
-        check = Check(milestone, "the program can be loaded", lambda _program: None)
-        verdict = Verdict(check, "failed" if self.problem else "unwritten", self.problem or self.unwritten)
-        return Report(milestone, (verdict,)) if verdict.what else None
+        check = Check(milestone, f"the program cannot be loaded: {headline(self.problem)}", lambda _: None)
+        if self.problem:
+            causes = {Cause.NOT_LOADED: self.problem}
+            return Report(milestone, (Verdict(check, "failed", self.problem, causes=causes),))
+        return Report(milestone, (Verdict(check, "unwritten", self.unwritten),)) if self.unwritten else None
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,12 +8,13 @@ that is not submitted.
 from __future__ import annotations
 
 import ast
+import os
 import sys
 from collections.abc import Container, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from labkit.loading.bundle import Section
+from labkit.loading.bundle import Bundle, Section, main_file, own_sources
 from labkit.loading.cell_text import lines_of
 from labkit.loading.moved import moved_modules
 from labkit.loading.mutations import Mutations
@@ -31,6 +32,9 @@ from labkit.notebook.course.cells import (
 from labkit.notebook.program.run_order import RunOrder
 
 LOCAL_MODULE = "{} is a local module, but only the notebook is graded. Copy its code into a cell."
+FILE_READERS = frozenset(
+    {"load", "loadtxt", "open", "read", "read_bytes", "read_csv", "read_json", "read_text"}
+)
 CLOCKS_DIFFER_S = 10
 """The tolerance for clock skew: a file on a network disk gets its timestamp from another machine."""
 
@@ -83,6 +87,27 @@ def unused_return_value(sections: Iterable[Section], exercise: str, messages: Co
         if function.name.startswith("on_") and (lost := [name for name in named if name in messages]):
             return f"return {lost[0]}(...): a handler's return value is ignored; use self.send"
     return ""
+
+
+def data_file_warnings(bundle: Bundle, folder: Path) -> Iterator[str]:
+    """Yield a warning for each file that the program reads from the lab's `folder` or the current one."""
+    sources = own_sources(bundle.sections)
+    needed = select(sources).needed
+    parts = [use for one in bundle.modules for use in parsed(one.source).every]
+    for use in (use for source in sources for use in parsed(source).every):
+        is_needed = use.made & needed or answers_within(use)
+        parts += [use] if is_needed or (bundle.modules and main_file(bundle.sections)) else []
+    nodes = [node for use in parts for node in ast.walk(use.statement)]
+    calls = (node.func for node in nodes if isinstance(node, ast.Call))
+    if FILE_READERS.isdisjoint(getattr(call, "id", getattr(call, "attr", "")) for call in calls):
+        return
+    texts = (node.value for node in nodes if isinstance(node, ast.Constant) and isinstance(node.value, str))
+    for name in dict.fromkeys(texts):
+        if any(os.path.isfile(place / name) for place in (folder, Path())):
+            yield (
+                f"Your program reads {name}, but data files are not handed in, so it fails in the grader. "
+                "Write the data as constants in your code."
+            )
 
 
 def unsaved(executed: Sequence[Ran], files: Sequence[Path]) -> str:

@@ -225,7 +225,7 @@ def test_an_answer_with_a_syntax_error_reports_the_cause(lab: CourseLab, tmp_pat
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE.replace(":", ""))
     graded = grade(lab, tmp_path, "--host", host)["ada"]
     assert points(graded) == {"90.1": 3, "90.2": 0, "90.E": 0}
-    assert "; a cell did not load: " in what(graded, "90.2")
+    assert what(graded, "90.2").startswith("a cell did not load: ")
     assert "line 2" in what(graded, "90.2")
 
 

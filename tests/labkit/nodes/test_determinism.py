@@ -11,6 +11,7 @@ import pytest
 from bugs.bank import PROTOCOLS
 
 from labkit import Node, System, exercise
+from labkit.judging.evidence import Cause
 from labkit.judging.randomized_testing import portfolio
 from labkit.judging.verdict import Check, run_check
 from labkit.loading.bundle import Bundle, Section
@@ -154,13 +155,12 @@ def test_correct_protocols_have_no_findings(protocol):
         assert findings_in(program.role(role)) == []
 
 
-def test_a_portfolio_fails_on_static_analysis_findings():
-    program = LocalProgram({"UsesTime": UsesTime})
-    check = Check("1.1", "t", lambda _: portfolio(program, System.of(2, "UsesTime")))
+def test_a_portfolio_warns_about_static_analysis_findings():
+    program = LocalProgram({"UsesId": UsesId})
+    check = Check("1.1", "t", lambda _: portfolio(program, System.of(2, "UsesId"), events=1_000))
     verdict = run_check(check, program)
-    assert verdict.status == "failed"
-    assert "UsesTime.on_timer uses time" in verdict.what
-    assert "Use timers, or self.now_ms." in verdict.what
+    assert verdict.passed
+    assert "UsesId.on_start calls id()" in verdict.causes[Cause.NONDETERMINISM]
 
 
 HEAD = """

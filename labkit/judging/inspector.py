@@ -1,0 +1,54 @@
+"""Find the causes of a failure that lie in a program's use of Python, and not in its protocol.
+
+An ``Inspector`` runs in the process that holds the learner's nodes, and ``verdict.explained`` adds its causes
+to a verdict. Local checks and the grader both do this, so that they reach the same verdict.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from labkit.judging.evidence import Cause
+from labkit.judging.shared import SharedState
+from labkit.loading.bundle import CLASH
+from labkit.nodes import nondeterminism
+from labkit.nodes.class_mistakes import class_mistakes
+
+ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE)
+"""The causes that fail a check whose properties all held."""
+EXPLAIN = (Cause.CLASS_MISTAKE, Cause.WALL_CLOCK)
+"""The causes that come first in the report of a failure. After a pass, they are only warnings."""
+ONLY_WARN = (Cause.RANDOMNESS, Cause.NONDETERMINISM)
+INSPECTED = (*ALWAYS_FAIL, *EXPLAIN, *ONLY_WARN)
+
+_OBSERVED = {
+    nondeterminism.CLOCK: Cause.WALL_CLOCK,
+    nondeterminism.RANDOM: Cause.RANDOMNESS,
+    nondeterminism.OTHER: Cause.NONDETERMINISM,
+}
+
+
+class Inspector:
+    """Watches a loaded program. It must be created before the program's first node starts."""
+
+    def __init__(self, namespace: Mapping[str, Any]) -> None:
+        self._namespace, self._shared = namespace, SharedState(namespace)
+
+    def causes(self, *, ran_nodes: bool, has_failed: bool) -> dict[Cause, str]:
+        """Return what the program has done wrong since the last call.
+
+        A check that ran no nodes may change globals. The source code is analyzed only after a failure.
+        """
+        found = {_OBSERVED[kind]: text for kind, text in nondeterminism.observed.items()}
+        nondeterminism.observed.clear()
+        if (name := self._shared.modified()) and ran_nodes:
+            found[Cause.SHARED_STATE] = (
+                f"a node modified {name}, which all simulated nodes share; "
+                "real nodes share no memory, so keep this state in an attribute of self"
+            )
+        if CLASH in self._namespace:
+            found[Cause.REDEFINED_CLASS] = self._namespace[CLASH]
+        if has_failed and ran_nodes and (mistake := next(class_mistakes(self._namespace), "")):
+            found[Cause.CLASS_MISTAKE] = mistake
+        return found

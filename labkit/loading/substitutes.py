@@ -1,0 +1,201 @@
+"""The versions of standard modules that a learner's program imports.
+
+They behave like the originals, with these differences:
+
+- ``logging`` is a private copy for each program, so its configuration never reaches the notebook or another
+  load. Like ``warnings``, it writes to the handler's step, even if it is configured to write to a file.
+- Calls that read the wall clock or use unseeded randomness are recorded (``nodes.nondeterminism``).
+- ``time.sleep`` raises during a check (``nodes.blocking``).
+- ``functools.lru_cache`` remembers mutable results, so that a check can tell whether a node modified one.
+"""
+
+from __future__ import annotations
+
+import builtins
+import functools
+import io
+import os
+import random
+import sys
+import warnings
+from collections.abc import Callable, Iterable, Sequence
+from functools import cache
+from importlib import import_module
+from importlib.util import find_spec
+from types import CodeType, ModuleType
+from typing import Any
+
+from labkit.nodes import handle
+from labkit.nodes.blocking import guarded_time
+from labkit.nodes.nondeterminism import CLOCK, RANDOM, note, watched_call
+from labkit.nodes.snapshots import CachedFunction
+from labkit.nodes.streams import OTHER_LINES_MAX, StepStream
+
+LOGGING = ("logging", "logging.config", "logging.handlers")
+CLOCKS = ("time", "monotonic", "perf_counter", "process_time", "thread_time", "clock_gettime")
+
+
+class Substitutes:
+    """A replacement for ``__import__`` in one program. It leaves all other modules to `other_import`."""
+
+    def __init__(self, other_import: Callable[..., Any]) -> None:
+        self._other_import = other_import
+        self._own: dict[str, ModuleType] = {}
+
+    def __call__(
+        self, name: str, globals: Any = None, locals: Any = None, fromlist: Sequence[str] = (), level: int = 0
+    ) -> Any:
+        if name in _SHARED and not level:
+            return _SHARED[name]()
+        if name == "warnings" and not level:
+            return self._own.setdefault(name, _warnings())
+        if name not in LOGGING or level:
+            return self._other_import(name, globals, locals, fromlist, level)
+        for full_name in (name, *(f"{name}.{child}" for child in fromlist or ())):
+            if full_name in LOGGING:
+                self._logging(full_name)
+        return self._logging(name if fromlist else "logging")
+
+    def _logging(self, name: str) -> ModuleType:
+        """Return this program's copy of a module of the ``logging`` package."""
+        if name not in self._own:
+            package = None if name == "logging" else self._logging("logging")
+            module = self._own[name] = ModuleType(name)
+            vars(module)["__builtins__"] = vars(builtins) | {"__import__": self._import_for_logging}
+            exec(_code_of(name), vars(module))
+            if package:
+                setattr(package, name.rpartition(".")[2], module)
+            else:
+                _log_by_step(module)
+        return self._own[name]
+
+    def _import_for_logging(self, name: str, *rest: Any, **more: Any) -> Any:
+        """Import a module for the copy of ``logging``, which must not register hooks with the process."""
+        if name == "atexit":
+            return _copy(import_module(name), register=lambda function: function)
+        if name == "os":
+            return _copy(os, register_at_fork=lambda **_hooks: None)
+        return (self if name in (*LOGGING, "warnings") else builtins.__import__)(name, *rest, **more)
+
+
+@cache
+def _code_of(module: str) -> CodeType:
+    spec: Any = find_spec(module)
+    code: CodeType = spec.loader.get_code(module)
+    return code
+
+
+def _log_by_step(logging: Any) -> None:
+    """Make the default handler and all file handlers write to the running handler's step."""
+    logging.lastResort = logging.StreamHandler(StepStream(sys.stderr, OTHER_LINES_MAX))
+    logging.lastResort.setLevel(logging.WARNING)
+    logging.FileHandler._open = lambda _handler: StepStream(io.StringIO(), 0)
+
+
+def _warnings() -> ModuleType:
+    """Return a ``warnings`` module that shows every warning, and has no filters to turn one into an error."""
+    stream = StepStream(sys.stderr, OTHER_LINES_MAX)
+
+    def warn(message: object, category: type | None = None, *_: Any, **__: Any) -> None:
+        kind = type(message) if isinstance(message, Warning) else category or UserWarning
+        stream.write(f"{kind.__name__}: {message}\n")
+
+    def ignore(*_: Any, **__: Any) -> None:
+        pass
+
+    return _copy(warnings, warn=warn, simplefilter=ignore, filterwarnings=ignore, resetwarnings=ignore)
+
+
+def _copy(module: ModuleType, **replaced: Any) -> ModuleType:
+    made = ModuleType(module.__name__)
+    vars(made).update(vars(module), **replaced)
+    return made
+
+
+def _watching(module: ModuleType, names: Iterable[str], kind: str, **replaced: Any) -> ModuleType:
+    """Return a copy of `module` that records the calls of those functions in `names` that it has."""
+    functions = {name: getattr(module, name) for name in names if hasattr(module, name)}
+    watched = {name: watched_call(one, f"{module.__name__}.{name}", kind) for name, one in functions.items()}
+    return _copy(module, **watched | replaced)
+
+
+class _LikeItsBase(type):
+    """A metaclass for a substitute class, so that ``isinstance`` accepts instances of the original."""
+
+    def __instancecheck__(cls, instance: object) -> bool:
+        is_substitute = type(cls.__base__) is type
+        return type.__instancecheck__(cls.__bases__[0] if is_substitute else cls, instance)
+
+
+class Random(random.Random, metaclass=_LikeItsBase):
+    """A generator whose use is recorded, unless a handler created it with a seed."""
+
+    def __init__(self, x: Any = None) -> None:
+        super().__init__(x)
+        self._is_repeatable = x is not None and handle.running is not None
+
+    def random(self) -> float:
+        if not self._is_repeatable:
+            note("a generator from random.Random", RANDOM)
+        return super().random()
+
+    def getrandbits(self, k: int, /) -> int:
+        if not self._is_repeatable:
+            note("a generator from random.Random", RANDOM)
+        return super().getrandbits(k)
+
+
+@cache
+def _time() -> ModuleType:
+    return _watching(guarded_time, [*CLOCKS, *(f"{name}_ns" for name in CLOCKS)], CLOCK)
+
+
+@cache
+def _datetime() -> ModuleType:
+    module = import_module("datetime")
+
+    def substitute(real: Any) -> type:
+        names = (name for name in ("now", "utcnow", "today") if hasattr(real, name))
+        members: dict[str, Any] = {
+            name: staticmethod(watched_call(getattr(real, name), f"datetime.{real.__name__}.{name}", CLOCK))
+            for name in names
+        }
+        members["__new__"] = lambda _cls, *given, **named: real(*given, **named)
+        return _LikeItsBase(real.__name__, (real,), members | {"__module__": "datetime"})
+
+    return _copy(module, date=substitute(module.date), datetime=substitute(module.datetime))
+
+
+@cache
+def _random() -> ModuleType:
+    functions = [name for name in random.__all__ if name.islower()]
+    return _watching(random, functions, RANDOM, Random=Random)
+
+
+@cache
+def _secrets() -> ModuleType:
+    functions = ("choice", "randbelow", "randbits", "token_bytes", "token_hex", "token_urlsafe")
+    return _watching(import_module("secrets"), functions, RANDOM)
+
+
+@cache
+def _uuid() -> ModuleType:
+    return _watching(import_module("uuid"), ("uuid1", "uuid4", "uuid6", "uuid7"), RANDOM)
+
+
+@cache
+def _functools() -> ModuleType:
+    @functools.wraps(functools.lru_cache)
+    def lru_cache(maxsize: Any = 128, typed: bool = False) -> Any:
+        if callable(maxsize):
+            return lru_cache(typed=typed)(maxsize)
+        return lambda function: functools.lru_cache(maxsize, typed)(CachedFunction(function))
+
+    return _copy(functools, lru_cache=lru_cache, cache=functools.wraps(cache)(lru_cache(None)))
+
+
+_SHARED: dict[str, Callable[[], ModuleType]] = {
+    "time": _time, "datetime": _datetime, "random": _random, "secrets": _secrets, "uuid": _uuid,
+    "functools": _functools,
+}  # fmt: skip
+"""The substitutes that have no state of their own, so that all programs can share them."""

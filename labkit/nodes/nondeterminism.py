@@ -1,0 +1,69 @@
+"""Record that a handler has read the wall clock or used unseeded randomness.
+
+Such calls keep working. They are observed instead of found by static analysis, so code that is switched off
+causes no report, and every alias of a function is covered.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections.abc import Callable
+from functools import lru_cache, wraps
+from types import CodeType, FrameType
+from typing import Any
+
+from labkit.nodes import handle
+from labkit.nodes.lint import syntax_tree
+from labkit.nodes.namespaces import is_learners
+
+CLOCK, RANDOM, OTHER = "clock", "random", "other"
+_MESSAGES = {
+    CLOCK: "{function} reads the wall clock with {call}() ({place}). Simulated time is unrelated to that "
+    "clock, so results can differ between runs and machines. Use self.now_ms, or a timer.",
+    RANDOM: "{function} calls {call}() ({place}), so a run cannot be repeated exactly. "
+    "Use self.random, or a timer range.",
+}
+_OUTPUT_CALLS = frozenset(
+    {"print", "pprint", "write", "warn", "debug", "info", "warning", "error", "critical"}
+)
+
+observed: dict[str, str] = {}
+"""Maps CLOCK, RANDOM or OTHER to a message about its first use in the running check."""
+
+
+def watched_call(function: Callable[..., Any], name: str, kind: str) -> Callable[..., Any]:
+    """Wrap `function`, which is called `name`, so that its use by a handler is recorded."""
+
+    @wraps(function)
+    def call(*given: Any, **named: Any) -> Any:
+        note(name, kind)
+        return function(*given, **named)
+
+    call.__module__ = name.partition(".")[0]
+    return call
+
+
+def note(call: str, kind: str) -> None:
+    """Record a call by the running handler, unless its result is only printed or logged."""
+    if handle.running is None or kind in observed:
+        return
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None and not is_learners(frame.f_globals):
+        frame = frame.f_back
+    if frame is not None and frame.f_lineno not in _output_lines(frame.f_code):
+        place = f"{frame.f_code.co_filename}, line {frame.f_lineno}"
+        observed[kind] = _MESSAGES[kind].format(function=frame.f_code.co_qualname, call=call, place=place)
+
+
+@lru_cache(maxsize=64)
+def _output_lines(code: CodeType) -> frozenset[int]:
+    """Return the numbers of the lines of a function's statements that print or log."""
+    tree, first = syntax_tree(code)
+    calls = (one.value for one in ast.walk(tree) if isinstance(one, ast.Expr))
+    return frozenset(
+        first + line - 1
+        for call in calls
+        if isinstance(call, ast.Call) and ast.unparse(call.func).rpartition(".")[2] in _OUTPUT_CALLS
+        for line in range(call.lineno, (call.end_lineno or call.lineno) + 1)
+    )

@@ -1,0 +1,83 @@
+"""Show what a handler writes to stdout or stderr under its step, like the output of ``print``."""
+
+from __future__ import annotations
+
+import math
+import sys
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from types import FrameType
+from typing import Any
+
+from labkit.nodes import handle, printing
+from labkit.nodes.node import Effect, Node
+
+OTHER_LINES_MAX = 20
+"""The number of lines that a program may log outside its handlers, as in a function that a check calls."""
+JOINED_MAX = 4_000
+"""The length up to which the writes of a handler are joined into one line."""
+
+
+class StepStream:
+    """A text stream that records a running handler's writes as effects.
+
+    All other writes go to `original`, up to `lines_max` lines.
+    """
+
+    def __init__(self, original: Any, lines_max: float = math.inf) -> None:
+        self._original: Any = original._original if isinstance(original, StepStream) else original
+        self._lines_left = lines_max
+        self._unfinished: Effect | None = None  # the last effect, if its line has not ended
+
+    def write(self, text: str) -> int:
+        if handle.running is not None and _is_in_handler():
+            self._record(handle.running, text)
+        elif self._lines_left > 0:
+            self._lines_left -= text.count("\n")
+            self._original.write(text if self._lines_left > 0 else f"{text}… further output is omitted\n")
+        return len(text)
+
+    def writelines(self, lines: Iterable[str]) -> None:
+        for line in lines:
+            self.write(line)
+
+    def flush(self) -> None:
+        if handle.running is None and not getattr(self._original, "closed", True):
+            self._original.flush()
+
+    def close(self) -> None:
+        """Do nothing, because the original stream does not belong to the program."""
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(object.__getattribute__(self, "_original"), name)
+
+    def _record(self, node: Node, text: str) -> None:
+        effects, line = node._effects, text.removesuffix("\n")
+        if effects and effects[-1] is self._unfinished:
+            start = effects[-1][1]
+            effects[-1] = ("print", joined := (start + line)[:JOINED_MAX])
+            if sample := printing.sample.get():
+                sample.replace_last(start, joined)
+        else:
+            handle.capture_print(line)
+        self._unfinished = None if text.endswith("\n") else effects[-1]
+
+
+def _is_in_handler() -> bool:
+    """Whether the caller is part of the running handler. Another thread may write while a handler runs."""
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None and frame.f_code is not handle.LocalHandle._run.__code__:
+        frame = frame.f_back
+    return frame is not None
+
+
+@contextmanager
+def output_by_step() -> Iterator[None]:
+    """Within the block, replace ``sys.stdout`` and ``sys.stderr`` with a ``StepStream`` each."""
+    before = sys.stdout, sys.stderr
+    out, err = StepStream(sys.stdout), StepStream(sys.stderr, OTHER_LINES_MAX)
+    sys.stdout, sys.stderr = out, err
+    try:
+        yield
+    finally:
+        sys.stdout, sys.stderr = before
