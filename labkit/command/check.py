@@ -91,12 +91,10 @@ def _run(targets: Sequence[Target], options: argparse.Namespace) -> int:
             failures.note_latest(target.lab, target.exercise, report.verdicts)
         if report.has_failed and not is_later:
             print(*_commands(target, report, seed, options.budget), sep="\n", end="\n\n", flush=True)
-        if options.exitfirst or options.seeds:
+        if options.exitfirst or options.seeds or _is_unloadable_project(target, report):
             break
         if left and report.never_returned and project_of(target.lab):  # all milestones run the same program
             print(skipped_milestones([later.exercise for later in targets[-left:]], report), end="\n\n")
-            break
-        if left and project_of(target.lab) and any(Cause.NOT_LOADED in one.causes for one in report.verdicts):
             break
     if first_collapsed:
         print(f"To see a later failure in full, name its milestone and check:  {first_collapsed}")
@@ -106,6 +104,10 @@ def _run(targets: Sequence[Target], options: argparse.Namespace) -> int:
     notes += [f"only the checks that match {options.keyword!r}"] if options.keyword else []
     print(f"{passed} of {len(targets)} passed" + (f" ({'; '.join(notes)})" if notes else ""))
     return 0 if passed == len(targets) else 1
+
+
+def _is_unloadable_project(target: Target, report: Report) -> bool:
+    return bool(project_of(target.lab)) and any(Cause.NOT_LOADED in one.causes for one in report.verdicts)
 
 
 def _report(target: Target, options: argparse.Namespace) -> tuple[Report, str]:

@@ -53,7 +53,8 @@ HARMLESS = {
         "C = K()"),
     "a read-only table": case("self.TABLE[1]", members="TABLE = {1: [2]}"),
     "a pure cache": case("f(request.id)", "from functools import cache\n@cache\ndef f(n): return (n,)"),
-    "an unmodified cached list": case("f(1)[0]", "import functools\n@functools.lru_cache\ndef f(n): return [n]"),
+    "an unmodified cached list": case("f(1)[0]",
+        "import functools\n@functools.lru_cache\ndef f(n): return [n]"),
     "a memo dict": case("f(request.id)", MEMO),
     "a memo argument": case("f(request.id)", "def f(n, memo={}):\n return memo.setdefault(n, n * 2)"),
     "a clock that is switched off": case("DEBUG and print(time.time())", "import time\nDEBUG = False"),
@@ -72,10 +73,12 @@ OUTPUT = {
     "a named logger": case("log.error('hello')", "from logging import getLogger\nlog = getLogger('raft')"),
     "a handler": case("log.debug('hello')", "import logging, sys\nlog = logging.getLogger('raft')\n"
         "log.setLevel('DEBUG')\nlog.addHandler(logging.StreamHandler(sys.stdout))"),
-    "a log file": case("logging.error('hello')", "import logging\nlogging.basicConfig(filename='/no/such.log')"),
+    "a log file": case("logging.error('hello')",
+        "import logging\nlogging.basicConfig(filename='/no/such.log')"),
     "a rotating file": case("log.error('hello')", "import logging.handlers\nlog = logging.getLogger()\n"
         "log.addHandler(logging.handlers.RotatingFileHandler('/no/such.log', maxBytes=9))"),
-    "dictConfig": case("logging.info('hello')", "import logging.config\nlogging.config.dictConfig({'version': 1,"
+    "dictConfig": case("logging.info('hello')",
+        "import logging.config\nlogging.config.dictConfig({'version': 1,"
         "'handlers': {'h': {'class': 'logging.StreamHandler'}}, 'root': {'level': 10, 'handlers': ['h']}})"),
     "stderr": case("print('he', 'llo', sep='', file=sys.stderr)", "import sys"),
     "an imported stderr": case("stderr.write('hello')", "from sys import stderr"),
@@ -111,8 +114,10 @@ FAILING = {
     "modified Log.items": case("Log().items.append(1)", "import abc\nclass Log(abc.ABC):\n items = []"),
     "argument items of Log.__init__": case("Log().items.append(1)",
         "class Log:\n def __init__(self, items=[]): self.items = items"),
-    "argument past of Counter.add": case("self.add()", members="@staticmethod\ndef add(past=[]): past.append(1)"),
-    "variable n of f": case("f()", "def make():\n n = 0\n def f():\n  nonlocal n\n  n += 1\n return f\nf = make()"),
+    "argument past of Counter.add": case("self.add()",
+        members="@staticmethod\ndef add(past=[]): past.append(1)"),
+    "variable n of f": case("f()",
+        "def make():\n n = 0\n def f():\n  nonlocal n\n  n += 1\n return f\nf = make()"),
     "modified f.calls": case("f.calls += 1", "def f(): pass\nf.calls = 0"),
     "a cached result of f": case("f().append(1)", "from functools import cache\n@cache\ndef f(): return []"),
     "modified next_id": case("next_id()", "import itertools\nnext_id = itertools.count().__next__"),
@@ -121,7 +126,8 @@ FAILING = {
         "from types import SimpleNamespace as S\nSTATE = S(inner=S(n=0))"),
     "modified STATS": case("STATS.n += 1",
         "from dataclasses import dataclass\n@dataclass(slots=True)\nclass S:\n n: int = 0\nSTATS = S()"),
-    "modified FIRST": case("f(request.id, self.id)", "FIRST = {}\ndef f(n, id):\n return FIRST.setdefault(n, id)"),
+    "modified FIRST": case("f(request.id, self.id)",
+        "FIRST = {}\ndef f(n, id):\n return FIRST.setdefault(n, id)"),
     "modified SEEN": case("f(request.id)",
         "SEEN = {}\ndef f(n):\n if n in SEEN:\n  return True\n SEEN[n] = 1\n return False"),
 }  # fmt: skip
