@@ -117,7 +117,7 @@ class Codec:
             return frozenset(parts)
         if code == BIG_INT and len(parts[0]) <= INT_BITS_MAX // 4 + 3:
             return int(parts[0], 16)
-        cls = self._classes.get(parts[0])
+        cls: Any = self._classes.get(parts[0])
         if code == MESSAGE and cls is not None and hasattr(cls, "__message_checks__"):
             return cls.__message_restore__(*parts[1:])
         if code == ENUM and cls is not None and issubclass(cls, Enum):

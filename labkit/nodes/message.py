@@ -149,7 +149,7 @@ def _decode(encoded: Any, classes: Mapping[str, type], depth: int) -> Any:
 
 def _decode_message(body: Any, classes: Mapping[str, type], depth: int) -> Any:
     name, *values = body
-    cls = classes.get(name)
+    cls: Any = classes.get(name)
     if cls is None or not hasattr(cls, "__message_checks__"):
         raise ValueError(f"no message class is named {name!r}")
     return cls.__message_restore__(*(_decode(value, classes, depth) for value in values))

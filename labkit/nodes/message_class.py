@@ -65,7 +65,7 @@ class Message(Frozen):
             cls.__init__(self, *given, **named)
 
         vars(__init__).update(own_init=own, is_pending=True)
-        cls.__init__ = __init__  # type: ignore[method-assign]
+        cls.__init__ = __init__  # type: ignore[assignment]
 
 
 def message_class(cls: type, options: Mapping[str, bool]) -> type:

@@ -267,14 +267,16 @@ def _check_message(id: NodeId, peer: NodeId, message: Any) -> None:
 def own_attributes(node: Node) -> dict[str, Any]:
     """Return the attributes that a node's own code has set, in its ``__dict__`` or in slots."""
     state: dict[str, Any] = getattr(node, "__dict__", {})
-    if slots := _own_slots(type(node)):
+    cls: type = type(node)
+    if slots := _own_slots(cls):
         return state | {name: getattr(node, name) for name in slots if hasattr(node, name)}
     return state
 
 
 def set_own_attributes(node: Node, state: dict[str, Any]) -> None:
     """Give a new node the attributes that ``own_attributes`` returned. This consumes `state`."""
-    for name in _own_slots(type(node)):
+    cls: type = type(node)
+    for name in _own_slots(cls):
         if name in state:
             object.__setattr__(node, name, state.pop(name))
     if state:

@@ -131,7 +131,7 @@ def nesting(value: Any, limit: int = 2 * DEPTH_MAX) -> int:
     A tuple counts as one level, and a message or frozenset as two, as in their encodings. Fields whose
     annotations bound their depth are skipped.
     """
-    kind = type(value)
+    kind: Any = type(value)
     if kind is tuple or kind is frozenset:
         own, parts = (1 if kind is tuple else 2), value
         if SCALARS.issuperset(map(type, value)):

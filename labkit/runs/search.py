@@ -24,11 +24,9 @@ from labkit.nodes.counterexample import Step
 from labkit.nodes.facts import Violation
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
-from labkit.nodes.message_class import ignores_fields
 from labkit.runs import fifo
 from labkit.runs.explorer import Experiment
 from labkit.runs.fifo import FifoSpace
-from labkit.runs.frozen import NotComparable
 from labkit.runs.states import Edge, Global, Local, Space, Within
 
 Goal = Callable[[Mapping[NodeId, Mapping[str, Any]]], bool]
@@ -242,8 +240,6 @@ def search(experiment: Experiment, bounds: Bounds | None = None, stages: Sequenc
 
     Raise NotComparable if a node's state cannot be compared, and LookupError if a goal is not reached.
     """
-    if partial := next(filter(ignores_fields, experiment.program.classes.values()), None):
-        raise NotComparable(f"{partial.__name__} does not compare all of its fields.")
     bounds = bounds or Bounds()
     with closing(_space(experiment, bounds)) as space:
         return _search_in_stages(space, bounds, stages)

@@ -18,6 +18,7 @@ from labkit.nodes import nondeterminism, stops
 from labkit.nodes.counterexample import Step
 from labkit.nodes.facts import RAISED, FactBook, Violation
 from labkit.nodes.message import NodeId
+from labkit.nodes.message_class import ignores_fields
 from labkit.nodes.node import Effect
 from labkit.nodes.program import LocalProgram, Unwritten
 from labkit.nodes.trace import ENDS, event_of
@@ -89,6 +90,8 @@ class Space:
     ) -> None:
         program = experiment.program
         self._program = LocalProgram.of(program) if isinstance(program, type) else program
+        if culprit := next(filter(ignores_fields, self._program.classes.values()), None):
+            raise NotComparable(f"{culprit.__name__} does not compare all of its fields.")
         self._experiment, self._cuts, self._within = experiment, cuts, within
         self.system = experiment.system
         self.members = [

@@ -218,7 +218,7 @@ def _built(classes: Mapping[str, type], tagged: dict[str, Any]) -> Any:
     ((tag, body),) = tagged.items()
     if tag != "message":
         return frozenset(body) if tag == "set" else decode(tagged, classes)
-    cls = classes[body[0]]
+    cls: Any = classes[body[0]]
     if not hasattr(cls, "__message_checks__"):
         raise ValueError(f"{body[0]} is not a message class")
     return cls.__message_restore__(*body[1:])

@@ -41,7 +41,7 @@ class Period:
 
         Other clients do not matter, because any client may stop.
         """
-        majorities = [self._majority(group) for group in set(groups)]
+        majorities = [self._majority(group) for group in dict.fromkeys(groups)]
         return all(majorities) and self.are_connected([*clients, *(id for ids in majorities for id in ids)])
 
     def are_connected(self, ids: Sequence[NodeId]) -> bool:

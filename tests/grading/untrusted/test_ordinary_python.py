@@ -49,8 +49,8 @@ def case(line: str = "pass", top: str = "", members: str = "") -> str:
 
 HARMLESS = {
     "constants": case("T['a'], P.match('a'), C.n", "import re, types, dataclasses\nP = re.compile('a')\n"
-        "T = types.MappingProxyType({'a': (1,)})\n@dataclasses.dataclass(frozen=True)\nclass K:\n n: int = 1\n"
-        "C = K()"),
+        "T = types.MappingProxyType({'a': (1,)})\n@dataclasses.dataclass(frozen=True)\n"
+        "class K:\n n: int = 1\nC = K()"),
     "a read-only table": case("self.TABLE[1]", members="TABLE = {1: [2]}"),
     "a pure cache": case("f(request.id)", "from functools import cache\n@cache\ndef f(n): return (n,)"),
     "an unmodified cached list": case("f(1)[0]",
@@ -98,7 +98,8 @@ FAILING = {
     "calls add, which is async": case("self.add()" + BUG, members="async def add(self): pass"),
     "calls add, which is a generator": case("self.add()" + BUG, members="def add(self): yield"),
     "wall clock with time.time()": case("self.at = time.time()" + BUG, "import time"),
-    "wall clock with time.perf_counter()": case("self.at = now()" + BUG, "from time import perf_counter as now"),
+    "wall clock with time.perf_counter()": case("self.at = now()" + BUG,
+        "from time import perf_counter as now"),
     "wall clock with datetime.datetime.now()": case("self.at = datetime.now()" + BUG,
         "from datetime import datetime"),
     "Counter.peers has the name of the kit's": case(members="def peers(self): pass"),
