@@ -7,6 +7,7 @@ to a verdict. Local checks and the grader both do this, so that they reach the s
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import cached_property
 from typing import Any
 
 from labkit.judging.evidence import Cause
@@ -49,6 +50,10 @@ class Inspector:
             )
         if CLASH in self._namespace:
             found[Cause.REDEFINED_CLASS] = self._namespace[CLASH]
-        if has_failed and ran_nodes and (mistake := next(class_mistakes(self._namespace), "")):
-            found[Cause.CLASS_MISTAKE] = mistake
+        if has_failed and ran_nodes and self._class_mistake:
+            found[Cause.CLASS_MISTAKE] = self._class_mistake
         return found
+
+    @cached_property
+    def _class_mistake(self) -> str:
+        return next(class_mistakes(self._namespace), "")

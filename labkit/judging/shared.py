@@ -43,7 +43,7 @@ class SharedState:
         names = [name for name, function in now.cached.items() if function.take_modified()]
         for description, variable in now.variables.items():
             if now.states[description] != before.states.get(description):
-                users = [variable.user] if variable.user else now.functions
+                users = now.functions if variable.user is None else [variable.user]
                 if not (description in before.states and is_memo(variable.value, variable.name, users)):
                     return description
         return next(iter([*names, *sorted(before.states.keys() - now.states.keys())]), "")

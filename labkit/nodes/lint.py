@@ -11,8 +11,10 @@ import ast
 import builtins
 import dis
 import inspect
+import linecache
 import sys
 import textwrap
+import tokenize
 import types
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -178,10 +180,11 @@ def syntax_tree(code: types.CodeType) -> tuple[ast.Module, int]:
 
     Parsing fails if the source is unavailable, or if the function is a lambda inside a larger expression.
     """
+    # inspect.getsourcelines would search all loaded modules for the file of a notebook's cell.
+    lines = linecache.getlines(code.co_filename)[code.co_firstlineno - 1 :]
     try:
-        lines, first = inspect.getsourcelines(code)
-        return ast.parse(textwrap.dedent("".join(lines))), first
-    except (OSError, TypeError, SyntaxError):
+        return ast.parse(textwrap.dedent("".join(inspect.getblock(lines)))), code.co_firstlineno
+    except (SyntaxError, tokenize.TokenError):
         return ast.Module([], []), 0
 
 
