@@ -27,6 +27,7 @@ EXPECTED = wire.Expected({"Ping": Ping}, frozenset({"n1", "n2"}), {3})
 VALID_EFFECTS = {
     "send": (["send", "n2", {"message": ["Ping", 1]}], ("send", "n2", Ping(1))),
     "save": (["save", [["term", 1], ["log", [1, "x"]]]], ("save", {"term": 1, "log": (1, "x")})),
+    "save under a long name": (["save", [["x" * 200, 1]]], ("save", {"x" * 200: 1})),  # as in a local check
     "set_timer": (["set_timer", "t", 0, 5], ("set_timer", "t", 0, 5)),
     "ok": (["ok", 3, None], ("ok", 3, None)),
     "fact": (["fact", ["leader of term", 1], "n1"], ("fact", ("leader of term", 1), "n1")),
@@ -42,7 +43,7 @@ INVALID_EFFECTS = [
     ["set_timer", "t", -1, 5], ["set_timer", "t", 5, 4], ["set_timer", "t", True, 5],
     ["set_timer", "t", 0, 1 << 60], ["set_timer", "t", 0.5, 1], ["set_timer", {"a": 1}, 0, 1],
     ["ok", 4, None], ["ok", True, None], ["ok", "3", None], ["fail", 3.0], ["info", None],
-    ["save", {"term": 1}], ["save", [["term"]]], ["save", [[1, 2]]], ["save", [["x" * 200, 1]]],
+    ["save", {"term": 1}], ["save", [["term"]]], ["save", [[1, 2]]],
     ["fact", 1], ["fact", {"float": "nan"}, 1], ["fact", 1.5, 1], ["print", 5], ["error", None],
     ["fact", {"int": "0x" + "f" * 5000}, 1], ["fact", {"set": [{}]}, 1],
 ]  # fmt: skip

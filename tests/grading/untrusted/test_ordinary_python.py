@@ -190,6 +190,7 @@ def test_nondeterminism_in_a_passing_program_gets_one_warning(lab: CourseLab, ca
     assert [call in warning for warning in report.warnings] == [True]
 
 
+@pytest.mark.filterwarnings("ignore:coroutine 'Counter.add' was never awaited")  # one of the mistakes
 @pytest.mark.parametrize("cause", FAILING)
 def test_the_first_line_of_the_only_failure_names_the_cause(lab: CourseLab, cause: str) -> None:
     report = str(checked(lab, FAILING[cause]))

@@ -91,7 +91,7 @@ def test_corruption_changes_one_field_to_another_value_of_its_type():
     stream, changed = Stream(0, "c"), set()
     for _ in range(200):
         other = corrupted(parcel, stream, ("n1", "n2"))
-        fields = [name for name in Parcel.__slots__ if getattr(other, name) != getattr(parcel, name)]
+        fields = [name for name in Parcel.__message_fields__ if getattr(other, name) != getattr(parcel, name)]
         assert len(fields) <= 1
         changed.update(fields)
         assert other.name in ("n1", "n2")
