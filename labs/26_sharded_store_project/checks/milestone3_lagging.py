@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from given import CONTROLLER, GroupId
 
 from checks.driver import ADMIN, Driver
-from checks.milestone3_handover import NEW, OLD, probe, require_arrival, write_at_owner
+from checks.milestone3_handover import NEW, OLD, SNAPSHOT_WAIT_MS, probe, require_arrival, write_at_owner
 
 ROUND_MS = 250
 """Enough for a group to learn of a configuration and to act on it."""
@@ -49,16 +49,20 @@ def detour(driver: Driver, cut: tuple[GroupId, GroupId], route: Sequence[GroupId
     driver.call("get", key, when=when)
 
 
-def backlog(driver: Driver, route: Sequence[GroupId], retired: GroupId) -> None:
+def backlog(driver: Driver, route: Sequence[GroupId], retired: GroupId, restart: bool = False) -> None:
     """A shard cannot leave OLD during a whole route. No unfinished move may outlast the settling time.
 
     One that does shows when a group of the route is shut down, and the shard visits the others again.
+    With `restart`, the groups restart from snapshots that were taken while the moves were waiting.
     """
     shard = _begin(driver)
     driver.partition(OLD, [CONTROLLER, *driver.groups])
     for group in route:
         driver.move(shard, group)
     driver.wait(ROUND_MS)
+    if restart:
+        driver.wait(SNAPSHOT_WAIT_MS)
+        driver.reboot(CONTROLLER, *driver.groups)
     driver.repair()
     require_arrival(driver, f"after {OLD} came back, having missed {len(route)} moves of shard {shard}")
     driver.leave(retired)

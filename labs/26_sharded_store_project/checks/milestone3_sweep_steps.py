@@ -36,13 +36,13 @@ Fault = Callable[[Handover, GroupId], str]
 
 
 class Steps:
-    """Counts the events in which a group's leader appends or applies an entry, or sends a new message."""
+    """Counts the events in which a group's leader appends or applies a new entry, or sends a new message."""
 
     def __init__(self, driver: Driver, group: GroupId) -> None:
         self._rows, self._leader = driver.run.trace.rows, driver.leader(group)
         self._others = frozenset(driver.members([other for other in driver.groups if other != group]))
         self._row, self._count = len(self._rows), 0
-        self._sent: set[Any] = set()
+        self._seen: set[tuple[str, Any]] = set()
         self.last = "just as a migration was requested"
 
     def count(self) -> int:
@@ -51,18 +51,27 @@ class Steps:
         for _, kind, node, peer, data, _ in self._rows[self._row :]:
             if node != self._leader:
                 continue
-            if kind == "fact" and type(data[1]) is ApplyReport:
+            if kind == "fact" and type(data[1]) is ApplyReport and self._is_new(kind, data[1].entry):
                 action = f"applied log entry {data[1].index}"
-            elif kind == "save" and list(data) == ["vr_entries"]:
+            elif (
+                kind == "save"
+                and list(data) == ["vr_entries"]
+                and self._is_new(kind, data["vr_entries"][-1:])
+            ):
                 action = action or "submitted a log entry"
-            elif kind == "send" and peer in self._others and data not in self._sent:
-                self._sent.add(data)
+            elif kind == "send" and peer in self._others and self._is_new(kind, data):
                 action = action or f"sent {type(data).__name__} to {group_of(peer)}"
         self._row = len(self._rows)
         if action:
             self._count += 1
             self.last = f"during a migration, when {self._leader} had just {action}"
         return self._count
+
+    def _is_new(self, kind: str, content: Any) -> bool:
+        """Duplicates are not steps. They would use up STEPS_MAX before the end of the migration."""
+        is_new = (kind, content) not in self._seen
+        self._seen.add((kind, content))
+        return is_new
 
 
 def run_to_step(handover: Handover, group: GroupId, step: int, last_to_learn: GroupId) -> str:

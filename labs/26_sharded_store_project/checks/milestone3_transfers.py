@@ -7,7 +7,7 @@ from functools import partial
 
 from given import CONTROLLER, GroupId
 
-from checks.driver import Driver, drive
+from checks.driver import ADMIN, Driver, drive
 from checks.milestone3_handover import (
     CLIENTS,
     COMMIT_MS,
@@ -22,6 +22,7 @@ from checks.milestone3_handover import (
     require_arrival,
     write_at_owner,
 )
+from checks.milestone3_lagging import backlog
 from checks.milestone3_membership import bare_majorities
 from checks.milestone3_sweep_steps import (
     HEAD_START_MS,
@@ -77,16 +78,24 @@ def tour_with_duplicates(driver: Driver, route: Sequence[GroupId]) -> None:
         driver.repair()
 
 
-def slow_migration(driver: Driver, *, group: GroupId) -> None:
-    """Commands reach both owners during a slow commit of `group`, at each of its steps and timeouts."""
+def slow_migration(driver: Driver, *, group: GroupId, route: Sequence[GroupId] = ()) -> None:
+    """Commands reach both owners during a slow commit of `group`, at each of its steps and timeouts.
+
+    `route` has further owners, which are assigned at once. Then entries of several moves share the log.
+    """
     handover = Handover(driver)
+
+    def start() -> None:
+        handover.start()
+        for owner in route:
+            driver.invoke(ADMIN, "move", handover.shard, owner)
 
     def commands() -> list[Call]:
         owners = driver.leader(OLD), driver.leader(NEW)
         return [(f"append@{leader}", handover.key, None) for leader in (*owners, *owners[::-1])]
 
-    sweep_slow_commits(driver, group, handover.start, commands, handover.complete_and_return)
-    if group != CONTROLLER:
+    sweep_slow_commits(driver, group, start, commands, handover.complete_and_return)
+    if group != CONTROLLER and not route:
         sweep_timeouts(driver, group, handover.start, handover.complete_and_return)
 
 
@@ -117,6 +126,8 @@ def one_owner_at_a_time(program: Program) -> None:
     for group, sizes in (OLD, (3, 1)), (NEW, (1, 3)):
         drive(program, partial(slow_migration, group=group), groups=sizes, clients=CLIENTS)
     drive(program, partial(slow_migration, group=CONTROLLER), controller=3, clients=CLIENTS)
+    for group, sizes in (OLD, (3, 1)), (NEW, (1, 3)):
+        drive(program, partial(slow_migration, group=group, route=(OLD, NEW)), groups=sizes, clients=CLIENTS)
 
 
 @checks(
@@ -146,6 +157,7 @@ def restarts_during_migration(program: Program) -> None:
     drive(program, partial(step_sweep, group=CONTROLLER, fault=restart_from_snapshot), clients=CLIENTS)
     drive(program, restart_after_long_uptime)
     drive_sweeps(program, restore_and_lead, 3)
+    drive(program, partial(backlog, route=("g2", "g3"), retired="g3", restart=True), groups=(1, 1, 1))
 
 
 @checks(

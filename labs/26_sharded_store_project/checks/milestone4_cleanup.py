@@ -13,6 +13,7 @@ from checks.milestone3_sweep_messages import Fate, long_outage, lost, sweep_mess
 from checks.milestone3_sweep_steps import (
     Fault,
     crash_leader,
+    depose_leader,
     drive_sweeps,
     new_owner_leaves,
     next_configuration,
@@ -176,3 +177,5 @@ def deletion_under_faults(program: Program) -> None:
     drive(program, partial(deletion_after_outage, source=NEW, to=OLD), clients=CLIENTS)
     drive_sweeps(program, crash_leader, 3, deletion_after_steps)
     drive(program, deletion_after_random_faults, groups=(1, 1, 1), clients="c1 c2")
+    scenario = partial(deletion_after_steps, group=OLD, fault=depose_leader)
+    drive(program, scenario, groups=(3, 1), clients=CLIENTS)

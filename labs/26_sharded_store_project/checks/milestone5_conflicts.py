@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from given import shard_of
+from given import CONTROLLER, shard_of
 
 from checks.driver import Driver, drive
 from checks.milestone5_steps import (
@@ -15,6 +15,7 @@ from checks.milestone5_steps import (
     between_groups,
     complete,
     each,
+    keys_of,
     move_and_audit,
     owner_of,
     restart_from_snapshots,
@@ -134,6 +135,40 @@ def lost_abort(driver: Driver, *, then: str) -> None:
         driver.wait(QUIET_MS)
 
 
+def abort_before_moves(driver: Driver) -> None:
+    """A transaction may abort because g1 has missed a move. It is retried at a group that took no part."""
+    keys = x, y = start(driver)[:2]
+    driver.partition("g1", CONTROLLER)
+    driver.move(shard_of(y), "g3")
+    driver.wait(4 * QUIET_MS)
+    transact(driver, "c1", each("append", keys))
+    with stopped(driver):
+        driver.wait(2 * QUIET_MS)
+        driver.repair()
+        driver.move(shard_of(x), "g3")
+        driver.wait(4 * QUIET_MS)
+    complete(driver, when="when it was retried after all of its shards had moved")
+    audit(driver, keys)
+
+
+def move_while_waiting(driver: Driver) -> None:
+    """A transaction meets a lock in one shard of a group, and its other shard there is reassigned."""
+    y, *rest = start(driver)
+    x, partner = lockable_first(driver, *rest)
+    home = owner_of(driver, x)
+    neighbor = keys_of(driver, "y", 1)[driver.groups.index(home)]
+    for keys in (y, x, neighbor), (neighbor, x):
+        blocker = lock(driver, x, partner)
+        transact(driver, "c1", each("append", keys))
+        driver.wait(4 * HOP_MS)
+        driver.move(shard_of(neighbor), "g1")
+        driver.wait(4 * QUIET_MS)
+        blocker.release()
+        complete(driver, when="after a shard was reassigned while a transaction waited for another one")
+        move_and_audit(driver, neighbor, home, keys)
+        driver.wait(QUIET_MS)
+
+
 @checks(
     "26.5",
     "a transaction that meets a lock aborts for good, or waits and commits",
@@ -146,3 +181,5 @@ def conflicts(program: Program) -> None:
         drive(program, partial(lost_abort, then=then), groups=(1, 1, 1), clients="c1 c2 c3")
     for then, most in ("", 10), ("release", 6), ("restart", 6), ("move", 4):
         drive(program, partial(conflict, then=then, most=most), groups=(1,) * 4, clients="c1 c2 c3")
+    drive(program, abort_before_moves, groups=(1, 1, 1))
+    drive(program, move_while_waiting, groups=(1, 1, 1), clients="c1 c2 c3")

@@ -11,6 +11,7 @@ from checks.limits import CONTENTION_MS, PROGRESS_MS
 from checks.milestone5_steps import (
     HOP_MS,
     QUIET_MS,
+    STEPS_MAX,
     append_to_each,
     audit,
     complete,
@@ -22,6 +23,7 @@ from checks.milestone5_steps import (
     record_attempt,
     replay,
     replay_and_audit,
+    restart_from_snapshots,
     rotated,
     start,
     stopped,
@@ -97,6 +99,24 @@ def old_messages(driver: Driver, *, age_ms: int) -> None:
     driver.wait(age_ms)
     for some in copies:
         replay_and_audit(driver, some, keys, "after a message of an old transaction arrived again")
+
+
+def old_read(driver: Driver, *, restart: bool) -> None:
+    """Each message of a finished transaction in turn arrives again. It only read, so its values still hold.
+
+    Before that, all groups `restart` from snapshots, or else the messages of the previous transaction arrive.
+    """
+    keys = start(driver)
+    for index in range(STEPS_MAX):
+        older, copies = (record(driver, "c1", each(f, keys)) for f in ("append", "get"))
+        if index >= len(copies):
+            return
+        if restart:
+            restart_from_snapshots(driver)
+        else:
+            replay(driver, older)
+        replay_and_audit(driver, [copies[index]], keys, "after a message of a finished read arrived again")
+        driver.wait(QUIET_MS)
 
 
 def stale_messages(driver: Driver, *, earlier: NodeId, newest_first: bool = True) -> None:
@@ -186,3 +206,4 @@ def late_commit_messages(program: Program) -> None:
     for nth in 0, 1:
         drive(program, partial(overtaken, nth=nth), groups=(1, 1, 1))
     drive(program, finished_out_of_order)
+    drive(program, partial(old_read, restart=False))

@@ -8,6 +8,7 @@ from given import GroupId
 
 from checks.driver import Driver, drive
 from checks.limits import PROGRESS_MS
+from checks.milestone5_messages import old_read
 from checks.milestone5_steps import (
     HOP_MS,
     QUIET_MS,
@@ -19,6 +20,7 @@ from checks.milestone5_steps import (
     each,
     keys_of,
     record,
+    replay,
     replay_and_audit,
     restart_from_snapshots,
     run_entries,
@@ -31,6 +33,7 @@ from checks.milestone5_steps import (
 )
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
+from labkit.runs.interception import Rule
 
 
 def await_successor(driver: Driver, group: GroupId, leader: NodeId) -> None:
@@ -67,6 +70,30 @@ def restart_at_each_entry(
         driver, copies, keys, "after a restart, when a finished transaction's message arrived again"
     )
     driver.read_back()
+
+
+def duplicates_after_restart(driver: Driver) -> None:
+    """A link fails at each step of a transaction, and rivals write its keys if they can.
+
+    Then all groups restart from snapshots, and the transaction's messages so far arrive again.
+    """
+    keys = start(driver)
+    copies: list[Rule] = []
+
+    def begin() -> None:
+        copies[:] = [driver.hold(driver.groups, driver.groups, copy=True)]
+        transact(driver, "c1", each("append", keys))
+
+    when = "after a restart, when the messages of an unfinished transaction arrived again"
+    for _ in sweep_messages(driver, begin, stops="link"):
+        driver.wait(2 * HOP_MS)
+        copies[0].lift()
+        append_to_each(driver, keys)
+        restart_from_snapshots(driver)
+        replay(driver, copies)
+        driver.repair()
+        complete(driver, when=when)
+        audit(driver, keys, when)
 
 
 def lagging_successor(driver: Driver, *, group: GroupId) -> None:
@@ -115,6 +142,8 @@ def commit_recovery(program: Program) -> None:
     drive(program, scenario, clients="c1 c2 c3 c4")
     for group, sizes in ("g1", (3, 1)), ("g2", (1, 3)):
         drive(program, partial(lagging_successor, group=group), groups=sizes, clients="c1 c2 c3")
+    drive(program, duplicates_after_restart, clients="c1 c2 c3")
+    drive(program, partial(old_read, restart=True))
 
 
 def new_leader_at_each_entry(driver: Driver, *, groups: tuple[GroupId, ...], fault: str) -> None:

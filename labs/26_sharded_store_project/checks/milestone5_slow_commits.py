@@ -5,11 +5,19 @@ from __future__ import annotations
 from given import GroupId
 
 from checks.driver import Driver
-from checks.milestone5_steps import QUIET_MS, audit, complete, each, owner_of, start
-from checks.slow_commits import Call, sweep_slow_commits, sweep_timeouts
+from checks.milestone5_steps import QUIET_MS, audit, complete, each, owner_of, start, stopped
+from checks.slow_commits import (
+    SLOW_MS,
+    STEPS_MAX,
+    Call,
+    await_step,
+    delay_commits,
+    sweep_slow_commits,
+    sweep_timeouts,
+)
 
 
-def slow_transaction(driver: Driver, *, group: GroupId) -> None:
+def slow_transaction(driver: Driver, *, group: GroupId, loses_outcome: bool = False) -> None:
     """Retries, retransmissions and rival operations enter the log of `group` behind each of its entries."""
     keys = start(driver, settle=True)
     own = next(key for key in keys if owner_of(driver, key) == group)
@@ -31,5 +39,33 @@ def slow_transaction(driver: Driver, *, group: GroupId) -> None:
         complete(driver, when=when)
         audit(driver, keys, when)
 
-    sweep_slow_commits(driver, group, begin, rivals, finish)
-    sweep_timeouts(driver, group, begin, finish)
+    if not loses_outcome:
+        sweep_slow_commits(driver, group, begin, rivals, finish)
+    sweep_timeouts(driver, group, begin, finish, loses_outcome=loses_outcome)
+
+
+def retry_during_slow_commit(driver: Driver) -> None:
+    """A retry reaches g1 during a slow commit, at each step of a transaction, and may start a second attempt.
+
+    The messages that g2 sends meanwhile arrive when the transaction is over, before its client knows that.
+    """
+    keys = start(driver)
+    when = "after it was retried during a slow commit"
+    for step in range(1, STEPS_MAX + 1):
+        driver.wait(QUIET_MS)
+        replies = driver.drop_replies("c1")
+        driver.invoke("c1", f"txn@{driver.leader('g1')}", None, each("append", keys))
+        is_reached = await_step(driver, "g1", step)
+        commits, late = delay_commits(driver, "g1"), driver.hold("g2", "g1")
+        driver.wait(SLOW_MS)
+        with stopped(driver):
+            late.lift()
+            commits.release()
+            driver.wait(2 * QUIET_MS)
+            late.release()
+            driver.wait(QUIET_MS)
+        replies.lift()
+        complete(driver, when=when)
+        audit(driver, keys, when)
+        if not is_reached:
+            return

@@ -92,10 +92,24 @@ def missed_move(driver: Driver, *, bystander: GroupId, to: GroupId) -> None:
             audit(driver, order, f"after {bystander} had missed a move between two other groups")
 
 
-def move_during_first_steps(driver: Driver) -> None:
+def old_configuration(driver: Driver) -> None:
+    """Duplicates of the controller's first messages arrive after a move. They must not become the route."""
+    copies = driver.hold(CONTROLLER, driver.groups, copy=True)
+    keys = start(driver)
+    copies.lift()
+    move_and_audit(driver, keys[1], "g3", keys)
+    driver.wait(4 * QUIET_MS)
+    copies.release()
+    driver.wait(2 * HOP_MS)
+    for first in range(len(keys)):
+        audit(driver, rotated(keys, first), "after duplicates of the controller's old messages arrived")
+
+
+def move_during_first_steps(driver: Driver, *, news_is_late: bool = False) -> None:
     """g1 gets a transaction, and just after it the news that its first key moves. Its client then stops.
 
     Messages from the other groups, such as a request for the shard, arrive after each log entry in turn.
+    If the `news_is_late`, it arrives with them.
     """
     keys = start(driver)[:2]
     for size, entries in product((1, 2), range(1, 5)):
@@ -109,8 +123,10 @@ def move_during_first_steps(driver: Driver) -> None:
             driver.wait(6)
             request.release()
             driver.wait(0.3)
-            news.release()
+            if not news_is_late:
+                news.release()
             run_entries(driver, entries)
+            news.release()
             others.release()
             driver.wait(2 * QUIET_MS)
         complete(driver, when="when it was retried after its first key had moved")

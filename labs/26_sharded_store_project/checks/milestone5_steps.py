@@ -2,7 +2,8 @@
 
 The messages of two-phase commit are the student's own. So a *sweep* runs the same transaction many times,
 and stops it one step later each time: at the k-th message between groups, or at the k-th log entry. The
-sweep ends with a transaction that has fewer than k steps.
+sweep ends with a transaction that has fewer than k steps. A duplicate is not a step, so a program that sends
+everything twice is stopped at the same points.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from typing import Any, Literal
 from given import SNAPSHOT_MS, GroupId, group_of, shard_of
 
 from checks.driver import ADMIN, Driver
-from checks.limits import CONTENTION_MS, PROGRESS_MS, kind_of
+from checks.limits import CONTENTION_MS, HEALTHY, PROGRESS_MS, kind_of
 from labkit import NodeId, expect
 from labkit.runs.interception import Predicate, Rule
 
@@ -165,14 +166,22 @@ def separate(driver: Driver) -> Rule:
     return driver.track(driver.run.drop(between_groups(driver), "messages between shard groups"))
 
 
-def _kth(selects: Predicate, k: int, stops: Stops, spared: Sequence[Rule]) -> Predicate:
-    seen: list[Any] = []
+def _kth(driver: Driver, selects: Predicate, k: int, stops: Stops, spared: Sequence[Rule]) -> Predicate:
+    """Select the k-th distinct message, the duplicates sent with it, and whatever else it `stops`."""
+    first_arrivals: dict[tuple[NodeId, NodeId, Any], tuple[int, float]] = {}  # its number and its time
+    kth: list[Any] = []
 
     def is_selected(source: NodeId, to: NodeId, message: Any) -> bool:
         if not selects(source, to, message) or any(message is copy.messages[0][2] for copy in spared):
             return False
-        seen.append((group_of(source), group_of(to), message if stops == "repeats" else None))
-        return len(seen) == k or (stops != "message" and len(seen) > k and seen[-1] == seen[k - 1])
+        now_ms, count = driver.run.now_ms, len(first_arrivals)
+        number, first_ms = first_arrivals.setdefault((source, to, message), (count + 1, now_ms))
+        if stops == "message":
+            return number == k and now_ms - first_ms < HEALTHY.delay_ms[1]
+        kind = group_of(source), group_of(to), message if stops == "repeats" else None
+        if number == k:
+            kth.append(kind)
+        return kind in kth[:1]
 
     return is_selected
 
@@ -194,7 +203,7 @@ def sweep_messages(
     """
     for k in range(1, most + 1):
         driver.wait(QUIET_MS)
-        selects = _kth(between_groups(driver, groups), k, stops, spared)
+        selects = _kth(driver, between_groups(driver, groups), k, stops, spared)
         what = f"message {k} between groups"
         if stops == "message":
             rule = driver.track(driver.run.hold(selects, what))
@@ -213,10 +222,19 @@ def sweep_messages(
 
 
 def run_entries(driver: Driver, count: int) -> bool:
-    """Run until the shard groups have applied `count` more log entries. Return whether they have."""
-    logs = [driver.monitor.reports[group] for group in driver.groups]
-    goal = sum(map(len, logs)) + count
-    return driver.until(lambda: sum(map(len, logs)) >= goal, STEPS_MS)
+    """Run until the shard groups have applied `count` more distinct log entries. Return whether they have."""
+    logs = driver.monitor.reports
+    known = {group: max(logs[group], default=0) for group in driver.groups}
+    entries: set[tuple[GroupId, Any]] = set()
+
+    def has_enough() -> bool:
+        for group in known:
+            while report := logs[group].get(known[group] + 1):
+                known[group] += 1
+                entries.add((group, report.entry))
+        return len(entries) >= count
+
+    return driver.until(has_enough, STEPS_MS)
 
 
 def sweep_entries(driver: Driver, begin: Callable[[], object], first: int = 1) -> Iterator[int]:
@@ -241,9 +259,14 @@ def record_attempt(driver: Driver, client: NodeId, steps: Steps) -> list[Rule]:
     """Like `record`, for a transaction that may be blocked."""
     between, (request, _) = between_groups(driver), driver.selection(client, driver.groups)
     copies: list[Rule] = []
+
+    def is_next(*delivery: Any) -> object:
+        is_new = all(delivery != earlier.messages[0] for earlier in copies)
+        return is_new and (between if copies else request)(*delivery)
+
     driver.invoke(client, "txn", None, steps)
     while len(copies) < STEPS_MAX:
-        copy = driver.run.hold(between if copies else request, f"message {len(copies) + 1}", copy=True)
+        copy = driver.run.hold(is_next, f"message {len(copies) + 1}", copy=True)
         is_copied = driver.until(lambda: copy.messages, QUIET_MS)  # noqa: B023
         copy.lift()
         if not is_copied:

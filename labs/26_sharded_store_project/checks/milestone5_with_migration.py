@@ -10,11 +10,12 @@ from checks.driver import ADMIN, Driver, drive
 from checks.faults import random_faults
 from checks.guarantees import Guarantees
 from checks.milestone5_basics import FIVE_CLIENTS, FOUR_CLIENTS, LOCKSTEP, queue_banking
-from checks.milestone5_slow_commits import slow_transaction
+from checks.milestone5_slow_commits import retry_during_slow_commit, slow_transaction
 from checks.milestone5_stale_routes import (
     half_finished_move,
     missed_move,
     move_during_first_steps,
+    old_configuration,
     rejoin_with_old_configuration,
 )
 from checks.milestone5_steps import (
@@ -38,6 +39,7 @@ from checks.milestone5_steps import (
     sweep_messages,
     transact,
 )
+from checks.slow_commits import SLOW_MS, delay_later_commits
 from labkit import checks, expect
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -73,8 +75,11 @@ def move_at_each_message(
         move_and_audit(driver, key, owner, keys)
 
 
-def simultaneous_configuration(driver: Driver, *, moved: int) -> None:
-    """The groups hear of a move just before each message of a transaction, and have not applied it yet."""
+def simultaneous_configuration(driver: Driver, *, moved: int, is_slow: bool = False) -> None:
+    """The groups hear of a move just before each message of a transaction, and have not applied it yet.
+
+    If the old owner `is_slow`, it has time to hand the shard over before it applies that message.
+    """
     keys = start(driver)[:2]
     news: list[Rule] = []
 
@@ -85,13 +90,17 @@ def simultaneous_configuration(driver: Driver, *, moved: int) -> None:
         transact(driver, "c1", each("append", keys))
 
     def finish(held: Rule) -> None:
+        if is_slow:
+            delay_later_commits(driver, driver.groups[moved])
         news.pop().release()
         driver.wait(0.3)
         held.release()
-        driver.wait(QUIET_MS)
+        driver.wait(SLOW_MS if is_slow else QUIET_MS)
         driver.repair()
         complete(driver, when="after a configuration arrived during it")
         move_and_audit(driver, keys[moved], driver.groups[moved], keys)
+        if is_slow:
+            driver.wait(4 * QUIET_MS)  # or the sweep would count the last messages of that move
 
     request = driver.hold("c1", driver.groups)
     begin()
@@ -182,6 +191,10 @@ def transactions_across_moves(program: Program) -> None:
     for bystander, to in ("g1", "g3"), ("g3", "g1"):
         drive(program, partial(missed_move, bystander=bystander, to=to), groups=groups)
     drive(program, move_during_first_steps, groups=groups)
+    for moved, sizes in (0, (3, 1, 1)), (1, (1, 3, 1)):
+        drive(program, partial(simultaneous_configuration, moved=moved, is_slow=True), groups=sizes)
+    drive(program, old_configuration, groups=groups)
+    drive(program, partial(move_during_first_steps, news_is_late=True), groups=groups)
 
 
 def leave_at_each_message(driver: Driver, *, group: GroupId) -> None:
@@ -296,3 +309,5 @@ def transactions_under_faults(program: Program) -> None:
     drive(program, scenario, groups=(3, 3, 1), controller=3, clients=FOUR_CLIENTS)
     for group, sizes in ("g1", (3, 1)), ("g2", (1, 3)):
         drive(program, partial(slow_transaction, group=group), groups=sizes, clients="c1 c2 c3 c4 c5 c6")
+    drive(program, partial(slow_transaction, group="g1", loses_outcome=True), groups=(3, 1))
+    drive(program, retry_during_slow_commit, groups=(3, 1))

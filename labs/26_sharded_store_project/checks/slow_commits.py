@@ -74,6 +74,19 @@ def delay_commits(driver: Driver, group: GroupId) -> Rule:
     return driver.track(driver.run.hold(is_acknowledgement, f"commits in {group}"))
 
 
+def delay_later_commits(driver: Driver, group: GroupId) -> Rule:
+    """Let the group's next entry commit, and delay those behind it. The group acts on the first one alone."""
+    acknowledged: list[int] = []
+
+    def is_for_later_entry(source: NodeId, _destination: NodeId, message: Any) -> bool:
+        if type(message) is not VRPrepareOk or group_of(source) != group:
+            return False
+        acknowledged.append(message.last)
+        return message.last > acknowledged[0]
+
+    return driver.track(driver.run.hold(is_for_later_entry, f"later commits in {group}"))
+
+
 def commit_behind(driver: Driver, group: GroupId, calls: Sequence[Call]) -> None:
     """Delay the group's commits, while the clients from c3 on make these calls at even intervals."""
     commits = delay_commits(driver, group)
@@ -123,12 +136,18 @@ def hold_from(driver: Driver, group: GroupId, number: int) -> Rule:
 
 
 def sweep_timeouts(
-    driver: Driver, group: GroupId, begin: Callable[[], object], finish: Callable[[str], object]
+    driver: Driver,
+    group: GroupId,
+    begin: Callable[[], object],
+    finish: Callable[[str], object],
+    *,
+    loses_outcome: bool = False,
 ) -> None:
     """Let each message for `group` race with the timeout that waits for it, so that both are in the log.
 
     A first attempt delays the message, and notes when the leader does something new. Further attempts delay
     the commits around each such moment, and deliver the message shortly before it, or shortly after.
+    With `loses_outcome`, the other groups miss what the group sends when it applies the two entries.
     """
     when = f"after a message reached {group} late, while its log was slow to commit"
     for number in range(1, MESSAGES_MAX + 1):
@@ -151,4 +170,8 @@ def sweep_timeouts(
                 held.release()
                 driver.wait(SLOW_MS - arrival_ms)
                 commits.release()
+                if loses_outcome:
+                    lost = driver.drop(group, driver.groups)
+                    driver.wait(SLOW_MS)
+                    lost.lift()
                 finish(when)
