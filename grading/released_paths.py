@@ -19,6 +19,7 @@ MOVED = {
     for module in modules.split()
 } | {
     "grading.classroom.nbval_leg": "grading.classroom.nbval_cross_check",
+    "grading.lms.tables": "grading.classroom.tables",
     "grading.nbval_leg": "grading.classroom.nbval_cross_check",
     "grading.nbval_plugin": "grading.nbval.plugin",
     "grading.pytest_entry": "grading.nbval.entry",

@@ -16,10 +16,12 @@ from tqdm import tqdm
 
 from grading.classroom import fingerprints
 from grading.classroom.identity import Directory, identifiers, read_origin
+from grading.classroom.mark_sheets import Sheets
+from grading.classroom.marks import Marks
 from grading.classroom.policy import Policy
 from grading.classroom.ray_workers import on_ray
 from grading.classroom.record import Record, final_score, has_manual_points, lab_of, without_policy
-from grading.classroom.report import summary, write_views
+from grading.classroom.report import mark_notes, summary, write_views
 from grading.classroom.results import RunDetails
 from grading.classroom.staleness import Staleness, settings_digest
 from grading.classroom.store import Key, Store
@@ -48,6 +50,7 @@ class Outcome:
     """The number of submissions whose score changed because of the policy, without a regrade."""
     reports: list[str] = field(default_factory=list)
     """A summary line for each submission whose score or flags changed when the policy was reapplied."""
+    unused_marks: list[str] = field(default_factory=list)
 
 
 class ClassRun:
@@ -62,6 +65,10 @@ class ClassRun:
         present = ((one.student, identifiers(one.student, read_origin(one.folder))) for one in locations)
         self.students = Directory([*self.store.identifiers(), *present])
         self.policy = Policy(worker.grading.settings, self.students)
+        settings = worker.grading.settings
+        self.sheets = Sheets.read(settings.marks_folder) if settings.all_items else Sheets()
+        ids = (student for student, _ in (*self.store.history, *self._locations))
+        self._marks = Marks(settings, self.sheets, ids, self.students)
         self._locate_adjusted(locations)
         self._files: dict[Key, str] = {}
         labs = {one.lab for one in locations if one.lab}
@@ -121,6 +128,8 @@ class ClassRun:
         templates: dict[str, Record] = {}
         write_views(self._counted(self._final_records(), templates), grading.out, grading.settings)
         details.warnings = self.policy.warnings
+        details.unused_marks = list(self._marks.problems())
+        self.outcome.unused_marks = [message for _, message in details.unused_marks]
         details.without_submission = [
             record | {"origin": self._identity(record["student"])}
             for model in templates.values()
@@ -129,11 +138,11 @@ class ClassRun:
         details.write(grading.out)
 
     def _locate_adjusted(self, locations: Sequence[Location]) -> None:
-        """Add a placeholder submission wherever a student has manual points but did not submit the lab."""
+        """Add a placeholder submission wherever a student has manual points or a mark, but no submission."""
         labs = {one.assignment: one.lab for one in locations if one.lab}
         for student, folder in {one.student: one.folder.parent for one in locations if one.lab}.items():
             for name, lab in labs.items():
-                if self.policy.is_adjusted(lab, student):
+                if self.policy.is_adjusted(lab, student) or self._marks.is_marked(lab, student):
                     self._locations.setdefault((student, name), missing_submission(folder, name, lab))
 
     def _identity(self, student: str) -> dict[str, Any]:
@@ -163,13 +172,16 @@ class ClassRun:
         record.update({"inputs": inputs, "files_digest": files, "scale": settings.scale(location.lab)})
         record["checks_digest"] = self._checks.get(location.lab, "")
         record["settings_digest"] = settings_digest(settings)
-        record = self.policy.apply(record, self._last_graded(key))
+        record = self._with_policy(record, self._last_graded(key))
         self.store.add(record)
         self._regraded.add(key)
         self.outcome.graded += 1
         self.outcome.left -= 1
         tqdm.write(summary(record))
         sys.stdout.flush()
+
+    def _with_policy(self, record: Record, previous: Record | None) -> Record:
+        return self._marks.apply(self.policy.apply(record, previous), previous)
 
     def _last_graded(self, key: Key) -> Record | None:
         versions = reversed(range(len(self.store.history.get(key, ()))))
@@ -188,8 +200,9 @@ class ClassRun:
             stored = self.store.read(key)
             if not self._has_row(stored):
                 continue
-            record = self.policy.apply(self._staleness.rescaled(stored), stored)
-            if has_manual_points(record) and not record["questions"] and not record.get("origin"):
+            record = self._with_policy(self._staleness.rescaled(stored), stored)
+            is_by_hand = has_manual_points(record) or self._marks.is_marked(lab_of(record), record["student"])
+            if is_by_hand and not record["questions"] and not record.get("origin"):
                 record["origin"] = self._identity(record["student"])
             location = self._locations.get(key)
             self._staleness.mark(record, stored, is_present=bool(location and not location.problem))
@@ -201,13 +214,15 @@ class ClassRun:
             yield record
 
     def _report_change(self, key: Key, old: Record, new: Record) -> None:
-        """Add a summary line to the outcome if the score changed or there are new flags.
+        """Add a summary line to the outcome if the score or a mark changed, or there are new flags.
 
         Scores are not compared if `old` is from an earlier release, which did not store the policy's effects.
         """
         is_rescored = "policy_flags" in old and final_score(old) != final_score(new)
-        if is_rescored or set(new["flags"]) - set(old["flags"]):
-            self.outcome.reports.append(summary(new) + f"   (was {final_score(old):g})" * is_rescored)
+        if is_rescored or mark_notes(old) != mark_notes(new) or set(new["flags"]) - set(old["flags"]):
+            before = [f"{final_score(old):g}"] * is_rescored
+            before += [note for note in mark_notes(old) if note not in mark_notes(new)]
+            self.outcome.reports.append(summary(new) + "".join(f"   (was {text})" for text in before))
         self.outcome.rescored += is_rescored and key not in self._regraded
 
     def _counted(self, records: Iterable[Record], templates: dict[str, Record]) -> Iterator[Record]:

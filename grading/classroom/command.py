@@ -96,9 +96,12 @@ def _grade(given: argparse.Namespace) -> int:
         note_run(given.out, file, given.submissions, is_complete=False)
         run.grade(students, force=given.force, jobs=given.jobs, ray=given.ray)
         run.write_tables()
-        note_run(given.out, file, given.submissions, is_complete=not run.outcome.left)
+        marks = (settings.marks_folder, run.sheets) if settings.all_items else None
+        note_run(given.out, file, given.submissions, is_complete=not run.outcome.left, marks=marks)
     for note in (*run.outcome.reports, *run.policy.notes):
         print(printable(note))
+    for problem in run.outcome.unused_marks:
+        print(printable(f"! Mark left out: {problem}"))
     return _conclude(run.outcome, given)
 
 
@@ -115,7 +118,7 @@ def _conclude(outcome: Outcome, given: argparse.Namespace) -> int:
             f"Nothing in {given.submissions} could be graded. "
             "If it is a download or a folder of notebooks, run labkit-grader collect on it first."
         )
-    return int(bool(outcome.left or outcome.failed or not outcome.gradable))
+    return int(bool(outcome.left or outcome.failed or outcome.unused_marks or not outcome.gradable))
 
 
 def _diff(given: argparse.Namespace) -> int:

@@ -43,6 +43,8 @@ from labkit.notebook.program.project_file import embedded_in, embedded_modules
 
 __all__ = ["REVIEW", "Grading", "Record", "answers_digest", "save_counterexamples"]
 
+PROSE_CHARS_MAX = 100_000
+
 
 @dataclass(frozen=True)
 class Grading:
@@ -120,6 +122,8 @@ class Grading:
         flags += _failure_flags(work, verdicts, local) + work.flags
         if python := next((one.python for one in local.values() if one.python), ""):
             record = record | {"student_python": python}
+        if prose := list(_own_prose(submission, lab)):
+            record = record | {"prose": prose}
         if self.nbval:
             flags += run_nbval(submission, lab, questions, self.out)
         score = sum(question["points"] for question in questions.values())
@@ -242,6 +246,19 @@ def _own_code(submission: Submission, lab: CourseLab) -> Iterator[CodeCell]:
         if cell.cell_type == "code" and cell.source.strip() and cell.source.strip() not in released:
             own = [str(exercise_of(cell.id))] if kind_of(cell.id) == "ex" else []
             yield {"exercises": sorted(answered_in(cell.source)) or own, "source": cell.source}
+
+
+def _own_prose(submission: Submission, lab: CourseLab) -> Iterator[str]:
+    """Yield the Markdown cells that the student added or changed, up to a total of PROSE_CHARS_MAX."""
+    released, left = {source.strip() for source in lab.released.values()}, PROSE_CHARS_MAX
+    for cell in (cell for cell in submission.cells if cell.cell_type == "markdown"):
+        text = cell.source.strip()
+        if text and text not in released and cell_digest(cell.source) not in lab.ids_by_digest:
+            if len(text) > left:
+                yield f"{text[:left]}\n[The rest is too long to show. Open the notebook.]"
+                return
+            left -= len(text)
+            yield text
 
 
 def _work(submission: Submission, lab: CourseLab) -> Work:

@@ -55,7 +55,7 @@ class Person:
 
     def values(self, *kinds: str) -> set[str]:
         """Return the identifiers of these kinds, normalized for comparison."""
-        return set(map(_comparable, self.texts(*kinds)))
+        return set(map(comparable, self.texts(*kinds)))
 
     def without(self, kind: str) -> Person:
         """Return a copy without the identifiers of one kind."""
@@ -221,10 +221,10 @@ def _names_differ(one: Person, other: Person) -> bool:
 
 
 def _keys(person: Person) -> set[str]:
-    return {_comparable(value) for _, value in person.identifiers} | keys(person.texts("name", "alias"))
+    return {comparable(value) for _, value in person.identifiers} | keys(person.texts("name", "alias"))
 
 
-def _comparable(value: str) -> str:
+def comparable(value: str) -> str:
     """Normalize an identifier. Spreadsheets drop a number's leading zeros and may append ".0"."""
     number = re.fullmatch(r"0*(\d+)(?:\.0)?", value)
     return number[1] if number else folded(value)

@@ -71,8 +71,19 @@ class AdjustmentBasis(TypedDict):
     max_score: NotRequired[float]
 
 
+class ItemResult(TypedDict):
+    """The result of an item that is marked by hand. It has no `points` until it is marked."""
+
+    title: str
+    max: float
+    points: NotRequired[float]
+    comment: NotRequired[str]
+    basis: NotRequired[str]
+    """A digest of the student's work at the time when this mark was first read."""
+
+
 class PolicyFields(TypedDict, total=False):
-    """The record keys derived from ``course.toml``. Every run recomputes them without regrading."""
+    """The record keys derived from ``course.toml`` and the mark sheets. Every run recomputes them."""
 
     due: str
     has_extension: bool
@@ -84,6 +95,7 @@ class PolicyFields(TypedDict, total=False):
     adjustment: float
     adjustment_basis: AdjustmentBasis
     comment: str
+    items: dict[str, ItemResult]
     outdated: list[str]
     policy_flags: list[str]
     """The members of ``flags`` that the policy added. Students do not see them."""
@@ -109,6 +121,10 @@ class Record(PolicyFields):
     """The version of Python that the submission names."""
     origin: NotRequired[dict[str, Any]]
     code: NotRequired[list[CodeCell]]
+    prose: NotRequired[list[str]]
+    """The Markdown cells that the student wrote or changed, such as a design document."""
+    item: NotRequired[str]
+    """The item's title, if the record comes from `item_record`. Such a record is never stored."""
     failed: NotRequired[bool]
     has_unreadable_time: NotRequired[bool]
     scale: NotRequired[float]
@@ -165,6 +181,23 @@ def without_policy(record: Record) -> Record:
     result: Record = bare
     result["flags"] = [flag for flag in record["flags"] if flag not in record.get("policy_flags", ())]
     return result
+
+
+def item_record(record: Record, name: str) -> Record:
+    """Return one item as an assignment of its own, for export. Its score consists of manual points only."""
+    item, result = record["items"][name], without_policy(record)
+    result.update({"assignment": f"{record['assignment']}-{name}", "item": item["title"], "timestamp": None})
+    result.update({"questions": {}, "score": 0.0, "max_score": item["max"], "flags": [], "failed": False})
+    if "points" in item:
+        result["adjustment"] = item["points"]
+    if "comment" in item:
+        result["comment"] = item["comment"]
+    return result
+
+
+def subject_of(record: Record) -> str:
+    """Return what the record grades, for messages: "lab 24", or an item's title."""
+    return record.get("item") or f"lab {lab_of(record)}"
 
 
 def add_policy_flags(record: Record, flags: list[str]) -> None:

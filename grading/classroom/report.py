@@ -65,6 +65,7 @@ def write_views(records: Iterable[Record], out: Path, settings: Settings) -> Non
     """Write ``grades.json`` and the CSV tables, holding only one full record in memory at a time."""
     rows: list[dict[str, Any]] = []
     summaries: list[dict[str, Any]] = []
+    items: list[dict[str, Any]] = []
     with replacing(out / "grades.json") as file, replacing(out / "checks.csv") as checks_file:
         checks = csv.writer(checks_file)
         checks.writerow(CHECK_COLUMNS)
@@ -73,12 +74,15 @@ def write_views(records: Iterable[Record], out: Path, settings: Settings) -> Non
             file.write(textwrap.indent(json.dumps(record, indent=1, sort_keys=True), " "))
             rows.append(_row(record, settings))
             summaries.append(_summary_row(record))
+            items.append(_item_columns(record))
             checks.writerows(_check_rows(record))
         file.write("\n]\n" if rows else "[]\n")
     columns = dict.fromkeys(column for row in rows for column in row if column not in LAST_COLUMNS)
     _write_csv(out / "grades.csv", [*(columns or NBGRADER), *LAST_COLUMNS], rows)
     questions = sorted({column for row in summaries for column in row} - {*SUMMARY}, key=question_order)
-    _write_csv(out / "summary.csv", [*SUMMARY, *questions], summaries)
+    marks = sorted({column for row in items for column in row})
+    summaries = [row | own for row, own in zip(summaries, items, strict=True)]
+    _write_csv(out / "summary.csv", [*SUMMARY, *marks, *questions], summaries)
 
 
 def _write_csv(path: Path, columns: list[str], rows: Iterable[dict[str, Any]]) -> None:
@@ -116,10 +120,16 @@ def label(record: Record) -> str:
 def summary(record: Record) -> str:
     """Return a one-line summary of a record, including the first line of each flag."""
     line = f"{label(record)}: {final_score(record):g} of {record['max_score']:g}"
-    notes = "".join(f" ({note})" for note in policy_notes(record))
+    notes = "".join(f" ({note})" for note in (*policy_notes(record), *mark_notes(record)))
     return printable(
         line + notes + "".join(f"   ! {flag.splitlines()[0]}" for flag in record["flags"] if flag)
     )
+
+
+def mark_notes(record: Record) -> list[str]:
+    """Describe each item that has a mark, as in "design: 18 of 20"."""
+    items = sorted(record.get("items", {}).items())
+    return [f"{name}: {one['points']:g} of {one['max']:g}" for name, one in items if "points" in one]
 
 
 def printable(text: str) -> str:
@@ -134,7 +144,7 @@ def policy_notes(record: Record) -> Iterator[str]:
             yield f"{question} set to {override['points']:g}"
     if record.get("days_late"):
         yield lateness_text(record) + (f": -{record['penalty']:g}" if record["penalty"] else "")
-    if adjustment := record.get("adjustment"):
+    if (adjustment := record.get("adjustment")) and "item" not in record:
         yield f"adjustment: {adjustment:+g}"
 
 
@@ -187,6 +197,14 @@ def _summary_row(record: Record) -> dict[str, Any]:
         "; ".join(comments(record)),
     )  # fmt: skip
     return dict(zip(SUMMARY, map(as_text, values), strict=True)) | question_points(record)
+
+
+def _item_columns(record: Record) -> dict[str, Any]:
+    columns: dict[str, Any] = {}
+    for name, item in record.get("items", {}).items():
+        id = f"{lab_of(record)}-{name}"
+        columns |= {id: item.get("points", ""), f"{id} comment": as_text(item.get("comment", ""))}
+    return columns
 
 
 def _check_rows(record: Record) -> Iterator[list[Any]]:

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from grading.classroom.fingerprints import content_of, digest, of_files
 from grading.classroom.identity import Directory, Origin, identifiers
+from grading.classroom.mark_sheets import Sheets
 from grading.classroom.record import Record, lab_of
 from grading.classroom.report import STORE, label, printable, replacing
 from grading.classroom.staleness import CAUSES
@@ -29,6 +30,8 @@ class RunDetails:
     warnings: list[str] = field(default_factory=list)
     without_submission: list[Record] = field(default_factory=list)
     """Records of students who have manual points but no submission. They can still be exported."""
+    unused_marks: list[tuple[str, str]] = field(default_factory=list)
+    """An (item id, message) pair for each entry in the mark sheets that was left out."""
 
     @classmethod
     def read(cls, out: Path) -> RunDetails:
@@ -51,9 +54,21 @@ class RunDetails:
             json.dump(asdict(self), file)
 
 
-def note_run(out: Path, settings: Path, submissions: Path, *, is_complete: bool) -> None:
-    """Record the inputs of this run, so that stale grades are detected before they reach students."""
+def note_run(
+    out: Path,
+    settings: Path,
+    submissions: Path,
+    *,
+    is_complete: bool,
+    marks: tuple[Path, Sheets] | None = None,
+) -> None:
+    """Record the inputs of this run, so that stale grades are detected before they reach students.
+
+    `marks` is the marks folder, and the sheets that this run read from it.
+    """
     run = {"settings": str(settings.resolve()), "digest": _settings_digest(settings), "complete": is_complete}
+    if marks:
+        run |= {"marks": str(marks[0].resolve()), "marks_digest": marks[1].digest()}
     with replacing(out / LAST_RUN) as file:
         json.dump(run | {"submissions": str(submissions.resolve()), "out": str(out.resolve())}, file)
 
@@ -123,7 +138,7 @@ def one_student(students: Directory, text: str) -> str:
 def _require_current(out: Path) -> Path | None:
     """Return the submissions folder of the last ``grade`` run, or None if it is unknown.
 
-    Raises CourseError if that run did not finish, or if the settings have changed since.
+    Raises CourseError if that run did not finish, or if the settings or the marks have changed since.
     """
     try:
         run = json.loads((out / LAST_RUN).read_bytes())
@@ -136,6 +151,12 @@ def _require_current(out: Path) -> Path | None:
     if settings.exists() and _settings_digest(settings) != run.get("digest"):
         raise CourseError(
             f"{settings.name} has changed since these grades were computed. "
+            "Run grade again; it does not regrade unchanged submissions."
+        )
+    marks = _moved(run["marks"], run.get("out"), out) if "marks" in run else None
+    if marks and marks.exists() and Sheets.read(marks).digest() != run["marks_digest"]:
+        raise CourseError(
+            f"The sheets in {marks} have changed since these grades were computed. "
             "Run grade again; it does not regrade unchanged submissions."
         )
     return submissions / "submitted" if (submissions / "submitted").is_dir() else submissions

@@ -1,7 +1,7 @@
 """Parse and validate ``course.toml``.
 
-The file configures the secret for random seeds, due dates, the late policy, manual adjustments, time limits
-and hints.
+The file configures the secret for random seeds, due dates, the late policy, manual adjustments, items that
+are marked by hand, time limits and hints.
 """
 
 from __future__ import annotations
@@ -23,12 +23,14 @@ from zoneinfo import ZoneInfo
 
 from grading.classroom.hint_policy import SETTING, HintPolicy
 from grading.classroom.lateness import LatePolicy
+from grading.classroom.names import words
 from grading.classroom.record import Override
 from grading.content.course import all_labs, open_lab, sources_of
 from grading.untrusted.limits import Limits
 from labkit.notebook.course.lab import PACKED, CourseError
 
 NO_SECRET = b"this course has no secret"
+MARKS = "marks"
 LATE = ("none", "zero")
 TOML_ADVICE = "Each [table] and each key may appear only once, and strings need quotes."
 ASSUMED_UTC = timezone(timedelta(0), "UTC")
@@ -44,6 +46,21 @@ class Adjustment(TypedDict, total=False):
 
 
 @dataclass(frozen=True, slots=True)
+class Item:
+    """Something that is marked by hand, such as a design document. `title` names its gradebook column."""
+
+    lab: str
+    name: str
+    title: str
+    maximum: float
+
+    @property
+    def id(self) -> str:
+        """The name of the item's folder of mark sheets, and of its column in ``summary.csv``."""
+        return f"{self.lab}-{self.name}"
+
+
+@dataclass(frozen=True, slots=True)
 class Settings:
     """The grading settings from ``course.toml``."""
 
@@ -55,6 +72,7 @@ class Settings:
     late_policy: LatePolicy = field(default_factory=LatePolicy)
     timezone: tzinfo | None = None
     hints: HintPolicy = field(default_factory=HintPolicy, compare=False)
+    marks_folder: Path = field(default=Path(MARKS), compare=False)
 
     def __post_init__(self) -> None:
         if self.late == "zero":
@@ -81,6 +99,15 @@ class Settings:
     def max_slip_days(self, lab: str) -> int:
         """Return how many slip days (penalty-free late days) a student may use for one lab."""
         return int(dict(self.labs).get(lab, {}).get("max_slip_days", self.late_policy.slip_days))
+
+    @property
+    def all_items(self) -> list[Item]:
+        """The items of every lab."""
+        return [item for lab, _ in self.labs for item in self.items(lab)]
+
+    def items(self, lab: str) -> list[Item]:
+        """Return a lab's items that are marked by hand."""
+        return list(dict(self.labs).get(lab, {}).get("items", ()))
 
     def penalty(self, lab: str, handed_in: datetime | None, score: float) -> float:
         """Return the late penalty in points, assuming that the student has no extension or slip days."""
@@ -117,9 +144,9 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
         raise CourseError(f"{path.name} is not valid TOML: {error}. {TOML_ADVICE}") from error
     except ValueError as error:
         raise CourseError(f"{path.name}: {error}") from None
-    secret_path = _secret_path(root, path, secret)
+    secret_path, marks = _beside(root, path, secret), _beside(root, path, MARKS)
     secret_file = seed_file or (secret_path if secret_path.is_file() else None)
-    return Settings(_secret(secret_file), late, labs, limits, secret_file, policy, zone, hints)
+    return Settings(_secret(secret_file), late, labs, limits, secret_file, policy, zone, hints, marks)
 
 
 def read_hint_policy(root: Path, file: Path | None = None) -> HintPolicy:
@@ -159,10 +186,10 @@ def named_secret(root: Path, file: Path) -> Path | None:
     """Return the path of the secret file configured in the settings `file`, or None if none is set."""
     read_settings(root, file=file)  # raises CourseError if the file is invalid
     name = tomllib.loads(file.read_text(encoding="utf-8-sig")).get("grading", {}).get("secret")
-    return _secret_path(root, file, name) if name else None
+    return _beside(root, file, name) if name else None
 
 
-def _secret_path(root: Path, file: Path, name: str) -> Path:
+def _beside(root: Path, file: Path, name: str) -> Path:
     return (root if file == root / "grading" / "course.toml" else file.parent) / name
 
 
@@ -225,14 +252,33 @@ def _labs(table: Any, known: Collection[str], zone: tzinfo) -> tuple[tuple[str, 
             raise ValueError(f"lab {number} has two entries")
         if known and number not in known:
             raise ValueError(f"[labs.{id}] is not a lab of this course, which has {', '.join(known)}")
-        labs[number] = about
+        labs[number] = about | ({"items": _items(number, about["items"])} if "items" in about else {})
+    titles = [item.title for about in labs.values() for item in about.get("items", ())]
+    keys = [words(title) for title in (*titles, *(f"Lab {id}" for id in known))]
+    if repeated := [title for title in titles if keys.count(words(title)) > 1]:
+        raise ValueError(f"the title {repeated[0]!r} is also that of another item or of a lab")
     return tuple(labs.items())
+
+
+def _items(lab: str, table: Any) -> list[Item]:
+    items = []
+    for name, entry in _table(f"[labs.{lab}.items]", table).items():
+        where = f"{name!r} in [labs.{lab}.items]"
+        if not re.fullmatch(r"[a-z][a-z0-9_]*", name):
+            raise ValueError(f"{where} must be named with lowercase letters, digits and underscores")
+        title = _table(where, entry, ("max", "title")).get("title", f"Lab {lab} {name}")
+        if not _number(f"max of {where}", entry.get("max", 0)):
+            raise ValueError(f"{where} needs a maximum above 0, as in {name} = {{ max = 20 }}")
+        if not isinstance(title, str) or not words(title):
+            raise ValueError(f"{where} has the title {title!r}; it must be a name in quotes")
+        items.append(Item(lab, name, title, float(entry["max"])))
+    return items
 
 
 def _lab(name: str, table: Any, zone: tzinfo) -> dict[str, Any]:
     """Validate one lab's entry, and convert its due dates to timezone-aware datetimes."""
     about = _table(
-        f"[{name}]", table, ("due", "scale", "max_slip_days", "extensions", "adjustments", SETTING)
+        f"[{name}]", table, ("due", "scale", "max_slip_days", "extensions", "adjustments", "items", SETTING)
     )
     _whole_days(f"max_slip_days in [{name}]", about.get("max_slip_days", 0))
     _number(f"scale in [{name}]", about.get("scale", 1))

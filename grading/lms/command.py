@@ -6,16 +6,18 @@ import argparse
 from pathlib import Path
 from typing import Any
 
+from grading.classroom.record import Record, has_grade, item_record, lab_of
 from grading.classroom.report import printable
 from grading.classroom.results import RunDetails, read_results
 from grading.classroom.settings import read_settings, settings_file
+from grading.classroom.tables import write_table
 from grading.content.course import open_lab
 from grading.lms import collect_command, gradebooks
 from grading.lms.autograder import CHECKING_SHARE, TIMEOUT, TIMEOUT_MAX, write_autograder
 from grading.lms.export import Export
 from grading.lms.gradescope import write_results
 from grading.lms.roster import Roster
-from grading.lms.tables import write_table
+from grading.lms.similarity import write_code
 from labkit.judging.verdict import BUDGETS
 from labkit.notebook.course.lab import CourseError
 
@@ -37,6 +39,7 @@ def add_to(commands: Any) -> None:
         add("grades", type=Path, metavar="GRADES", help="the --out folder of grade")
         add("--to", type=Path, required=True, metavar="PATH", help=text)
         add("--lab", default="", help="only this lab")
+        add("--item", default="", metavar="NAME", help="only this item that is marked by hand")
         if roster:
             add("--roster", type=Path, required=True, metavar="CSV", help=roster)
             add("--column", default="", metavar="NAME", help="the column to fill in, if it is not found")
@@ -52,10 +55,16 @@ def add_to(commands: Any) -> None:
     add("--timeout", type=int, default=TIMEOUT, metavar="MINUTES", help=f"Gradescope's timeout ({TIMEOUT})")
     parser.set_defaults(run=_autograder)
 
+    parser = formats.add_parser("similarity", help="each student's own code, for JPlag, MOSS or Dolos")
+    add = parser.add_argument
+    add("grades", type=Path, metavar="GRADES", help="the --out folder of grade")
+    add("--lab", required=True)
+    add("--to", type=Path, required=True, metavar="DIR", help="a new folder")
+    parser.set_defaults(run=_similarity)
+
 
 def _gradebook(given: argparse.Namespace) -> int:
-    records = read_results(given.grades, given.lab)
-    export = _start_export(given)
+    records, export = _start_export(given)
     inputs = [*given.grades.glob("grades.*"), *([given.roster] if "roster" in given else [])]
     if given.to.is_dir() or given.to.resolve() in map(Path.resolve, inputs):
         raise CourseError(f"{given.to} is a folder, or an input of this command. Name a new file with --to.")
@@ -69,17 +78,48 @@ def _gradebook(given: argparse.Namespace) -> int:
 
 
 def _gradescope(given: argparse.Namespace) -> int:
-    records, export = read_results(given.grades, given.lab), _start_export(given)
+    records, export = _start_export(given)
     for record in export.without_roster(records):
         write_results(record, given.to / record["student"] / record["assignment"] / "results.json")
     return _report(export, given.to)
 
 
-def _start_export(given: argparse.Namespace) -> Export:
+def _similarity(given: argparse.Namespace) -> int:
+    lab = open_lab(given.lab, given.root)
+    for line in write_code(lab, read_results(given.grades, lab.id), given.to):
+        print(printable(line))
+    return 0
+
+
+def _start_export(given: argparse.Namespace) -> tuple[list[Record], Export]:
+    """Return the records to export, with one more record for each item that is marked by hand."""
+    records = read_results(given.grades, given.lab)
     details, keep_existing = RunDetails.read(given.grades), "keep_existing" in given and given.keep_existing
-    return Export(
+    export = Export(
         notes=details.warnings, without_submission=details.without_submission, keep_existing=keep_existing
     )
+    items: dict[tuple[str, str], list[Record]] = {}
+    for record in records:
+        for name in record.get("items", ()):
+            if given.item in ("", name):
+                items.setdefault((lab_of(record), name), []).append(item_record(record, name))
+    if given.item and not items:
+        raise CourseError(
+            f"These grades have no item {given.item!r}. Declare it in course.toml, and run grade."
+        )
+    export.problems += [message for id, message in details.unused_marks if items and not id]
+    has_one_column = given.format == "moodle" or ("column" in given and given.column)
+    selected = [] if given.item else records
+    for (lab, name), own in items.items():
+        if has_one_column and not given.item:
+            export.notes.append(f"{own[0]['item']} is exported separately, with --item {name}.")
+            continue
+        export.problems += [message for id, message in details.unused_marks if id == f"{lab}-{name}"]
+        if given.item or any(map(has_grade, own)):
+            selected += own
+        else:
+            export.notes.append(f"{own[0]['item']} has no marks yet, and was left out.")
+    return selected, export
 
 
 def _report(export: Export, path: Path) -> int:

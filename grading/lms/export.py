@@ -11,11 +11,11 @@ from dataclasses import dataclass, field
 
 from grading.classroom.identity import Origin
 from grading.classroom.matching import Match
-from grading.classroom.record import Record, final_score, has_grade, lab_of
+from grading.classroom.record import Record, final_score, has_grade, lab_of, subject_of
 from grading.classroom.report import comments, label
 from grading.classroom.results import differing
+from grading.classroom.tables import heading_key, number, points_text
 from grading.lms.roster import Roster
-from grading.lms.tables import heading_key, number, points_text
 from labkit.nodes.plain import counted
 
 CANVAS_TEST_STUDENT = ("studenttest", "teststudent")
@@ -55,7 +55,7 @@ class Export:
                 f"the adjustment of {label(record)}: there is no submission; "
                 "correct the name, or create the student's folder and run grade --lab"
             )
-        return self.usable(records)
+        return [record for record in self.usable(records) if "item" not in record or has_grade(record)]
 
     def match(self, records: Sequence[Record], roster: Roster) -> dict[int, Record]:
         """Map roster row indexes to one lab's records. Only records with a grade or comment are included."""
@@ -88,12 +88,12 @@ class Export:
 
     def new_grade(self, record: Record, name: str, existing: str, maximum: float | None) -> float | None:
         """Return the grade to write, or None to keep the `existing` one. Add a note if the two differ."""
-        if not has_grade(record):
+        if not has_grade(record) or not self.fits(record, maximum):
             return None
         points, old = self.score(record, maximum), number(existing)
         if existing in ("", "-") or (old is not None and points_text(old) == points_text(points)):
             return points
-        where, was = f"{name}, lab {lab_of(record)}", existing if old is None else f"{old:g}"
+        where, was = f"{name}, {subject_of(record)}", existing if old is None else f"{old:g}"
         if self.keep_existing:
             self.notes.append(f"Kept the existing grade of {where}: {was}, not {points_text(points)}")
             return None
@@ -108,14 +108,25 @@ class Export:
         self.notes += [note] * (note not in self.notes)
         return final_score(record) * maximum / record["max_score"]
 
-    def note_missing(self, roster: Roster, matched: dict[int, Record], lab: str) -> None:
-        """Add a note that lists the students who have no new grade."""
+    def fits(self, record: Record, maximum: float | None) -> bool:
+        """Return False, and report it, if an item has another maximum in the LMS. Marks are never scaled."""
+        if "item" not in record or not maximum or maximum == record["max_score"]:
+            return True
+        problem = (
+            f"{record['item']}: its maximum is {record['max_score']:g}, but {maximum:g} in the gradebook; "
+            "change it there, and download the file again"
+        )
+        self.problems += [problem] * (problem not in self.problems)
+        return False
+
+    def note_missing(self, roster: Roster, matched: dict[int, Record], lab: str, item: str = "") -> None:
+        """Add a note that lists the students who have no new grade for a lab, or for one of its items."""
         graded = {at for at, record in matched.items() if has_grade(record)}
         if names := [roster.name(row) for at, row in enumerate(roster.rows) if at not in graded]:
-            self.notes.append(f"No grade for lab {lab}, so left unchanged: {'; '.join(names)}")
+            self.notes.append(f"No grade for {item or f'lab {lab}'}, so left unchanged: {'; '.join(names)}")
 
     def _manual(self, records: Sequence[Record]) -> Iterator[Record]:
-        labs = set(map(lab_of, records))
+        labs = {lab_of(record) for record in records if "item" not in record}
         return (one for one in self.without_submission if lab_of(one) in labs and has_grade(one))
 
     def _match_manual(

@@ -6,12 +6,13 @@ import html
 import re
 from collections.abc import Sequence
 from datetime import datetime
+from itertools import product
 
-from grading.classroom.record import Record, has_grade, lab_of
+from grading.classroom.record import Record, has_grade, lab_of, subject_of
 from grading.classroom.report import NBGRADER, comments, nbgrader_row, policy_notes
+from grading.classroom.tables import Table, Verbatim, heading_key, number, points_text
 from grading.lms.export import Export
 from grading.lms.roster import Roster
-from grading.lms.tables import Table, Verbatim, heading_key, number, points_text
 from grading.lms.times import due_in, moment
 from labkit.notebook.course.lab import CourseError
 
@@ -26,7 +27,7 @@ FORMULA_START = re.compile(r'(?<![^;\t\r\n])[ "]*[=+@-][ "=+@-]*')
 def canvas(
     records: Sequence[Record], roster: Roster, heading: str = "", export: Export | None = None
 ) -> Export:
-    """Export a Canvas gradebook: the roster's identifying columns, and one column per lab."""
+    """Export a Canvas gradebook: the roster's identifying columns, and one column per lab or item."""
     table, export = roster.table, export or Export()
     is_split = table.column("Student") is None and all(table.column(name) is not None for name in SPLIT_NAME)
     columns = (*SPLIT_NAME, *CANVAS_COLUMNS[1:]) if is_split else CANVAS_COLUMNS
@@ -36,24 +37,25 @@ def canvas(
     possible = next((row for row in table.rows if "pointspossible" in map(heading_key, row)), None)
     header, maxima = list(known), ["    Points Possible", *[""] * (len(known) - 1)]
     body = [[row[at] for at in known.values()] for row in roster.rows]
-    for lab, own in _by_lab(records, only_one=bool(heading)).items():
-        column = _canvas_column(table, lab, heading)
+    for subject, own in _by_subject(records, only_one=bool(heading)).items():
+        lab, item = lab_of(own[0]), own[0].get("item", "")
+        column = _canvas_column(table, own[0], heading or item)
         maximum = None if column is None else _maximum(table, possible[column] if possible else "")
-        header.append(table.header[column] if column is not None else heading or f"Lab {lab}")
+        header.append(table.header[column] if column is not None else heading or item or f"Lab {lab}")
         maxima.append(points_text(maximum or own[0]["max_score"]))
-        export.notes.append(f"Lab {lab} is in the column {header[-1]!r}.")
+        export.notes.append(f"{item or f'Lab {lab}'} is in the column {header[-1]!r}.")
         matched = export.match(own, roster)
         for at, row in enumerate(body):
             name, before = roster.name(roster.rows[at]), "" if column is None else roster.rows[at][column]
             points = None
             if at in matched and before.upper() == EXCUSED:
-                export.notes.append(f"{name} stays excused from lab {lab}.")
+                export.notes.append(f"{name} stays excused from {subject}.")
             elif at in matched:
                 points = export.new_grade(matched[at], name, before, maximum)
             row.append(_canvas_grade(before) if points is None else points_text(points))
-        export.note_missing(roster, matched, lab)
+        export.note_missing(roster, matched, lab, item)
         if column is None:
-            export.notes.append(f"{table.name} has no column for lab {lab}; Canvas will offer to create one.")
+            export.notes.append(f"{table.name} has no column for {subject}; Canvas will offer to create one.")
     export.rows = [header, maxima, *body]
     return export
 
@@ -68,7 +70,7 @@ def moodle(
             f"{table.name} is not a grading worksheet: its first column must hold identifiers such as "
             '"Participant 657742". Download it from the assignment\'s page in Moodle.'
         )
-    ((lab, own),) = _by_lab(records, only_one=True).items()
+    ((subject, own),) = _by_subject(records, only_one=True).items()
     grade, last = table.require(heading) if heading else _moodle_grade_column(table), len(table.header) - 1
     commented = [at for at in range(grade + 2, last + 1) if MOODLE_COMMENT.search(table.header[at])]
     editable = table.column("Grade can be changed")
@@ -83,7 +85,7 @@ def moodle(
                 "Collect again with that file as --times, and run grade."
             )
         if record and editable is not None and row[editable].casefold() == "no":
-            export.notes.append(f"{name} keeps the grade for lab {lab}, because it is locked in Moodle.")
+            export.notes.append(f"{name} keeps the grade for {subject}, because it is locked in Moodle.")
         elif record:
             maximum = row[grade + 1] if grade < last else ""
             points = export.new_grade(record, name, row[grade], _maximum(table, maximum))
@@ -92,7 +94,7 @@ def moodle(
             if commented and (points is not None or not has_grade(record)):
                 row[commented[-1]] = _merged_comment(export, name, row[commented[-1]], _comment(record))
         export.rows.append(row)
-    export.note_missing(worksheet, matched, lab)
+    export.note_missing(worksheet, matched, lab_of(own[0]), own[0].get("item", ""))
     if not commented and any(map(_comment, matched.values())):
         export.notes.append(f"{table.name} has no column for feedback comments, so they were left out.")
     return export
@@ -142,20 +144,22 @@ def _maximum(table: Table, text: str) -> float:
     return maximum
 
 
-def _by_lab(records: Sequence[Record], *, only_one: bool) -> dict[str, list[Record]]:
+def _by_subject(records: Sequence[Record], *, only_one: bool) -> dict[str, list[Record]]:
     labs: dict[str, list[Record]] = {}
     for record in sorted(records, key=lambda record: record["assignment"]):
-        labs.setdefault(lab_of(record), []).append(record)
+        labs.setdefault(subject_of(record), []).append(record)
     if only_one and len(labs) > 1:
-        raise CourseError(f"There are grades for labs {', '.join(labs)}. Choose one with --lab.")
+        numbers = ", ".join(lab_of(own[0]) for own in labs.values())
+        raise CourseError(f"There are grades for labs {numbers}. Choose one with --lab.")
     return labs
 
 
-def _canvas_column(table: Table, lab: str, heading: str) -> int | None:
-    """Return the index of the lab's column, or None.
+def _canvas_column(table: Table, record: Record, heading: str) -> int | None:
+    """Return the index of the column with this heading or, without a heading, of the record's lab, or None.
 
     Only headings that end in an assignment id, as in "Lab 01 (77)", are considered. This excludes totals.
     """
+    lab, items = lab_of(record), record.get("items", {})
     titles = {
         at: found[1]
         for at, text in enumerate(table.header)
@@ -167,10 +171,19 @@ def _canvas_column(table: Table, lab: str, heading: str) -> int | None:
     else:
         pattern = rf"\blab[\W_]*0?{int(lab)}(?![\da-z])"
         found_at = [at for at, title in titles.items() if re.search(pattern, title, re.IGNORECASE)]
+        reserved = {heading_key(item["title"]) for item in items.values()}
+        found_at = [at for at in found_at if heading_key(titles[at]) not in reserved]
+        for at, name in product(found_at, items):
+            if heading_key(name) in heading_key(titles[at]):
+                raise CourseError(
+                    f"The column {titles[at]!r} could be for lab {lab} or for its item {name}. Make it the "
+                    f"item's title in course.toml, or name the lab's column with --lab {lab} --column NAME."
+                )
     if len(found_at) > 1:
         names = " or ".join(repr(table.header[at]) for at in found_at)
+        subject, option = record.get("item", f"Lab {lab}"), " --item ITEM" * ("item" in record)
         raise CourseError(
-            f"Lab {lab} could be the column {names}. Choose one with --lab {lab} --column NAME."
+            f"{subject} could be the column {names}. Choose one with --lab {lab}{option} --column NAME."
         )
     return found_at[0] if found_at else None
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from grading.classroom.identity import Directory, Origin
 from grading.classroom.matching import Match, Person, match
-from grading.lms.tables import Table, heading_key, read_table
+from grading.classroom.tables import Table, heading_key, read_table
 from labkit.notebook.course.lab import CourseError
 
 NAMES = (

@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Any
 
 from grading.classroom.identity import Origin
+from grading.classroom.tables import BYTES_MAX, Table
 from grading.classroom.timestamps import parse_time
 from grading.lms.roster import Roster
-from grading.lms.tables import BYTES_MAX, Table
 from labkit.notebook.course.lab import CourseError
 
 TIME_COLUMNS = (

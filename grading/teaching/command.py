@@ -1,4 +1,4 @@
-"""The commands used before and after grading: init, handout, release, feedback, overview and sample."""
+"""The commands used before and after grading: init, handout, release, marks, feedback, overview, sample."""
 
 from __future__ import annotations
 
@@ -9,14 +9,17 @@ from typing import Any
 
 from grading.classroom.report import replacing
 from grading.classroom.results import RunDetails, one_student, read_results, students_of
-from grading.classroom.settings import read_hint_policy
+from grading.classroom.settings import read_hint_policy, read_settings
 from grading.content.course import open_lab
 from grading.lms.roster import Roster
 from grading.teaching import feedback
 from grading.teaching.class_folder import initialise, initialise_here
 from grading.teaching.handout import hand_out, release_solutions
+from grading.teaching.marking import write_sheets
 from grading.teaching.sample import write_sample
+from grading.teaching.sample_project import project_beside
 from labkit.nodes.plain import counted
+from labkit.notebook.course.lab import CourseError
 
 SAMPLE_STEPS = """\
 Created a sample class of {students} students. Try:
@@ -28,6 +31,19 @@ Created a sample class of {students} students. Try:
   labkit-grader overview grades --roster gradebook.csv
   labkit-grader feedback grades --roster gradebook.csv
   labkit-grader export canvas grades --roster gradebook.csv --to import.csv"""
+PROJECT_STEPS = """
+Four of them also handed in a project. Its design document and oral check are marked by hand:
+
+  labkit-grader collect project.zip --lab 24
+  labkit-grader grade submitted --out grades --jobs 2
+  labkit-grader export similarity grades --lab 24 --to similarity
+  labkit-grader marks grades --lab 24 --markers Ann Ben --roster gradebook.csv
+  cp -R filled-in/. marks
+  labkit-grader grade submitted --out grades
+  labkit-grader feedback grades --lab 24 --roster gradebook.csv
+  labkit-grader export canvas grades --lab 24 --roster gradebook.csv --to import.csv
+
+The cp command stands in for the markers, who fill in the sheets in marks/."""
 
 
 def add_to(commands: Any) -> None:
@@ -61,6 +77,16 @@ def add_to(commands: Any) -> None:
     parser.add_argument("labs", metavar="LAB", nargs="+", help="a lab or a notebook, as in 04a")
     parser.add_argument("--to", metavar="COURSE", type=Path, help="the students' copy of the course")
     parser.set_defaults(run=_release)
+
+    parser = commands.add_parser("marks", help="write the documents to mark by hand, and sheets to fill in")
+    add = parser.add_argument
+    add("grades", type=Path, metavar="GRADES", help="the --out folder of grade")
+    add("--lab", required=True)
+    add("--item", default="", metavar="NAME", help="only this item of the lab")
+    add("--markers", nargs="+", default=["marks"], metavar="NAME", help="divide the students among these")
+    add("--roster", type=Path, metavar="CSV", help="a class list, for the students' full names")
+    add("--settings", type=Path, metavar="FILE", help="the course.toml to use; sheets go to marks/ beside it")
+    parser.set_defaults(run=_marks)
 
     parser = commands.add_parser("feedback", help="write a feedback page for each student")
     add = parser.add_argument
@@ -106,6 +132,25 @@ def _release(given: argparse.Namespace) -> int:
     return 0
 
 
+def _marks(given: argparse.Namespace) -> int:
+    lab, settings = open_lab(given.lab, given.root), read_settings(given.root, file=given.settings)
+    items = [item for item in settings.items(lab.id) if given.item in ("", item.name)]
+    if not items:
+        raise CourseError(
+            f"Lab {lab.id} has no item {f'{given.item!r}' if given.item else 'to mark'}. Declare it in "
+            f"course.toml, and run grade:\n[labs.{lab.id}.items]\n{given.item or 'design'} = {{ max = 20 }}"
+        )
+    records = read_results(given.grades, lab.id)
+    names = feedback.display_names(records, Roster(given.roster) if given.roster else None)
+    for item in items:
+        for line in write_sheets(settings, item, records, names, given.markers):
+            print(line)
+    if (lab.own / "rubric.md").is_file():
+        print(f"The rubric for the design document is {lab.own / 'rubric.md'}")
+    print("Fill in the columns mark and comment, save each sheet as CSV, and run grade again.")
+    return 0
+
+
 def _feedback(given: argparse.Namespace) -> int:
     records, folder = read_results(given.grades, given.lab), given.grades / "feedback"
     names = feedback.display_names(records, Roster(given.roster) if given.roster else None)
@@ -128,7 +173,9 @@ def _overview(given: argparse.Namespace) -> int:
     linked = feedback.write_pages(
         records, given.grades / overview.PAGES, feedback.display_names(records, roster)
     )
-    page = overview.page(records, roster, RunDetails.read(given.grades).warnings, linked)
+    details = RunDetails.read(given.grades)
+    warnings = [*details.warnings, *(f"Mark left out: {message}" for _, message in details.unused_marks)]
+    page = overview.page(records, roster, warnings, linked)
     with replacing(given.grades / "overview.html") as file:
         file.write(page)
     print(f"Wrote {given.grades / 'overview.html'}")
@@ -139,4 +186,6 @@ def _sample(given: argparse.Namespace) -> int:
     lab = open_lab(given.lab, given.root)
     write_sample(lab, given.folder, given.students)
     print(SAMPLE_STEPS.format(students=given.students, folder=shlex.quote(str(given.folder)), lab=lab.id))
+    if project_beside(lab):
+        print(PROJECT_STEPS)
     return 0

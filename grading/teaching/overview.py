@@ -89,6 +89,7 @@ def _lab(
         "median": float(scores.score.median()) if len(scores) else None,
         "mean": float(scores.score.mean()) if len(scores) else None,
         "maximum": records[0]["max_score"],
+        "marked_items": records[0].get("items", {}),
         "charts": charts,
         "not_started": sorted(_not_started(records, roster, names)),
         "flagged": sum(bool(record["flags"]) for record in records),
@@ -115,6 +116,7 @@ def _student(record: Record, name: str, linked: Collection[str]) -> dict[str, An
         "lateness": "; ".join(lateness),
         "penalty": record.get("penalty", 0),
         "manual_changes": ", ".join(manual_changes),
+        "marks": {name: one["points"] for name, one in record.get("items", {}).items() if "points" in one},
         "flags": record["flags"],
     }
 

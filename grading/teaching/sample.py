@@ -12,8 +12,10 @@ from pathlib import Path
 
 from grading.authoring.answers import Answer
 from grading.authoring.stored import wrong_answers
+from grading.classroom.report import replacing
+from grading.classroom.tables import write_table
 from grading.content.course import CourseLab
-from grading.lms.tables import write_table
+from grading.teaching import sample_project
 from grading.teaching.class_folder import initialise
 from labkit.notebook.course.lab import CourseError
 
@@ -55,16 +57,25 @@ def write_sample(lab: CourseLab, folder: Path, students: int) -> None:
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
         raise CourseError(f"{folder} already exists. Name a new folder.")
     folder.mkdir(parents=True, exist_ok=True)
+    numbers, project = range(1, students + 1), sample_project.project_beside(lab)
     settings = SETTINGS.format(lab=lab.id, due=DUE, extension=DUE + timedelta(days=3))
+    columns = {f"Lab {lab.id} (77)": sum(lab.points.values())}
+    if project:
+        settings += sample_project.SETTINGS
+        columns |= sample_project.COLUMNS
+        _write_project(project, folder)
     (folder / "course.toml").write_text(settings, encoding="utf-8")
     list(initialise(lab.lab.root, folder / "course.toml"))
-    numbers, points = range(1, students + 1), sum(lab.points.values())
+    blank = [""] * len(columns)
     write_table(
         folder / "gradebook.csv",
         [
-            ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", f"Lab {lab.id} (77)"],
-            ["    Points Possible", "", "", "", "", f"{points:.2f}"],
-            *([f"Student {n:03d}", FIRST_ID + n, f"S{n:03d}", f"s{n:03d}", "Sample", ""] for n in numbers),
+            ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", *columns],
+            ["    Points Possible", "", "", "", "", *(f"{points:.2f}" for points in columns.values())],
+            *(
+                [f"Student {n:03d}", FIRST_ID + n, f"S{n:03d}", f"s{n:03d}", "Sample", *blank]
+                for n in numbers
+            ),
         ],
     )
     late = (
@@ -75,6 +86,17 @@ def write_sample(lab: CourseLab, folder: Path, students: int) -> None:
     with zipfile.ZipFile(folder / "submissions.zip", "w", zipfile.ZIP_DEFLATED) as archive:
         for name, text in _uploads(lab, numbers):
             archive.writestr(name, text)
+
+
+def _write_project(project: CourseLab, folder: Path) -> None:
+    ((name, text),) = project.notebooks().items()
+    with zipfile.ZipFile(folder / "project.zip", "w", zipfile.ZIP_DEFLATED) as archive:
+        for number, answers in enumerate(sample_project.project_answers(project), 1):
+            prefix = f"student{number:03d}_{FIRST_ID + number}_{9_100_000 + number}"
+            archive.writestr(f"{prefix}_{name}", _filled(text, answers))
+    for sheet, rows in sample_project.SHEETS.items():
+        with replacing(folder / "filled-in" / sheet) as file:
+            file.write(rows)
 
 
 def _uploads(lab: CourseLab, numbers: range) -> Iterator[tuple[str, str]]:

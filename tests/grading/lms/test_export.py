@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from grading.lms.tables import read_table
+from grading.classroom.tables import read_table
 from tests.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
 from tests.tiny import ADD, DOUBLE
 

@@ -1,0 +1,84 @@
+"""Read the mark sheets: the CSV files in ``marks/LAB-ITEM/`` in which markers enter marks and comments."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from grading.classroom.fingerprints import digest
+from grading.classroom.tables import heading_key, read_table
+from labkit.notebook.course.lab import CourseError
+
+COLUMNS = STUDENT, NAME, MARK, MAXIMUM, COMMENT = "student_id", "name", "mark", "max", "comment"
+SUFFIXES = (".csv", ".tsv", ".txt")
+PAGE_SUFFIX = ".html"
+IGNORED_PREFIXES = (".", "~$")
+"""The prefixes of hidden files, and of the lock files that spreadsheets create."""
+
+
+@dataclass(frozen=True, slots=True)
+class Row:
+    """One row of a mark sheet, as it was typed. `sheet` is the file's path below the marks folder."""
+
+    sheet: Path
+    student: str
+    name: str
+    mark: str
+    maximum: str
+    comment: str
+
+    @property
+    def item(self) -> str:
+        """The name of the item's folder, such as "24-design"."""
+        return self.sheet.parts[0]
+
+    @property
+    def is_blank(self) -> bool:
+        """True if the marker has entered nothing."""
+        return not self.mark and not self.comment
+
+
+@dataclass
+class Sheets:
+    """The rows of all mark sheets. `unread` has the reason for each file that could not be read."""
+
+    rows: list[Row] = field(default_factory=list)
+    unread: dict[Path, str] = field(default_factory=dict)
+
+    @classmethod
+    def read(cls, folder: Path) -> Sheets:
+        """Read every sheet below `folder`, which need not exist."""
+        sheets = cls()
+        for path in sorted(folder.rglob("*")):
+            sheet = path.relative_to(folder)
+            is_ignored = any(part.startswith(IGNORED_PREFIXES) for part in sheet.parts)
+            if path.is_file() and not is_ignored and path.suffix != PAGE_SUFFIX:
+                try:
+                    sheets.rows += _rows(path, sheet)
+                except CourseError as error:
+                    sheets.unread[sheet] = str(error)
+        return sheets
+
+    def digest(self) -> str:
+        """Return a digest of everything that markers have entered. Blank rows do not change it."""
+        return digest([*(repr(row) for row in self.rows if not row.is_blank), *self.unread.values()])
+
+
+def _rows(path: Path, sheet: Path) -> Iterator[Row]:
+    if path.suffix.lower() not in SUFFIXES:
+        raise CourseError(f"{path.name} is not a CSV file. Save it as CSV, and move it out of this folder.")
+    table = read_table(path, _is_header)
+    table.require(STUDENT)
+    table.require(MARK)
+    headings = list(map(heading_key, table.header))
+    for name in COLUMNS:
+        if headings.count(heading_key(name)) > 1:
+            raise CourseError(f"{path.name} has two columns {name!r}. Use one file for each marker.")
+    columns = list(map(table.column, COLUMNS))
+    for cells in table.rows:
+        yield Row(sheet, *("" if at is None else cells[at] for at in columns))
+
+
+def _is_header(row: Sequence[str]) -> bool:
+    return heading_key(STUDENT) in map(heading_key, row)

@@ -1,0 +1,135 @@
+"""Validate the marks in the mark sheets, and add them to the grade records.
+
+An item is something that is marked by hand, such as a design document or an oral check. ``course.toml``
+declares it for a lab, but its mark is never part of that lab's score. A doubtful mark is reported and left
+out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from grading.classroom.fingerprints import digest
+from grading.classroom.identity import Directory
+from grading.classroom.mark_sheets import Row, Sheets
+from grading.classroom.matching import comparable
+from grading.classroom.record import ItemResult, Record, add_policy_flags, has_manual_points, lab_of
+from grading.classroom.settings import Item, Settings
+from grading.classroom.tables import number
+
+
+class Marks:
+    """The marks of a class. `ids` has every ``student_id``, and `students` their other identifiers too."""
+
+    def __init__(self, settings: Settings, sheets: Sheets, ids: Iterable[str], students: Directory) -> None:
+        self._settings, self._sheets, self._students = settings, sheets, students
+        self._ids: dict[str, list[str]] = {}
+        for id in dict.fromkeys(ids):
+            self._ids.setdefault(_id_key(id), []).append(id)
+        self._items = {item.id: item for item in settings.all_items}
+        self._rows: dict[tuple[str, str], list[Row]] = {}
+        """The filled-in rows, by item id and student."""
+        self._problems = [(sheet.parts[0], f"{sheet.parent}: {why}") for sheet, why in sheets.unread.items()]
+        self._applied: set[tuple[str, str]] = set()
+        for row in sheets.rows:
+            if not row.is_blank:
+                self._add(row)
+
+    def student_of(self, row: Row) -> str:
+        """Return the student whom a row identifies. Raises ValueError unless that is certain."""
+        text = row.student or row.name
+        found = self._ids.get(_id_key(text)) or self._named(text)
+        if len(found) > 1:
+            raise ValueError(f"{text!r} could be {' or '.join(found)}")
+        if not found:
+            raise ValueError(f"{text!r} matches no student; use the student_id in summary.csv")
+        if (named := self._named(row.name)) and found[0] not in named:
+            raise ValueError(f"the row of {text} has the name of another student, {row.name}")
+        return found[0]
+
+    def is_marked(self, lab: str, student: str) -> bool:
+        """Whether a marker has entered anything for the student in one of the lab's items."""
+        return any((item.id, student) in self._rows for item in self._settings.items(lab))
+
+    def apply(self, record: Record, previous: Record | None) -> Record:
+        """Add the marks to a record that has just come from the policy. `previous` is its last version."""
+        earlier = previous.get("items", {}) if previous else {}
+        for item in self._settings.items(lab_of(record)) if record["max_score"] else ():
+            self._applied.add((item.id, record["student"]))
+            rows = self._rows.get((item.id, record["student"]), [])
+            result, flags = _result(item, rows)
+            if "points" in result:
+                flags += _review(record, result, earlier.get(item.name))
+            record.setdefault("items", {})[item.name] = result
+            add_policy_flags(record, [f"{item.title}: {flag}" for flag in flags])
+        return record
+
+    def problems(self) -> Iterator[tuple[str, str]]:
+        """Yield (item id, message) for each mark that was left out. Call `apply` on all records first.
+
+        The id is "" for a sheet that is not in the folder of an item.
+        """
+        yield from ((id if id in self._items else "", why) for id, why in dict.fromkeys(self._problems))
+        for (id, student), rows in self._rows.items():
+            item = self._items[id]
+            if (id, student) not in self._applied:
+                yield id, f"{id}: {student} has no row for this lab; run grade --lab {item.lab}"
+            elif problem := _problem(item, rows):
+                yield id, f"{id}: {student}: {problem}"
+
+    def _add(self, row: Row) -> None:
+        try:
+            if row.item not in self._items:
+                known = ", ".join(self._items) or "none"
+                raise ValueError(f"it is not in the folder of an item; course.toml declares {known}")
+            self._rows.setdefault((row.item, self.student_of(row)), []).append(row)
+        except ValueError as error:
+            self._problems.append((row.item, f"{row.sheet}: {error}"))
+
+    def _named(self, text: str) -> list[str]:
+        return self._students.find(text) if self._students.is_exact(text) else []
+
+
+def _id_key(text: str) -> str:
+    """Normalize an ID. The sheet may have escaped it with an apostrophe, so that it is not a formula."""
+    return comparable(text.removeprefix("'"))
+
+
+def _result(item: Item, rows: Sequence[Row]) -> tuple[ItemResult, list[str]]:
+    """Combine one student's rows into a result, and return it with its flags."""
+    result: ItemResult = {"title": item.title, "max": item.maximum}
+    if problem := _problem(item, rows):
+        return result, [f"{problem}, so there is no mark"]
+    if comments := dict.fromkeys(row.comment for row in rows if row.comment):
+        result["comment"] = "\n".join(comments)
+    marks = [mark for row in rows if (mark := number(row.mark)) is not None]
+    if marks:
+        result["points"] = marks[0]
+    return result, ["there is a comment, but no mark"] if comments and not marks else []
+
+
+def _problem(item: Item, rows: Sequence[Row]) -> str:
+    """Return the reason why one student's rows give no usable mark, or ""."""
+    marked = [row for row in rows if row.mark]
+    for row in marked:
+        mark, where = number(row.mark), f"the mark {row.mark!r} in {row.sheet.name}"
+        if mark is None:
+            return f"{where} is not a number such as 17 or 17.5"
+        if not 0 <= mark <= item.maximum:
+            return f"{where} is not between 0 and the maximum of {item.maximum:g}"
+        if row.maximum and number(row.maximum) != item.maximum:
+            return f"{where} is out of {row.maximum}, but the maximum in course.toml is {item.maximum:g}"
+    if len({number(row.mark) for row in marked}) > 1:
+        return f"the marks differ ({', '.join(f'{row.mark} in {row.sheet.name}' for row in marked)})"
+    return ""
+
+
+def _review(record: Record, result: ItemResult, earlier: ItemResult | None) -> Iterator[str]:
+    """Note in `result` which work was marked, and yield flags for a mark that may not be meant any more."""
+    work = digest([*(cell["source"] for cell in record.get("code", ())), *record.get("prose", ())])
+    is_same_entry = earlier and all(earlier.get(key) == result.get(key) for key in ("points", "comment"))
+    result["basis"] = earlier.get("basis", work) if earlier and is_same_entry else work
+    if result["basis"] != work and not record.get("failed"):
+        yield "the submission has changed since it was marked; to confirm the mark, edit its comment"
+    if has_manual_points(record):
+        yield "the student also has an adjustment for this lab; check that the work does not count twice"

@@ -1,0 +1,80 @@
+"""The project of the sample class: four programs with design documents, and filled-in mark sheets."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from grading.authoring.programs import designs
+from grading.authoring.stored import wrong_answers
+from grading.content.course import CourseLab, all_labs, open_lab
+
+PROJECT = "24"
+COLUMNS = {"Lab 24 (78)": 100, "Lab 24 design document (79)": 20, "Lab 24 oral check (80)": 5}
+"""The gradebook's columns, with their maximum points."""
+SETTINGS = """
+[labs.24]
+due = 2027-02-22T23:59:00
+
+[labs.24.items]
+design = { max = 20, title = "Lab 24 design document" }
+oral = { max = 5, title = "Lab 24 oral check" }
+"""
+DOCUMENT = """\
+### My design document
+**Structure.** {structure}
+
+**Safety.** The primary replies only after the backup of its view has the operation. Both keep each client's \
+latest result, so a retry is not executed twice.
+
+**Limits.** The view service is not replicated. (This sample is much shorter than a real document.)"""
+RENAMED = {
+    "Pull": "Fetch", "Forward": "Replicate", "in_flight": "pending", "synchronized": "has_state",
+    "executed": "position", "enqueue": "accept", "start_next": "advance", "request": "call",
+}  # fmt: skip
+"""Student 3 hands in the program of student 2, with these names changed."""
+SHEETS = {
+    "24-design/Ann.csv": (
+        "student_id,name,mark,max,comment\n"
+        'student001_48001,Student 001,18,20,"A clear safety argument, but no measurements."\n'
+        "student003_48003,Student 003,11,20,The names in the text are not those in the code.\n"
+    ),
+    "24-design/Ben.csv": (
+        "student_id;name;mark;max;comment\n"
+        "student002_48002;Student 002;16,5;20;Explain why a get is never stale.\n"
+        "student004_48004;Student 004;0;20;There is no document.\n"
+    ),
+    "24-oral/Ann.csv": (
+        "student_id,name,mark,max,comment\n"
+        "student001_48001,Student 001,5,5,\n"
+        "student003_48003,Student 003,1,5,Could not say what the changed lines are for.\n"
+    ),
+    "24-oral/Ben.csv": (
+        "student_id;name;mark;max;comment\n"
+        "student002_48002;Student 002;4;5;Found two of the three schedules.\n"
+        "student004_48004;Student 004;;5;\n"
+    ),
+}
+"""The sheets as two markers return them. Ben's spreadsheet writes semicolons and decimal commas."""
+
+
+def project_beside(lab: CourseLab) -> CourseLab | None:
+    """Return the project that a sample class submits after `lab`, or None if there is none."""
+    root = lab.lab.root
+    return open_lab(PROJECT, root) if lab.id != PROJECT and PROJECT in all_labs(root) else None
+
+
+def project_answers(project: CourseLab) -> Iterator[dict[str, str]]:
+    """Yield the answers of students 1 to 4, each as a map from cell id to text."""
+    program_cell = project.ids[next(iter(project.exercises.values()))]
+    document_cell = next(id for cell, id in project.ids.items() if cell.editable)
+    batched, serial = (designs(project)[name].read_text("utf-8") for name in ("batched", "one_at_a_time"))
+    copy = re.sub(r"\w+", lambda word: RENAMED.get(word[0], word[0]), serial)
+    for program, structure in (
+        (batched, "The primary forwards operations to the backup in batches."),
+        (serial, "The primary forwards one operation at a time, and the backup pulls the state."),
+        (copy, "The primary sends Forward, and the backup sends Pull to get the state."),
+    ):
+        yield {program_cell: program, document_cell: DOCUMENT.format(structure=structure)}
+    bugs = (one for one in wrong_answers(project) if one.name.startswith("[pipelined]"))
+    yield {program_cell: next(one for one in bugs if one.exercises == ("24.3",)).sections[0].source}

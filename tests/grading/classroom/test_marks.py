@@ -1,0 +1,317 @@
+"""Items that are marked by hand: from the blank sheets to the summary, the feedback and the exports."""
+
+from __future__ import annotations
+
+import csv
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from tests.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
+from tests.tiny import ADD
+
+ITEMS = '[labs.90.items]\ndesign = { max = 20, title = "Lab 90 design document" }\noral = { max = 5 }\n'
+HEADER = "student_id,name,mark,max,comment\n"
+SHEETS = Path("marks/90-design")
+CANVAS = (
+    "Student,ID,SIS User ID,Section,Lab 90 design document (2),Lab 90 (1),Lab 90: Oral (3)\n"
+    "Points Possible,,,,20,6,5\n"
+    "ada,11,U1,A,,,\n"
+    "Zoë,12,U2,A,7,,\n"
+)
+MOODLE = (
+    "Identifier,Full name,Status,Grade,Maximum grade,Modified,Feedback comments\n"
+    "Participant 1,ada,,,20.00,-,\n"
+    "Participant 2,Zoë,,,20.00,-,\n"
+)
+
+
+@pytest.fixture
+def teacher(instructor):
+    write_files(".", {"course.toml": ITEMS})
+    instructor.submit("ada", "2027-02-02T12:00:00Z", **SOLVED)
+    instructor.submit("Zoë", "2027-02-01T12:00:00Z", ex1=ADD)
+    return instructor
+
+
+def fill(rows, sheet="Ann.csv", folder=SHEETS):
+    write_files(folder, {sheet: HEADER + rows})
+
+
+def summary(column="90-design"):
+    return {row["student_id"]: row[column] for row in csv.DictReader(lines("grades/summary.csv"))}
+
+
+def students_on(sheet):
+    return [row[0] for row in csv.reader(lines(SHEETS / sheet))][1:]
+
+
+def export(teacher, service, roster, *options, status=0):
+    write_files(".", {"roster.csv": roster})
+    command = ["export", service, "grades", "--roster", "roster.csv", "--to", "out.csv", *options]
+    printed = teacher.run(*command, status=status)
+    return printed, list(csv.reader(lines("out.csv"))) if status < 2 else []
+
+
+def submit_document(teacher, text):
+    notebook = json.loads(teacher.notebook(**SOLVED))
+    notebook["cells"].append({"cell_type": "markdown", "id": "mine", "metadata": {}, "source": text})
+    write_files("submitted", {f"ada/{LAB}/{LAB}.ipynb": json.dumps(notebook)})
+
+
+def test_a_mark_is_not_scaled_penalized_or_added_to_the_score(teacher):
+    policy = "[late]\npercent_per_day = 50\n[labs.90]\nscale = 10\ndue = 2027-02-01T23:59:00Z\n"
+    write_files(".", {"course.toml": policy + ITEMS})
+    fill("ada,,18,20,=Good\n")
+    assert "30 of 60 (1 day late: -30) (design: 18 of 20)" in teacher.grade()
+    assert (teacher.scores()["ada"], summary()["ada"], summary("90-oral")["ada"]) == (30, "18.0", "")
+    assert (summary("90-design comment")["ada"], summary("flags")["ada"]) == ("'=Good", "")
+
+
+def test_a_blank_is_not_zero(teacher):
+    fill("ada,,0,20,\nZoë,,,20,\n")
+    teacher.grade()
+    assert summary() == {"ada": "0.0", "Zoë": ""}
+    assert [row[-1] for row in export(teacher, "canvas", CANVAS)[1][2:]] == ["0", "7"]
+
+
+def test_marks_survive_regrading_and_a_new_grades_folder(teacher):
+    fill("ada,,18,20,\n")
+    teacher.grade()
+    teacher.grade("--force")
+    assert summary()["ada"] == "18.0"
+    shutil.rmtree("grades")
+    teacher.grade()
+    assert summary()["ada"] == "18.0"
+
+
+def test_a_changed_mark_is_not_exported_until_grade_has_read_it(teacher):
+    teacher.grade()
+    teacher.run("marks", "grades", "--lab", "90")
+    teacher.run("feedback", "grades")  # blank sheets change nothing
+    fill("ada,,18,20,\n")
+    assert "have changed since" in teacher.run("feedback", "grades", status=2)
+    printed = teacher.grade()
+    assert ("(design: 18 of 20)" in printed, "0 graded, 2 unchanged" in printed) == (True, True)
+    teacher.run("feedback", "grades")
+    shutil.rmtree("marks")
+    assert "(was design: 18 of 20)" in teacher.grade()
+
+
+@pytest.mark.parametrize(
+    ("text", "encoding"),
+    [
+        ("student_id;name;mark;max;comment\r\nZoë;;17,5;20,00;Très bien, merci\r\n;;;;\r\n", "cp1252"),
+        ("student_id\tmark\tcomment\nZoë\t17.5\tTrès bien, merci\n", "utf-16"),
+        ('Design marks\n\nComment,MARK,Student ID,notes\n"Très bien, merci","17,5", zoë ,x\n', "utf-8-sig"),
+    ],
+)
+def test_a_sheet_is_read_as_spreadsheets_save_it(teacher, text, encoding):
+    write_files(SHEETS, {"~$Ann.csv": "lock", ".~lock.Ann.csv#": "lock"})
+    (SHEETS / "Ann.csv").write_bytes(text.encode(encoding))
+    teacher.grade()
+    assert (summary()["Zoë"], summary("90-design comment")["Zoë"]) == ("17.5", "Très bien, merci")
+
+
+def test_an_id_may_lose_its_leading_zeros_unless_that_is_ambiguous(teacher):
+    teacher.submit("0042", **SOLVED)
+    fill("42,,9,20,\n")
+    teacher.grade()
+    assert summary()["0042"] == "9.0"
+    teacher.submit("42", **SOLVED)
+    assert "'42' could be 0042 or 42" in teacher.grade(status=1)
+    assert set(summary().values()) == {""}
+
+
+@pytest.mark.parametrize(
+    ("rows", "said"),
+    [
+        ("adam,,18,20,\n", "Ben.csv: 'adam' matches no student"),
+        (",,18,20,\n", "'' matches no student"),
+        ("ada,Zoë,18,20,\n", "the row of ada has the name of another student, Zoë"),
+        ("ada,,21,20,\n", "ada: the mark '21' in Ben.csv is not between 0 and the maximum of 20"),
+        ("ada,,-1,20,\n", "is not between 0 and"),
+        ("ada,,17. Mai,20,\n", "is not a number"),
+        ("ada,,9,10,\n", "is out of 10, but the maximum in course.toml is 20"),
+        ("ada,,17,5,20,\n", "is out of 5"),
+        ("ada,,17,20,\nada,,18,20,\n", "the marks differ (17 in Ben.csv, 18 in Ben.csv)"),
+    ],
+)
+def test_a_doubtful_mark_is_named_and_left_out(teacher, rows, said):
+    fill("Zoë,,12,20,\n")
+    fill(rows, "Ben.csv")
+    assert said in teacher.grade(status=1)
+    assert summary() == {"ada": "", "Zoë": "12.0"}
+    printed, table = export(teacher, "canvas", CANVAS, status=1)
+    assert (said in printed, [row[-1] for row in table[2:]]) == (True, ["", "12"])
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "said"),
+    [
+        ("90-design/Ann.xlsx", "PK", "Ann.xlsx is not a CSV file"),
+        ("90-design/Ann.csv", "student_id,points\nada,1\n", "has no column 'mark'"),
+        ("90-design/Ann.csv", "student_id,mark,mark\nada,1,2\n", "has two columns 'mark'"),
+        ("90-desing/Ann.csv", "student_id,mark\nada,1\n", "course.toml declares 90-design, 90-oral"),
+        ("Ann.csv", "student_id,mark\nada,1\n", "not in the folder of an item"),
+    ],
+)
+def test_a_file_that_is_not_used_is_named(teacher, name, text, said):
+    write_files("marks", {name: text})
+    assert said in teacher.grade(status=1)
+    assert said in export(teacher, "canvas", CANVAS, status=1)[0]
+
+
+def test_a_class_without_items_may_keep_other_files_in_a_folder_called_marks(teacher):
+    write_files(".", {"course.toml": "", "marks/midterm.xlsx": "PK"})
+    assert "midterm" not in teacher.grade() + teacher.run("feedback", "grades")
+
+
+def test_two_markers_must_agree(teacher):
+    fill("ada,,18,20,Clear.\nZoë,,12,20,\n")
+    fill("ada,,18.0,20,Short.\nZoë,,13,20,\n", "Ben.csv")
+    assert "Zoë: the marks differ (12 in Ann.csv, 13 in Ben.csv)" in teacher.grade(status=1)
+    assert summary() == {"ada": "18.0", "Zoë": ""}
+    assert teacher.records()["ada"]["items"]["design"]["comment"] == "Clear.\nShort."
+    teacher.run("feedback", "grades")
+    assert "Ben.csv" not in Path("grades/feedback/Zoë.html").read_text()
+
+
+def test_an_adjustment_beside_a_mark_and_a_comment_without_one_are_flagged(teacher):
+    write_files(".", {"course.toml": ITEMS + '[labs.90.adjustments]\n"Zoë" = { points = 1 }\n'})
+    fill("Zoë,,12,20,\nada,,,20,18\n")
+    teacher.grade()
+    assert "also has an adjustment" in summary("flags")["Zoë"]
+    assert "a comment, but no mark" in summary("flags")["ada"]
+
+
+def test_a_document_that_changes_after_marking_is_flagged_until_the_mark_is_confirmed(teacher):
+    fill("ada,,18,20,\n")
+    teacher.grade()
+    submit_document(teacher, "A new design.")
+    for _ in range(2):
+        teacher.grade()
+        assert (summary()["ada"], "changed since it was marked" in summary("flags")["ada"]) == ("18.0", True)
+    fill("ada,,18,20,Read again.\n")
+    teacher.grade()
+    assert summary("flags")["ada"] == ""
+
+
+def test_a_student_without_a_submission_gets_the_mark_but_no_score(teacher):
+    Path("submitted/cem").mkdir()
+    fill("cem,,4,5,\n", folder="marks/90-oral")
+    teacher.grade("--lab", "90")
+    assert export(teacher, "canvas", CANVAS + "cem,13,U3,A,,,\n")[1][-1][-2:] == ["", "4"]
+
+
+def test_sheets_are_divided_among_markers_and_never_overwritten(teacher):
+    teacher.submit("ben", **SOLVED)
+    teacher.grade()
+    command = ["marks", "grades", "--lab", "90", "--item", "design", "--markers", "Ann", "Ben"]
+    teacher.run(*command)
+    assert (students_on("Ann.csv"), students_on("Ben.csv")) == (["Zoë", "ben"], ["ada"])
+    assert not Path("marks/90-oral").exists()
+    filled = (SHEETS / "Ann.csv").read_bytes().replace(b"ben,,", b"ben,15,")
+    (SHEETS / "Ann.csv").write_bytes(filled)
+    teacher.submit("late", **SOLVED)
+    teacher.grade()
+    teacher.run(*command)
+    assert ((SHEETS / "Ann.csv").read_bytes(), students_on("Ann-2.csv")) == (filled, ["late"])
+    assert summary()["ben"] == "15.0"
+    assert "Every student is already on a sheet" in teacher.run(*command)
+    assert "cannot name a sheet" in teacher.run(*command, "../x", status=2)
+    assert "has no item 'essay'" in teacher.run(*command, "--item", "essay", status=2)
+
+
+def test_a_group_has_one_marker(teacher):
+    for student in ("ada", "Zoë"):
+        write_files("submitted", {f"{student}/.{LAB}.json": '{"group": "Team 1"}'})
+    teacher.grade()
+    teacher.run("marks", "grades", "--lab", "90", "--markers", "Ann", "Ben")
+    assert students_on("Ann.csv") == ["Zoë", "ada"]
+
+
+def test_the_page_shows_only_the_students_own_document_as_text(teacher):
+    submit_document(teacher, "<script>my design</script>")
+    teacher.grade()
+    teacher.run("marks", "grades", "--lab", "90")
+    page = (SHEETS / "marks.html").read_text()
+    assert ("&lt;script&gt;my design" in page, "<script" in page) == (True, False)
+    assert (page.count('class="prose"'), page.count("There is no document")) == (1, 1)
+
+
+def test_feedback_shows_the_mark_and_its_comment(teacher):
+    fill("ada,,17.5,20,<b>Clear</b>\n")
+    teacher.grade()
+    teacher.run("feedback", "grades")
+    page = Path("grades/feedback/ada.html").read_text()
+    for text in ("6 of 6 points", "17.5 of 20", "&lt;b&gt;Clear", "Lab 90 oral", "not marked"):
+        assert text in page
+
+
+@pytest.fixture
+def marked(teacher):
+    fill("ada,,17.5,20,Clear.\n")
+    fill("Zoë,,4,5,\n", folder="marks/90-oral")
+    teacher.grade()
+    return teacher
+
+
+def test_canvas_gets_a_column_for_each_item(marked):
+    assert [row[4:] for row in export(marked, "canvas", CANVAS)[1]] == [
+        ["Lab 90 (1)", "Lab 90 design document (2)", "Lab 90: Oral (3)"],
+        ["6", "20", "5"],
+        ["6", "17.5", ""],
+        ["3", "7", "4"],
+    ]
+    _, rows = export(marked, "canvas", CANVAS.replace("Lab 90: Oral", "Viva"))
+    assert [row[-1] for row in rows] == ["Lab 90 oral", "5", "", "4"]
+    options = ["--item", "oral", "--column", "Viva"]
+    _, rows = export(marked, "canvas", CANVAS.replace("Lab 90: Oral", "Viva"), *options)
+    assert [row[4:] for row in rows] == [["Viva (3)"], ["5"], [""], ["4"]]
+
+
+def test_the_labs_score_is_not_written_to_a_column_that_may_be_an_items(marked):
+    roster = CANVAS.replace("design document", "design").replace("Lab 90 (1)", "Project (1)")
+    assert "could be for lab 90 or for its item design" in export(marked, "canvas", roster, status=2)[0]
+
+
+def test_a_mark_is_not_scaled_to_the_gradebooks_maximum(marked):
+    printed, rows = export(marked, "canvas", CANVAS.replace(",20,", ",10,"), status=1)
+    assert ("its maximum is 20, but 10 in the gradebook" in printed, rows[2][-2]) == (True, "")
+
+
+def test_moodle_gets_a_worksheet_for_each_item(marked):
+    _, rows = export(marked, "moodle", MOODLE, "--item", "design")
+    assert [(row[3], row[6]) for row in rows[1:]] == [("17.50", "Clear."), ("", "")]
+    printed, rows = export(marked, "moodle", MOODLE)
+    assert ("with --item design" in printed, rows[1][3]) == (True, "20.00")
+    assert "no item 'essay'" in export(marked, "moodle", MOODLE, "--item", "essay", status=2)[0]
+
+
+def test_nbgrader_and_gradescope_get_an_assignment_for_each_mark(marked):
+    marked.run("export", "nbgrader", "grades", "--to", "out.csv")
+    rows = [(row["assignment"], row["student_id"], row["score"]) for row in csv.DictReader(lines("out.csv"))]
+    assert rows[2:] == [(f"{LAB}-design", "ada", "17.5"), (f"{LAB}-oral", "Zoë", "4.0")]
+    marked.run("export", "gradescope", "grades", "--to", "results")
+    result = json.loads(Path(f"results/ada/{LAB}-design/results.json").read_text())
+    assert (result["score"], result["output"]) == (17.5, "Clear.")
+    assert not Path(f"results/ada/{LAB}-oral").exists()
+
+
+@pytest.mark.parametrize(
+    ("entry", "said"),
+    [
+        ("design = 20", "must be a table"),
+        ("design = {}", "needs a maximum above 0"),
+        ('design = { max = "20" }', "must be a number"),
+        ("design = { maximum = 20 }", "unknown key 'maximum'"),
+        ('"../x" = { max = 20 }', "lowercase letters"),
+        ('design = { max = 20, title = "lab 90" }', "also that of another item or of a lab"),
+    ],
+)
+def test_a_mistake_in_an_item_is_named(instructor, entry, said):
+    write_files(".", {"course.toml": f"[labs.90.items]\n{entry}\n"})
+    assert said in instructor.grade(status=2)
