@@ -51,11 +51,16 @@ def load(edits):
     return LocalProgram(loaded.namespace), checks
 
 
-def system(*edits, settle=True):
-    """Return a driver and the checks' modules. Three groups have joined, and c1 and c2 know that."""
+def empty_system(*edits):
+    """Return a driver and the checks' modules. No group has joined."""
     program, checks = load(edits)
     run = Simulation(program, checks.driver.system_of((3, 1, 1), 1, ["c1", "c2"]), link=checks.limits.HEALTHY)
-    driver = checks.driver.Driver(run, checks.monitor.Monitor(run))
+    return checks.driver.Driver(run, checks.monitor.Monitor(run)), checks
+
+
+def system(*edits, settle=True):
+    """Like `empty_system`, but three groups have joined, and c1 and c2 know that."""
+    driver, checks = empty_system(*edits)
     checks.milestone5_steps.start(driver, settle=settle)
     return driver, checks
 
@@ -131,6 +136,15 @@ def test_a_client_that_does_not_know_the_owner_needs_the_controller():
     driver.settle()
     driver.crash("ctl")
     is_repaired(lambda: driver.call("get", f"x{shard}"))
+
+
+@pytest.mark.parametrize("kind", ["append", "txn"])
+def test_a_client_that_knows_no_configuration_needs_the_controller(kind):
+    driver, checks = empty_system()
+    driver.join(*driver.groups)
+    driver.settle()
+    driver.crash("ctl")
+    is_repaired(operation(driver, checks, kind, "x"))
 
 
 def test_a_shard_that_stays_is_guaranteed_during_a_stuck_move_and_the_moving_one_is_not():

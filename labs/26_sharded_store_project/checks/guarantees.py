@@ -12,7 +12,7 @@ from itertools import combinations, permutations
 from operator import itemgetter
 from typing import NamedTuple
 
-from given import CONTROLLER, ClientRequest, Config, GroupId, command_for, group_of, shard_of
+from given import CONTROLLER, ClientReply, ClientRequest, Config, GroupId, command_for, group_of, shard_of
 
 from checks.limits import (
     ADMIN_OPERATIONS,
@@ -166,9 +166,18 @@ class Guarantees:
     def _reaches_owners(self, operation: Operation, period: Period) -> bool:
         """Whether the owners were available, and the client knew where to go or could ask the controller."""
         first = command_for(operation.client, 0, operation).keys[0]
-        is_informed = period.groups_asked_by(operation.client) <= {self._configs[-1].shards[shard_of(first)]}
+        client, owner = operation.client, self._configs[-1].shards[shard_of(first)]
+        is_informed = period.groups_asked_by(client) <= {owner} and self._knows_a_configuration(client)
         needed = self._owners(operation) | (set() if is_informed else {CONTROLLER})
-        return period.are_available(needed, [operation.client])
+        return period.are_available(needed, [client])
+
+    def _knows_a_configuration(self, client: NodeId) -> bool:
+        """Whether the client has received one with owners. Until then, it asks only the controller."""
+        return any(
+            isinstance(data.result, Config) and data.result.number > 0
+            for _, kind, node, _, data, _ in self._run.trace.rows
+            if kind == "deliver" and node == client and type(data) is ClientReply
+        )
 
     def _blocked_shards(self, operation: Operation, period: Period) -> set[int]:
         """Return the shards that transactions with unavailable groups may have blocked (26.5.6)."""
