@@ -17,6 +17,8 @@ from labkit.nodes.value_text import readable
 TABLES_MAX, ROWS_MAX, COLUMNS_MAX = 12, 9, 10
 TABLE_WIDTH, STRIP_WIDTH, SCALAR_MAX, DETAIL_MAX = 120, 132, 44, 400
 """Limits in characters, which make a table fit a notebook in a window of 1,280 pixels."""
+LEGIBLE_WIDTH, COLUMNS_MIN = 18, 6
+"""A strip shows fewer columns, down to COLUMNS_MIN, rather than cut its cells below this width."""
 SAVED = "saved "
 UNALIGNED = "the log may be compacted, so these positions are not indexes"
 _FIRST = re.compile(r"role|^state$|term$|view$|ballot$|promised|voted|commit|applied|executed|config$")
@@ -74,7 +76,7 @@ def compare(
         elif keys := {key for value in values if value for key in value.entries}:
             is_per_peer = keys <= replicas.keys()  # like match_index, which is not replicated
             collections.append(_collection(name, having, wanted, around, is_per_peer=is_per_peer))
-    collections.sort(key=_importance)
+    collections.sort(key=lambda table: _importance(table, wanted))
     scalar_tables = list(_scalars(sorted(scalars, key=lambda name: not _FIRST.search(name)), rows))
     tables = [*scalar_tables[:1], *collections[:3], *scalar_tables[1:], *collections[3:]]
     if tables and ids[ROWS_MAX:]:
@@ -133,9 +135,10 @@ def _is_saved(value: Any, saved: Any) -> bool:
     return bool(saved is None or value == saved or view(value) == view(saved))
 
 
-def _importance(table: Table) -> tuple[bool, ...]:
+def _importance(table: Table, wanted: Sequence[Any]) -> tuple[bool, ...]:
     is_log = LOG.search(table.title) or (table.columns[0] == "index" and any(c.tag for c in table.cells))
-    return not is_log, not table.differing, not any(cell.is_changed for cell in table.cells)
+    is_at_issue = any(table.columns[place + 1].strip("'") in wanted for place in table.differing)
+    return not is_log, not is_at_issue, not table.differing, not any(cell.is_changed for cell in table.cells)
 
 
 def _scalars(names: Sequence[str], rows: Sequence[_Row]) -> Iterator[Table]:
@@ -191,23 +194,36 @@ def _collection(
     commits = {row.id: row.commit for row in rows if is_log and row.commit}
 
     differing = _disagreements(now) if is_aligned and not is_per_peer else set()
-    disputed = [key for key in keys if key in differing]
+    lacking = [] if is_numbered or is_per_peer else [key for key in wanted if _is_lacking(key, now)]
+    differing.update(lacking)
+    disputed = [*lacking, *(key for key in keys if key in differing)]
     changed = [key for id in now for key in _changed(before[id], now[id])]
     if is_numbered:
         ends = [max(entries) for entries in now.values() if entries]
     else:  # the keys that some node lacks
         ends = [key for key in keys if any(entries and key not in entries for entries in now.values())][:3]
     important = [*disputed[:1], *wanted * is_aligned, *changed[:1], *commits.values(), *ends, *disputed[1:3]]
-    shown = _columns(keys, important, around)
 
+    shown = _columns(keys, important, around, COLUMNS_MAX)
     is_mixed = len({type(entries[key]) for entries in now.values() for key in shown if key in entries}) > 1
-    columns = [[_entry(key, now[id], before[id], commits.get(id), is_mixed) for id in now] for key in shown]
+    cells = {
+        key: [_entry(key, now[id], before[id], commits.get(id), is_mixed) for id in now] for key in shown
+    }
+    cells[GAP] = [Cell()] * len(now)
+    for key in lacking:
+        cells[key] = [cell if cell.text else Cell("(missing)") for cell in cells.get(key, ())]
+    for most in range(COLUMNS_MAX - 1, COLUMNS_MIN - 1, -1):
+        if _width([cells[key] for key in shown], LEGIBLE_WIDTH) > STRIP_WIDTH:
+            shown = _columns(keys, important, around, most)
+    columns = [cells[key] for key in shown]
     lines = list(zip((row.label for row in rows), zip(*_fitted(columns), strict=True), strict=True))
     heading = "position" if kinds & {"position", "unknown"} else "index" if is_numbered else "key"
     heading = "index" if is_log else heading
-    note = f"first disagreement at {heading} {_shown(disputed[0], 40)}" if disputed else ""
+    note = (
+        f"{'first ' * (not lacking)}disagreement at {heading} {_shown(disputed[0], 40)}" if disputed else ""
+    )
     headings = [heading, *(GAP if key is GAP else _shown(key, 24) for key in shown)]
-    marked = [place for place, key in enumerate(shown) if key in differing]
+    marked = [shown.index(key) for key in dict.fromkeys(disputed) if key in shown]
     return Table(name, headings, lines, marked, note if is_aligned else UNALIGNED)
 
 
@@ -227,12 +243,18 @@ def _disagreements(collections: Mapping[NodeId, Mapping[Any, Any]]) -> set[Any]:
     return differing
 
 
-def _columns(keys: list[Any], important: Sequence[Any], around: Any) -> list[Any]:
+def _is_lacking(key: Any, collections: Mapping[NodeId, Mapping[Any, Any]]) -> bool:
+    """Whether a node lacks a key that another node of its group has."""
+    having = {_group(id) for id, entries in collections.items() if key in entries}
+    return any(key not in entries and _group(id) in having for id, entries in collections.items())
+
+
+def _columns(keys: list[Any], important: Sequence[Any], around: Any, most: int) -> list[Any]:
     """Choose the `important` keys, then their neighbours. ``GAP`` replaces each run of other keys."""
     places = {key: place for place, key in enumerate(keys)}
     centres = [places[around]] if around in places else [places[key] for key in important if key in places]
     near = (centre + step for far in range(COLUMNS_MAX) for centre in centres or [0] for step in (-far, far))
-    chosen = sorted([place for place in dict.fromkeys(near) if 0 <= place < len(keys)][:COLUMNS_MAX])
+    chosen = sorted([place for place in dict.fromkeys(near) if 0 <= place < len(keys)][:most])
     columns = []
     for previous, place in zip([-1, *chosen], [*chosen, len(keys)], strict=True):
         columns += [GAP] * (place > previous + 1) + keys[place : place + 1]
@@ -266,15 +288,19 @@ def _label(value: Any) -> str:
     return " ".join(_label(part) for part in list(parts)[:8] if part is not None) or "None"
 
 
+def _width(columns: Sequence[Sequence[Cell]], limit: int) -> int:
+    """Return the width of a strip whose cells are cut to `limit` characters."""
+    return sum(min(limit, max(len(cell.text) for cell in cells)) + 2 for cells in columns)
+
+
 def _fitted(columns: Sequence[Sequence[Cell]]) -> Iterator[list[Cell]]:
     """Shorten the widest columns to fit the page. If long texts differ, show the part where they begin to."""
-    lengths = [max(len(cell.text) for cell in cells) for cells in columns]
-    fitting = (w for w in range(SCALAR_MAX, 10, -1) if sum(min(w, n) + 2 for n in lengths) <= STRIP_WIDTH)
-    width = next(fitting, 10)
-    for cells, length in zip(columns, lengths, strict=True):
+    width = next((w for w in range(SCALAR_MAX, 10, -1) if _width(columns, w) <= STRIP_WIDTH), 10)
+    for cells in columns:
         texts = list({cell.text for cell in cells if cell.text})
-        shared = commonprefix(texts) if len(texts) > 1 and length > width else ""  # noqa: RUF071 - not paths
-        start = max(0, len(shared) - width // 4)
+        is_cut = len(texts) > 1 and max(map(len, texts)) > width
+        shared = len(commonprefix(texts)) if is_cut else 0  # noqa: RUF071 - not paths
+        start = shared - width // 4 if shared >= width // 2 - 1 else 0
         rests = ["…" + cell.text[start:] if start and cell.text else cell.text for cell in cells]
         yield [cell._replace(text=cut(rest, width)) for cell, rest in zip(cells, rests, strict=True)]
 

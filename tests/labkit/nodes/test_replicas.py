@@ -149,6 +149,21 @@ def test_long_values_show_where_they_differ():
     assert ["X" in found.cells[0].text, "Y" in found.cells[1].text] == [True, True]
 
 
+def test_long_entries_get_fewer_columns_instead_of_illegible_cells():
+    entries = tuple(Entry(1, f"c1#{n} append x0") for n in range(10, 40))
+    found = table("log", {"log": entries}, {"log": entries[:20]})
+    assert {"20", "30"} <= set(found.columns)
+    assert not any("…" in cell.text for cell in found.cells)
+
+
+def test_a_key_that_the_failure_mentions_is_marked_where_it_is_missing():
+    one, other = {"sessions": {"c1": 1}, "data": {"a": 1, "k": 2}}, {"sessions": {"c1": 2}, "data": {"a": 3}}
+    first, _ = compare({"n1": Replica(one), "n2": Replica(other)}, about="key 'k': get() = None")
+    assert (first.title, first.note, first.differing) == ("data", "disagreement at key k", [1, 0])
+    assert grid(first) == [["1", "2"], ["3", "(missing)"]]
+    assert table("data", one, other).differing == [0]
+
+
 def test_a_node_cannot_inject_markup_or_terminal_codes():
     attack = '"><script>\x1b[2J'
     found = comparison(attack, {attack + n: Replica({attack: {attack: n}, "v": attack}) for n in "12"})
