@@ -149,7 +149,7 @@ class View:
             f"Replicas after step {step.number}: {step.title(2 * VALUE_LENGTH)}",
             self.debugger.replicas(),
             f"{step.node} {what}",
-            lambda: protocol_tables(setup.judge, setup.system, rows) if setup else [],
+            lambda: protocol_tables(setup.judge, setup.system, rows, what) if setup else [],
         )
         return found and elements(found)
 

@@ -358,7 +358,7 @@ def drive(
 
     `judge` checks each finished run, as ``linearizable`` does. ``monitor(run)`` creates an object whose
     ``scan()`` is called after every event, and returns a ``Violation`` or None. Both also see the untimed
-    replays that shrink a failure. `driver` is a subclass of ``Driver``. ``view(system, rows)`` returns
+    replays that shrink a failure. `driver` is a subclass of ``Driver``. ``view(system, rows, what)`` returns
     tables for the replica comparison, from the rows of a trace.
 
     Under ``verify``, the test fails if every run ends at a missed goal, and warns about a rule that never

@@ -26,8 +26,8 @@ _FIRST = re.compile(r"role|^state$|term$|view$|ballot$|promised|voted|commit|app
 _MENTIONED = re.compile(r"(?:index|slot|shard|entry) (\d{1,9})")
 _EMPTY = Items({}, "key")
 
-ProtocolView = Callable[[Any, Sequence[tuple[Any, ...]]], Sequence[Table]]
-"""A lab's own tables, computed from a run's ``System`` and the rows of its trace so far."""
+ProtocolView = Callable[[Any, Sequence[tuple[Any, ...]], str], Sequence[Table]]
+"""A lab's own tables, computed from a run's ``System``, the rows of its trace so far, and its failure."""
 
 
 class Replica(NamedTuple):
@@ -93,7 +93,9 @@ def comparison(
     except Exception:  # a value that cannot be compared must not change a verdict
         return None
     shown = [table.tags for table in first]
-    tables.sort(key=lambda table: any(_repeats(table.tags, tags) for tags in shown))
+    tables.sort(
+        key=lambda table: any(table.note == UNALIGNED or _repeats(table.tags, tags) for tags in shown)
+    )
     return Comparison(title, [*first, *tables][:TABLES_MAX]) if first or tables else None
 
 
@@ -277,6 +279,8 @@ def _entry(
     text = _label(tuple(fields.values()) if era else entry)
     if is_mixed and is_message(entry) and not short_form_of(entry):
         text = f"{type(entry).__name__} {text}"
+    if is_changed and was and not era and len(change := f"{_label(before[key])} → {text}") <= LEGIBLE_WIDTH:
+        text = change
     return Cell(text, cut(tag, 24), detail, commit is not None and key <= commit, is_changed)
 
 

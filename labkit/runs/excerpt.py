@@ -55,7 +55,8 @@ class Excerpt:
         self._faults = faults if len(faults) <= FEW_FAULTS else []
         self._decisive = self._around_last_fault()
         self._symptom = self._find_symptom()
-        self.focus = self.violating or next(iter(self._decisive), self._symptom)
+        after_boot = [step for step in self._decisive[:1] if step.previous]  # a first boot shows nothing
+        self.focus = self.violating or next(iter(after_boot), self._symptom)
         self.ranked: list[RunStep] = []
         self._choose()
         self.steps = sorted(self.ranked, key=lambda step: step.number)

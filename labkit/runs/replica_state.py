@@ -52,9 +52,13 @@ def final_comparison(
         else "Replicas at the end of the run"
     )
     about = f"{what} {' '.join(before)}"
-    return comparison(title, replicas, about, lambda: protocol_tables(judge, run.system, run.trace.rows))
+    return comparison(
+        title, replicas, about, lambda: protocol_tables(judge, run.system, run.trace.rows, what)
+    )
 
 
-def protocol_tables(judge: Judge | None, system: System, rows: Iterable[tuple[Any, ...]]) -> Sequence[Table]:
-    """Return the lab's own tables after these rows of a trace, if its judge provides any."""
-    return judge.view(system, list(rows)) if isinstance(judge, JudgeWithView) else []
+def protocol_tables(
+    judge: Judge | None, system: System, rows: Iterable[tuple[Any, ...]], what: str
+) -> Sequence[Table]:
+    """Return the lab's own tables after these rows of a trace, for the failure described by `what`."""
+    return judge.view(system, list(rows), what) if isinstance(judge, JudgeWithView) else []

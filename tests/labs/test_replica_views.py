@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
@@ -102,7 +103,7 @@ def test_a_feedback_page_compares_replicas_that_ran_in_the_sandbox():
     lab, bundle, _ = failure(*FIGURE_8)
     with judging(lab, "process") as judge:
         (verdict,) = judge.verdicts(bundle, {FIGURE_8[2]}, lambda _: "public", "hidden")
-    (shown,) = _failures([{"counterexample": json.loads(json.dumps(verdict.counterexample.encoded()))}])
+    (shown,) = _failures([{"what": verdict.what, "counterexample": json.loads(json.dumps(verdict.counterexample.encoded()))}])
     assert "logs as last seen in messages" in shown.replicas
     assert "commit_index" in shown.replicas
 
@@ -116,6 +117,24 @@ def test_lab_26_shows_each_shards_owners_and_holders():
     column = {label: cells[shards.differing[0]].text for label, cells in shards.rows}
     assert len({text for label, text in column.items() if label.startswith("owner in config")}) > 1
     assert sum(text.startswith("v") for label, text in column.items() if label.endswith("holds")) > 1
+
+
+@pytest.mark.slow
+@pytest.mark.lab("25")
+def test_lab_25_shows_the_indexes_that_a_failure_mentions():
+    verdict = failure("25", "[reference] a server's own sessions take precedence", "snapshot_recovery")[2]
+    mentioned = set(re.findall(r"index (\d+)", verdict.what))
+    assert len(mentioned) == 2
+    assert mentioned <= set(verdict.counterexample.replicas.tables[0].columns)
+
+
+@pytest.mark.slow
+@pytest.mark.lab("26")
+def test_the_debugger_opens_at_the_stuck_state_if_the_only_fault_follows_the_boot(tmp_path):
+    lab, bundle, verdict = failure("26", "[reference] a group jumps to the latest", "missed_configurations")
+    debugger = debug_failure(lab.lab, bundle, "26.3", verdict.counterexample.save(tmp_path))
+    assert debugger.step.time_ms > 0
+    assert all(replica.attributes for replica in debugger.replicas().values())
 
 
 @pytest.mark.parametrize(

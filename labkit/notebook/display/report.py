@@ -48,7 +48,7 @@ WHAT_MAX = 600
 PRINTING_STEPS = 5
 """If no counterexample shows printed output, a report lists the output of at most this many steps."""
 LINES_MAX, PASSED_MAX = 60, 110
-"""A report longer than LINES_MAX lines, not counting the comparison of replicas, omits details and steps.
+"""A report longer than LINES_MAX lines omits details and steps.
 
 A passing check's summary of what it tested is collapsed if the line would exceed PASSED_MAX characters.
 """
@@ -104,9 +104,7 @@ class Report:
     def __str__(self) -> str:
         """Format the report as text. If it is too long, drop the details of steps, and then whole steps."""
         above, below = self._halves()
-        replicas = list(_replica_lines(self._counterexample))
-        above += replicas
-        lines_max = LINES_MAX + sum(str(row).count("\n") + 1 for row in replicas)
+        above += _replica_lines(self._counterexample)
         found = self._drawn.counterexample if self._drawn and not self.whole else None
         # Any step of an excerpt may be the cause, so show as many of them as fit.
         more_steps = [(last, DETAILS_MAX) for last in range(len(found.ranking) if found else 0, SHOWN, -1)]
@@ -118,7 +116,7 @@ class Report:
                 str(replace(row, last=last, details=details) if isinstance(row, Steps) else row)
                 for row in (*above, *below)
             )
-            if self.whole or text.count("\n") < lines_max:
+            if self.whole or text.count("\n") < LINES_MAX:
                 break
         return text
 

@@ -72,10 +72,10 @@ class LogTracker(MachineMonitor):
         )
 
 
-def known_logs(system: System, rows: Sequence[tuple[Any, ...]]) -> list[Table]:
+def known_logs(system: System, rows: Sequence[tuple[Any, ...]], what: str = "") -> list[Table]:
     """Return the servers' logs after these rows of a trace. Each server has its own commit point."""
     tracker = LogTracker(SimpleNamespace(system=system, trace=SimpleNamespace(rows=rows), fault_details={}))
     tracker.scan()
-    tables = compare({id: tracker.replica(id) for id in tracker.servers}, names=["log"])
+    tables = compare({id: tracker.replica(id) for id in tracker.servers}, about=what, names=["log"])
     safe = f"safely committed up to index {tracker.committed.place}"
     return [table._replace(title=TITLE, note="; ".join(filter(None, [table.note, safe]))) for table in tables]

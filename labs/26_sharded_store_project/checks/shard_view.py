@@ -15,7 +15,7 @@ from labkit.nodes.replica_tables import Cell, Table
 CONFIGS_SHOWN = 4
 
 
-def shard_table(system: System, rows: Sequence[tuple[Any, ...]]) -> list[Table]:
+def shard_table(system: System, rows: Sequence[tuple[Any, ...]], _what: str = "") -> list[Table]:
     """Return the latest configurations, and the shards in each group's store, after these rows of a trace.
 
     A shard is marked unless its latest owner holds the only copy.

@@ -142,6 +142,7 @@ def test_the_changes_of_the_current_step_are_marked():
     assert grid(table("", changed)) == [["1 → 2"]]
     assert grid(table("log", changed)) == [["x", "(removed)"]]
     assert grid(table("log", changed), "is_changed") == [[True, True]]
+    assert grid(table("data", Replica({"data": {"x": 2}}, before={"data": {"x": 1}}))) == [["1 → 2"]]
 
 
 def test_long_values_show_where_they_differ():
