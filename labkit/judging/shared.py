@@ -21,12 +21,12 @@ from labkit.nodes.snapshots import SCALARS, CachedFunction, is_in_program, snaps
 
 
 class _Variable(NamedTuple):
-    """A place that can hold shared state. `user` is the only function that can see it, if there is one."""
+    """A place that can hold shared state. `users` is empty unless only these functions can see it."""
 
     description: str
     name: str
     value: Any
-    user: FunctionType | None = None
+    users: tuple[FunctionType, ...] = ()
 
 
 class SharedState:
@@ -43,7 +43,7 @@ class SharedState:
         names = [name for name, function in now.cached.items() if function.take_modified()]
         for description, variable in now.variables.items():
             if now.states[description] != before.states.get(description):
-                users = now.functions if variable.user is None else [variable.user]
+                users = list(variable.users) or now.functions
                 if not (description in before.states and is_memo(variable.value, variable.name, users)):
                     return description
         return next(iter([*names, *sorted(before.states.keys() - now.states.keys())]), "")
@@ -104,12 +104,12 @@ def _kept_by(name: str, function: FunctionType) -> Iterator[_Variable]:
     arguments = code.co_varnames[: code.co_argcount]
     given = dict(zip(reversed(arguments), reversed(defaults), strict=False)) | (function.__kwdefaults__ or {})
     for argument, value in given.items():
-        yield _Variable(f"the default argument {argument} of {name}", argument, value, function)
+        yield _Variable(f"the default argument {argument} of {name}", argument, value, (function,))
     for variable, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
         with suppress(ValueError):  # the cell is empty
             if variable != "__class__":
                 description = f"the closure variable {variable} of {name}"
-                yield _Variable(description, variable, cell.cell_contents, function)
+                yield _Variable(description, variable, cell.cell_contents, (function,))
 
 
 def _state(value: Any) -> list[Any]:

@@ -17,7 +17,7 @@ from types import FrameType
 from typing import Any
 
 from labkit.judging.alarms import SignalAlarm, ThreadAlarm
-from labkit.nodes import blocking, handle
+from labkit.nodes import blocking, handle, running
 from labkit.nodes.program import LocalProgram, ProgramError
 
 HAS_SIGALRM = sys.platform != "win32"
@@ -139,15 +139,13 @@ def watched() -> Iterator[None]:
             yield
     except NeverReturned as stuck:
         name, lines = _location(stuck)
-        why = (
-            WAITS if handle.running else f"it loops forever or blocks, or needs over {CPU_S:g} s of CPU time"
-        )
+        why = WAITS if running.node else f"it loops forever or blocks, or needs over {CPU_S:g} s of CPU time"
         raise StillRunning(f"{name} does not return: {why}\n{lines}") from None
     except KeyboardInterrupt as stop:
         name, lines = _location(stop)
         raise Stopped(f"stopped while {name} was running\n{lines}" if name else "stopped") from None
     finally:
-        handle.running = None
+        running.node = None
         if is_started:
             alarm.stop()
 
@@ -159,6 +157,6 @@ def _location(interrupt: KeyboardInterrupt) -> tuple[str, str]:
         trace = trace.tb_next
     if trace is None or trace.tb_next is None:
         return "", ""
-    whose = f"{handle.running.id}'s " if handle.running else ""
+    whose = f"{running.node.id}'s " if running.node else ""
     lines = handle.explain(interrupt.with_traceback(trace)).partition("\n")[2]
     return whose + trace.tb_next.tb_frame.f_code.co_name, lines

@@ -25,7 +25,7 @@ from importlib.util import find_spec
 from types import CodeType, ModuleType
 from typing import Any
 
-from labkit.nodes import handle
+from labkit.nodes import running
 from labkit.nodes.blocking import guarded_time
 from labkit.nodes.nondeterminism import CLOCK, RANDOM, note, watched_call
 from labkit.nodes.snapshots import CachedFunction
@@ -132,7 +132,7 @@ class Random(random.Random, metaclass=_LikeItsBase):
 
     def __init__(self, x: Any = None) -> None:
         super().__init__(x)
-        self._is_repeatable = x is not None and handle.running is not None
+        self._is_repeatable = x is not None and running.node is not None
 
     def random(self) -> float:
         if not self._is_repeatable:

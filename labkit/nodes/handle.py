@@ -19,7 +19,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Protocol
 
-from labkit.nodes import printing
+from labkit.nodes import printing, running
 from labkit.nodes.history import Operation
 from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.message import NodeId
@@ -126,8 +126,7 @@ class LocalHandle:
         effects = node._effects
         effects.clear()  # discard effects requested outside a handler
         node._now_us, node._handler_args = now_us, given
-        global running
-        running = node
+        running.node = node
         try:
             handler(*given)
             if node._states_facts:
@@ -138,7 +137,7 @@ class LocalHandle:
             effects.append(("unwritten", str(error) or "a handler is not written yet"))
         except BaseException as error:  # report anything that a handler raises, even SystemExit
             effects.append(("error", explain(error)))
-        running = None
+        running.node = None
         self._unmeasured -= 1
         if not self._unmeasured:
             self._unmeasured = MEASURE_EVERY
@@ -154,20 +153,17 @@ def unless_oversized(id: NodeId, effects: list[Effect]) -> list[Effect]:
     return [("error", f"{what}. Split the data into smaller parts, and send or save one part at a time.")]
 
 
-running: Node | None = None
-"""The node whose handler is running in this process, if any. Printed output is attributed to this node."""
-
-
 def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", **stream: Any) -> None:
     """The replacement for ``print`` in learners' programs. In a handler, it records the text as an effect."""
-    if running is None or stream.get("file") is not None:
+    node = running.node
+    if node is None or stream.get("file") is not None:
         print(*values, sep=sep, end=end, **stream)
         return
     text = (" " if sep is None else sep).join(map(str, values))
     if (sample := printing.sample.get()) is not None:
-        is_first = all(effect[0] != "print" for effect in running._effects)
-        sample.add(running.id, running._handler_args, text, is_first=is_first)
-    running._effects.append(("print", text))
+        is_first = all(effect[0] != "print" for effect in node._effects)
+        sample.add(node.id, node._handler_args, text, is_first=is_first)
+    node._effects.append(("print", text))
 
 
 @lru_cache(maxsize=1)  # all nodes of a run have the same seed

@@ -13,7 +13,7 @@ from functools import lru_cache, wraps
 from types import CodeType, FrameType
 from typing import Any
 
-from labkit.nodes import handle
+from labkit.nodes import running
 from labkit.nodes.lint import syntax_tree
 from labkit.nodes.namespaces import is_learners
 
@@ -46,7 +46,7 @@ def watched_call(function: Callable[..., Any], name: str, kind: str) -> Callable
 
 def note(call: str, kind: str) -> None:
     """Record a call by the running handler, unless its result is only printed or logged."""
-    if handle.running is None or kind in observed:
+    if running.node is None or kind in observed:
         return
     frame: FrameType | None = sys._getframe(1)
     while frame is not None and not is_learners(frame.f_globals):

@@ -17,6 +17,7 @@ from enum import Enum
 from functools import cache
 from typing import Any
 
+from labkit.nodes import running
 from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, SCALARS, is_found, is_missed, is_value_class
 
 INT_BITS_MAX = 4096
@@ -101,14 +102,12 @@ def is_sendable(kind: type) -> bool:
 
 def _obstacle(cls: Any) -> str:
     """Return why another process could not rebuild a message or Enum class, with the remedy, or else ""."""
-    from labkit.nodes import handle  # that module imports this one
-
     if is_missed(cls):
         return (
             "but other processes cannot find that class. Define it at the top level of your program, "
             f"not in a handler. The limits are {CLASSES_MAX} classes, and {FIELDS_MAX} fields in each."
         )
-    if handle.running is not None and _is_from_python(cls) and not is_found(cls):
+    if running.node is not None and _is_from_python(cls) and not is_found(cls):
         return (
             "but other processes cannot find that class. "
             f"Add `from {cls.__module__} import {cls.__name__}` at the top level of your program."

@@ -10,6 +10,7 @@ from labkit.nodes.formatting import cut
 GAP = "⋯"
 """The heading of a column that stands for the entries that are left out."""
 TEXT_COLUMNS = 92
+SUMMARY_LINES = 3
 
 
 class Cell(NamedTuple):
@@ -68,6 +69,17 @@ class Table(NamedTuple):
         caption = ": ".join(filter(None, [self.title, self.note]))
         return [caption, *lines] if caption else lines
 
+    def summary(self) -> list[str]:
+        """Return one line for each column that differs, or nothing if that would not replace the table."""
+        if len(self.differing) > SUMMARY_LINES or any(cell.is_committed for cell in self.cells):
+            return []
+        return [
+            " ".join(filter(None, [self.columns[0] or self.title, self.columns[place + 1]]))
+            + ": "
+            + "; ".join(f"{label}: {_text(cells[place], 40) or '-'}" for label, cells in self.rows)
+            for place in self.differing
+        ]
+
 
 def _text(cell: Cell, limit: int) -> str:
     name, _, era = cell.tag.rpartition(" ")
@@ -91,14 +103,15 @@ class Comparison(NamedTuple):
         found = [table for table in compared if table.differing or any(cell.tag for cell in table.cells)]
         return Comparison(self.title.partition(":")[0], found[:1]) if found else None
 
-    def text(self) -> str:
-        """Format the tables for a terminal."""
+    def text(self, *, brief: bool = False) -> str:
+        """Format the tables for a terminal. If `brief`, a table with few differences lists only those."""
         tables = self.tables
         cells = [cell for table in tables for cell in table.cells]
         signs = ["[committed]"] * any(cell.is_committed for cell in cells)
         signs += ["changed in this step*"] * any(cell.is_changed for cell in cells)
         title = self.title + f" ({', '.join(signs)})" * bool(signs)
-        lines = [title, *(f"  {line}" for table in tables for line in table.lines())]
+        parts = [(brief and table.summary()) or table.lines() for table in tables]
+        lines = [title, *(f"  {line}" for part in parts for line in part)]
         return "\n".join("".join(c if c.isprintable() else "\ufffd" for c in line) for line in lines)
 
     def encoded(self) -> list[Any]:

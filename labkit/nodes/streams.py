@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Any
 
-from labkit.nodes import handle, printing
+from labkit.nodes import handle, printing, running
 from labkit.nodes.node import Effect, Node
 
 OTHER_LINES_MAX = 20
@@ -30,8 +30,8 @@ class StepStream:
         self._unfinished: Effect | None = None  # the last effect, if its line has not ended
 
     def write(self, text: str) -> int:
-        if handle.running is not None and _is_in_handler():
-            self._record(handle.running, text)
+        if running.node is not None and _is_in_handler():
+            self._record(running.node, text)
         elif self._lines_left > 0:
             self._lines_left -= text.count("\n")
             self._original.write(text if self._lines_left > 0 else f"{text}… further output is omitted\n")
@@ -42,7 +42,7 @@ class StepStream:
             self.write(line)
 
     def flush(self) -> None:
-        if handle.running is None and not getattr(self._original, "closed", True):
+        if running.node is None and not getattr(self._original, "closed", True):
             self._original.flush()
 
     def close(self) -> None:

@@ -103,7 +103,9 @@ def test_a_feedback_page_compares_replicas_that_ran_in_the_sandbox():
     lab, bundle, _ = failure(*FIGURE_8)
     with judging(lab, "process") as judge:
         (verdict,) = judge.verdicts(bundle, {FIGURE_8[2]}, lambda _: "public", "hidden")
-    (shown,) = _failures([{"what": verdict.what, "counterexample": json.loads(json.dumps(verdict.counterexample.encoded()))}])
+    (shown,) = _failures(
+        [{"what": verdict.what, "counterexample": json.loads(json.dumps(verdict.counterexample.encoded()))}]
+    )
     assert "logs as last seen in messages" in shown.replicas
     assert "commit_index" in shown.replicas
 

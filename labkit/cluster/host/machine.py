@@ -15,7 +15,7 @@ from pathlib import Path
 
 from labkit.cluster.host import windows
 from labkit.cluster.host.record import read
-from labkit.nodes import handle
+from labkit.nodes import running
 
 PROC = Path("/proc")
 
@@ -113,8 +113,8 @@ class TaggedOutput(io.TextIOBase):
     def write(self, text: str) -> int:
         *lines, self._line = (self._line + text).split("\n")
         for line in lines:
-            if handle.running is not None:
-                handle.running._effects.append(("print", line))
+            if running.node is not None:
+                running.node._effects.append(("print", line))
             else:
                 self._outside(line)
         return len(text)

@@ -104,8 +104,8 @@ class Report:
     def __str__(self) -> str:
         """Format the report as text. If it is too long, drop the details of steps, and then whole steps."""
         above, below = self._halves()
-        above += _replica_lines(self._counterexample)
-        found = self._drawn.counterexample if self._drawn and not self.whole else None
+        found = None if self.whole else self._counterexample
+        above += _replica_lines(self._counterexample, brief=bool(found and len(found.ranking) > SHOWN))
         # Any step of an excerpt may be the cause, so show as many of them as fit.
         more_steps = [(last, DETAILS_MAX) for last in range(len(found.ranking) if found else 0, SHOWN, -1)]
         most = WHOLE_DETAILS_MAX if self.whole else DETAILS_MAX
@@ -275,10 +275,10 @@ def _summary(verdict: Verdict, labels: tuple[str, ...]) -> Iterator[Row]:
     yield from (Field(label, text, label in (FAULTS, FINAL_STATE)) for label, text in rows if label in labels)
 
 
-def _replica_lines(found: Counterexample | None) -> Iterator[Row]:
-    """Yield the text form of the replica comparison. The HTML report draws it instead."""
+def _replica_lines(found: Counterexample | None, *, brief: bool) -> Iterator[Row]:
+    """Yield the text form of the replica comparison. `brief` leaves more lines for a long excerpt."""
     if found and found.replicas and (essentials := found.replicas.essentials()):
-        yield from (Line(f"  {line}") for line in essentials.text().splitlines())
+        yield from (Line(f"  {line}") for line in essentials.text(brief=brief).splitlines())
 
 
 def _head(verdict: Verdict, *, is_first: bool = True, whole: bool = False) -> Iterator[Row]:

@@ -13,7 +13,7 @@ from labkit.judging import watchdog
 from labkit.judging.node_harness import node_harness
 from labkit.judging.verdict import Check, Verdict, run_check
 from labkit.loading.bundle import Bundle, Section
-from labkit.nodes import handle
+from labkit.nodes import running
 from labkit.nodes.program import LocalProgram
 
 WAITING = """
@@ -69,7 +69,7 @@ def test_a_handler_that_hangs_is_reported_with_its_line(line: str, alarm_signal:
     assert verdict.status == "failed"
     assert verdict.what.startswith("n1's on_start does not return: no message arrives while a handler runs.")
     assert f"in wait: {line}" in verdict.what
-    assert (signal.getsignal(alarm_signal), handle.running) == (signal.SIG_DFL, None)
+    assert (signal.getsignal(alarm_signal), running.node) == (signal.SIG_DFL, None)
 
 
 @pytest.mark.parametrize("line", ["time.sleep(0.001)", "from time import sleep; sleep(1)", "input()"])
