@@ -275,7 +275,7 @@ def _summary(verdict: Verdict, labels: tuple[str, ...]) -> Iterator[Row]:
     yield from (Field(label, text, label in (FAULTS, FINAL_STATE)) for label, text in rows if label in labels)
 
 
-def _replica_lines(found: Counterexample | None, *, brief: bool) -> Iterator[Row]:
+def _replica_lines(found: Counterexample | None, *, brief: bool = False) -> Iterator[Row]:
     """Yield the text form of the replica comparison. `brief` leaves more lines for a long excerpt."""
     if found and found.replicas and (essentials := found.replicas.essentials()):
         yield from (Line(f"  {line}") for line in essentials.text(brief=brief).splitlines())
