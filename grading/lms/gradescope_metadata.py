@@ -21,6 +21,7 @@ RESULTS = re.compile(rb"( +)['\"]?:(?:results|history)['\"]?:")
 DOCUMENT_MARKERS = (b"---", b"...")
 """Gradescope may write these between two submissions."""
 ADVICE = "Export the submissions again, or remove :results and :history from that file."
+ADVICE_IF_NESTED = "Pass Gradescope's zip file itself to collect, or unpack it first."
 
 
 def read_metadata(file: File) -> dict[str, Any]:
@@ -37,7 +38,8 @@ def read_metadata(file: File) -> dict[str, Any]:
         except yaml.composer.ComposerError:  # an alias refers to a part that was dropped
             entries = _load(file.read())
     except (ValueError, yaml.YAMLError, RecursionError) as error:
-        raise CourseError(f"{file.path} cannot be read: {' '.join(str(error).split())}. {ADVICE}") from None
+        advice = ADVICE if file.stream else ADVICE_IF_NESTED
+        raise CourseError(f"{file.path} cannot be read: {' '.join(str(error).split())}. {advice}") from None
     if not isinstance(entries, dict):
         raise CourseError(f"{file.path} does not list any submissions. Export them from Gradescope again.")
     return entries

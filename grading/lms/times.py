@@ -25,7 +25,9 @@ TIME_COLUMNS = (
     "Time",
     "Timestamp",
 )
-DUE_COLUMNS = ("Due date", "Due", "Due at", "Deadline", "Extension", "Extension due date", "Extended until")
+DUE_HEADING = re.compile(r"(?i)(?<![a-z])(?:due(?:date|at)?|deadline|extensions?|extended)(?![a-z])")
+"""Matches a heading such as "Due date", "New deadline" or "Extension (UTC)", but not "Overdue"."""
+NO_DATE = ("", "-", "no", "none", "n/a", "false", "0")
 EXTENSION = re.compile(r"Extension granted until:? *(.+?)(?: - |$)")
 """Matches an extension in Moodle's status column. Source: ``col_status`` in mod/assign/gradingtable.php."""
 BETWEEN_PAGES = re.compile(r"(?:\s|while\(1\);)*")
@@ -85,11 +87,14 @@ def look_up(times: Roster, students: Mapping[str, Origin]) -> tuple[dict[str, Li
 
 
 def due_in(table: Table, row: Sequence[str]) -> str:
-    """Return the latest due date or extension in a row, or "". An unreadable one wins, so it gets flagged."""
-    dates = [row[at] for at in map(table.column, DUE_COLUMNS) if at is not None]
+    """Return the latest due date or extension in a row, or "".
+
+    An unreadable one wins, such as "yes" or "2 days", so that a late penalty gets flagged.
+    """
+    dates = [cell for heading, cell in zip(table.header, row, strict=False) if DUE_HEADING.search(heading)]
     if (status := table.column("Status")) is not None:
         dates += EXTENSION.findall(row[status])
-    dates = [date for date in dates if date not in ("", "-")]
+    dates = [date for date in dates if date.casefold() not in NO_DATE]
     return max(dates, key=lambda date: parse_time(date)[0] or datetime.max.replace(tzinfo=UTC), default="")
 
 

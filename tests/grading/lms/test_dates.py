@@ -111,6 +111,24 @@ def test_a_due_date_in_the_worksheet_is_an_extension(instructor, full, status, d
     assert flag in flags
 
 
+@pytest.mark.parametrize(
+    ("heading", "cell", "score", "flag"),
+    [
+        ("Due Date (local time)", "2027-02-05 23:59", 6, "was used instead"),
+        ("new_deadline", "2027-02-05", 6, "was used instead"),
+        ("Extension granted until", "5 Feb 2027", 6, "was used instead"),
+        ("Extension (days)", "4", 0, "'4', is not a time"),
+        ("Extension?", "No", 0, ""),
+        ("Overdue", "yes", 0, ""),
+    ],
+)
+def test_an_extension_is_noticed_under_other_headings(instructor, full, heading, cell, score, flag):
+    times = f"Student,Time,{heading}\nada,2027-02-03 09:00,{cell}"
+    found, flags = collect(instructor, {"ada.ipynb": full}, times)
+    assert (found, bool(flags)) == (score, bool(flag))
+    assert flag in flags
+
+
 def test_an_own_due_date_is_noticed_at_export_then_kept_and_confirmed(instructor, full):
     assert collect(instructor, {MOODLE_FILE: full}, WORKSHEET.format(status="", due=MONDAY)) == (0, "")
     export = ["export", "moodle", "grades", "--roster", "times", "--to", "upload.csv"]

@@ -13,7 +13,7 @@ from grading.content import course
 from grading.lms import autograder
 from grading.untrusted.limits import Limits
 from tests.grading.lms.test_collect import METADATA, download, full, graded  # noqa: F401
-from tests.instructor import SOLVED, instructor, write_files  # noqa: F401
+from tests.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
 from tests.tiny import ADD
 
 RESULTS = (
@@ -48,6 +48,15 @@ def test_metadata_over_a_limit_is_refused_with_a_remedy(instructor, download, fu
     printed = instructor.run("collect", download(export(full, METADATA)), status=2)
     assert " 200" in printed
     assert "remove :results and :history" in printed
+
+
+def test_an_export_that_is_still_packed_inside_a_folder_is_refused_with_a_remedy(instructor, full):
+    Path("in").mkdir()
+    metadata = METADATA.replace("  :score: 0.0\n", RESULTS.format(attempts=ATTEMPT))
+    write_zip("in/submissions.zip", export(full, metadata))
+    assert "Pass Gradescope's zip file itself" in instructor.run("collect", "in", status=2)
+    instructor.run("collect", "in/submissions.zip")
+    assert graded(instructor) == SCORES
 
 
 def test_an_alias_may_refer_to_the_history(instructor, download, full):
