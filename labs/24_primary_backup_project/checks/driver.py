@@ -132,16 +132,23 @@ class Driver(labkit.Driver):
         """Keep these nodes from learning a new view."""
         return self.drop(to=ids, kinds=ViewReply, what=f"views to {', '.join(ids)}")
 
-    def lose_reply(self, client: NodeId, f: str) -> None:
-        """Queue a write to x, and drop the replies to `client` until `calm`. Wait for one that it needs."""
+    def lose_reply(self, client: NodeId, f: str, key: str = "x") -> None:
+        """Queue a write, and drop the replies to `client` until `calm`. Wait for one that it needs."""
         lost = self.drop(to=client, kinds=Reply, what=f"replies to {client}")
-        self.invoke(client, f, "x")
+        self.invoke(client, f, key)
         self.reach("a reply is lost", lambda: any(self.state.is_awaited(*sent[1:]) for sent in lost.messages))
 
     def strand(self, client: NodeId) -> None:
         """Execute an append whose reply is lost, and keep the idle `client` from retrying until `calm`."""
         self.lose_reply(client, "append")
         self.mute(client)
+
+    def strand_put(self, client: NodeId, other: NodeId) -> None:
+        """Like `strand`, for a put. `other` then appends to that key, so executing it again loses a write."""
+        self.lose_reply(client, "put", "overwritten")
+        self.mute(client)
+        self.invoke(other, "append", "overwritten")
+        self.reach_idle(other)
 
     def degrade(self, loss: float = 0.15) -> None:
         """Lose, duplicate and delay messages on all links that the milestone allows, until `calm`."""

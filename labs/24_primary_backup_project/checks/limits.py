@@ -46,6 +46,8 @@ LIMITS = {
     IDLE_BYTES: Limit("2.4 (cost of being idle)", 5_000, "when retransmission stops"),
     FAILOVER: Limit("1.2 (progress)", RECOVERY_MS, "what a new primary waits for"),
 }
+RATES, RATE_TOLERANCE = (PING_RATE, IDLE_MESSAGES, IDLE_BYTES), 1.05
+"""A rate is measured over a second or two, which can contain one round of messages more than its share."""
 
 
 def expect_within_limits(figures: Figures) -> None:
@@ -53,7 +55,7 @@ def expect_within_limits(figures: Figures) -> None:
     for name, value in figures.items():
         limit = LIMITS[name]
         what = f"property {limit.property}: {name}: {round(value, 2):,}; the limit is {limit.most:,}"
-        expect(value <= limit.most, what, limit.look_at)
+        expect(value <= limit.most * (RATE_TOLERANCE if name in RATES else 1), what, limit.look_at)
 
 
 def ping_figures(driver: Driver, since_ms: float = 0) -> Figures:

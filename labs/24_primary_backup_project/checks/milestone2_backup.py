@@ -106,6 +106,13 @@ def retry_after_crash(driver: Driver, role: str) -> None:
     driver.run.crash(getattr(driver, role))
 
 
+def put_retried_after_crash(driver: Driver, role: str) -> None:
+    """A put needs a session entry too, although its result is None."""
+    warm_up(driver)
+    driver.strand_put("c1", "c2")
+    driver.run.crash(getattr(driver, role))
+
+
 def lossy_replication(driver: Driver, role: str, loss: float = 0.15) -> None:
     warm_up(driver)
     driver.degrade(loss)
@@ -286,6 +293,8 @@ def replies_only_when_replicated(program: Program) -> None:
 def exactly_once_across_failover(program: Program) -> None:
     on_two_servers(program, retry_after_crash, "primary", runs=18)
     on_two_servers(program, retry_after_crash, "backup", runs=12)
+    for role in "primary", "backup":
+        on_two_servers(program, put_retried_after_crash, role, runs=1)
 
 
 @checks(

@@ -64,6 +64,15 @@ def new_backup(driver: Driver, cause: str) -> None:
     driver.fail_over()
 
 
+def put_retried_at_new_backup(driver: Driver, cause: str) -> None:
+    """A put is retried at a server that knows it only from a state transfer."""
+    warm_up(driver)
+    driver.strand_put("c1", "c2")
+    replace_server(driver, cause)
+    driver.reach_settled()
+    driver.fail_over()
+
+
 def interrupted_transfer(driver: Driver, cause: str, *losses: str) -> None:
     """Lose parts of a state transfer under load, and crash the primary as soon as it acknowledges."""
     warm_up(driver)
@@ -284,6 +293,9 @@ def state_transfer(program: Program) -> None:
     for cause in CAUSES:
         with_restarts(program, new_backup, cause, servers=2 if "restarts" in cause else 3, runs=9)
     with_restarts(program, costs_after_transfer, servers=3, runs=1)
+    for cause in CAUSES:
+        servers = 2 if "restarts" in cause else 3
+        with_restarts(program, put_retried_at_new_backup, cause, servers=servers, runs=1)
 
 
 @checks(
