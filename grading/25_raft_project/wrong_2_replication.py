@@ -71,6 +71,9 @@ bug(
             )
         ],
         "ticking": [("if leader is not None or self._role is Role.LEADER:", "if True:")],
+        "read_index": [
+            ("voted_for=None)\n", "voted_for=None)\n            self.reset_election_timer()\n"),
+        ],
     },
 )
 bug(

@@ -161,3 +161,35 @@ bug(
         ],
     },
 )
+bug(
+    "25.5",
+    misconception="the last part of a snapshot belongs to whichever first part arrives",
+    rejected_by="snapshot_transfers",
+    edits={
+        "reference": [
+            (
+                "            self.send(peer, InstallSnapshot(term, self.id, snapshot.index, snapshot.term, snapshot))\n",
+                "            self.send(peer, InstallSnapshot(term, self.id, snapshot.index, snapshot.term, snapshot.state, 0, False))\n            self.send(peer, InstallSnapshot(term, self.id, snapshot.index, snapshot.term, snapshot.sessions, 1, True))\n",
+            ),
+            ("        self.commit_index = 0\n", "        self.commit_index = 0\n        self.parts = {}\n"),
+            (
+                "            matches = self.term_at(index)",
+                "            self.parts[request.offset] = request.data\n            if len(self.parts) < 2 or self.parts[0].index != index:\n                return\n            whole = Snapshot(index, request.last_included_term, self.parts.pop(0), self.parts.pop(1))\n            matches = self.term_at(index)",
+            ),
+            ("self.save_snapshot(request.data, ", "self.save_snapshot(whole, "),
+        ],
+    },
+)
+bug(
+    "25.5",
+    misconception="a snapshot omits the sessions whose result is None",
+    rejected_by="snapshot_recovery",
+    edits={
+        "read_index": [
+            (
+                "dict(self.snapshot.sessions)",
+                "{client: session for client, session in self.snapshot.sessions if session[1] is not None}",
+            )
+        ],
+    },
+)

@@ -87,6 +87,8 @@ class ElectionMonitor:
                 elif kind == "deliver":
                     if type(data) in RAFT_MESSAGES and node in self.term:
                         self.on_deliver(peer, node, data)
+                    elif node in self.term and peer in self.term:
+                        self._on_own_message(peer, node)
                 elif kind != "set_timer":
                     self.on_event(kind, node, data)
         except Violated:
@@ -121,6 +123,11 @@ class ElectionMonitor:
             self.heard[node] = term, self.row
             if not self._may_be_beyond(node, term):
                 self._timer_reset[node] = self.row, f"heard from {source}, the leader of term {term}"
+
+    def _on_own_message(self, source: NodeId, node: NodeId) -> None:
+        """A message of the program's own, as for ReadIndex, may carry any term that its sender knows."""
+        received = self._received_term
+        received[node] = max(received[node], received[source], self.term[source])
 
     def on_send(self, node: NodeId, peer: NodeId, message: Any) -> None:
         kind, term = type(message), message.term

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from given import ClientRequest, RequestVote
+from given import ClientRequest, RequestVote, RequestVoteReply
 
 from checks.driver import Driver
 from checks.election_invariants import FROM_LEADER, RAFT_MESSAGES, TO_LEADER
 from checks.faults import Faults
-from checks.limits import TIMEOUT_MS
+from checks.limits import TIMEOUT_MS, TIMEOUT_SLACK_MS
 from labkit import expect
 
 
@@ -52,6 +52,61 @@ def late_pre_votes(driver: Driver) -> None:
     )
     driver.set_clock_rate(leader, 1)
     driver.require_leader(after="the last fault")
+
+
+def refused_candidate(driver: Driver) -> None:
+    """A server hears nothing but the RequestVotes of a candidate with a fast clock and a shorter log.
+
+    Two more servers grant that candidate's pre-votes, so its term keeps rising in every design.
+    """
+    driver.require_progress()
+    run, monitor, leader = driver.run, driver.monitor, driver.require_leader()
+    voter, stale, *helpers = driver.others(leader)
+    shared = monitor.committed
+    rules = [driver.drop(to=[stale, *helpers], kinds=RequestVote)]
+    driver.connect([leader, voter], [stale, *helpers])
+    driver.flood(leader, 1)
+    driver.reach("only one follower has the last entry", lambda: monitor.holds[voter] > shared, 100)
+    run.crash(leader)
+    driver.wait(12)
+    rules += [
+        driver.drop(voter),
+        driver.drop(helpers, voter),
+        driver.drop(stale, voter, where=lambda _s, _d, message: not isinstance(message, RequestVote)),
+    ]
+    run.heal()
+    driver.set_clock_rate(stale, 6)
+    term = monitor.term[leader]
+    driver.reach(
+        "a server with a shorter log starts several elections", lambda: monitor.term[stale] > term + 1
+    )
+    start, heard = len(run.trace), monitor.heard[voter]
+    limit_ms = 2 * (TIMEOUT_MS[1] + TIMEOUT_SLACK_MS)  # a candidate that steps down may start one new timeout
+
+    def has_campaigned() -> bool:
+        """Whether it has sent a RequestVote, or a message of its own, which may be a pre-vote."""
+        return any(
+            (kind, node) == ("send", voter)
+            and to in driver.servers
+            and not isinstance(message, RequestVoteReply)
+            for _, kind, node, to, message, _ in run.trace.rows[start:]
+        )
+
+    driver.wait(limit_ms)
+    has_voted = any(
+        id == voter != candidate and when > term for (id, when), candidate in monitor.votes.items()
+    )
+    expect(
+        has_campaigned() or has_voted or monitor.heard[voter] != heard,
+        f"{voter} heard no leader and granted no vote for {limit_ms:,} ms, but started no election or "
+        f"pre-vote, while {stale} kept asking for votes with an outdated log",
+        "a refused RequestVote must not restart the election timer, even if its term is higher",
+        about=[voter, stale],
+    )
+    for rule in rules:
+        rule.lift()
+    driver.set_clock_rate(stale, 1)
+    driver.require_progress(driver.others(leader), "after the last fault")
 
 
 def only_the_deposed_can_win(driver: Driver, *, by_reply: bool) -> None:

@@ -36,7 +36,7 @@ def snapshot_of_an_earlier_term(driver: Driver) -> None:
     driver.require_progress([old, follower], "after two leaders failed")
 
 
-def retry_after_snapshot(driver: Driver, *, installed: bool, restarted: bool) -> None:
+def retry_after_snapshot(driver: Driver, *, installed: bool, restarted: bool, f: str = "append") -> None:
     """A client retries a command at a server that has it only in a restored snapshot."""
     set_threshold(driver, 2)
     driver.invoke("c2", "append")  # every server has an older session, which the snapshot must replace
@@ -46,7 +46,7 @@ def retry_after_snapshot(driver: Driver, *, installed: bool, restarted: bool) ->
     if installed:
         driver.connect(driver.others(behind))
     replies = driver.run.drop(driver.next_reply("c2"), "ClientReply to c2")
-    driver.invoke("c2", "append")
+    driver.invoke("c2", f)
     driver.reach("a reply is lost", lambda: replies.messages)
     retries = driver.drop("c2", kinds=ClientRequest)
     driver.call("append")
@@ -147,6 +147,8 @@ def snapshot_recovery(program: Program) -> None:
     for saves, acknowledges in (1, True), (2, True), (1, False), (2, False):
         scenario = partial(crash_while_replacing_a_log, saves=saves, acknowledges=acknowledges)
         drive(program, 5, scenario, clients="c1 o1", runs=2 if saves == 1 else 1)
+    scenario = partial(retry_after_snapshot, installed=False, restarted=True, f="put")  # its result is None
+    drive(program, 5, scenario, clients="c1 c2")
 
 
 def faults_with_snapshots(driver: Driver, rounds: int = 8) -> None:

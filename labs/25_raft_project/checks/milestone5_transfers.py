@@ -17,6 +17,7 @@ from checks.milestone5_snapshots import (
 )
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
+from labkit.runs.interception import Rule
 
 KEYS = "abcdefgh"
 
@@ -70,6 +71,50 @@ def interrupted_transfer(driver: Driver, *, delivered: int, then: str) -> None:
     require_restored(driver, [behind], "missed many entries")
     retry.release()  # shows whether the snapshot had the right sessions
     driver.require_progress(when="after a late duplicate")
+
+
+def complementary_parts(driver: Driver, *, first_part: bool) -> None:
+    """A follower gets only some parts of one snapshot, and then only the other parts of a later one.
+
+    The earlier parts are those at offset 0 if `first_part`, or else the rest. In the end the follower leads,
+    and gets the retry of a write that only the later snapshot contains.
+    """
+
+    def lose_parts(*, at_offset_0: bool) -> Rule:
+        return driver.drop(
+            to=behind, kinds=InstallSnapshot, where=lambda *sent: (not sent[2].offset) == at_offset_0
+        )
+
+    driver.call("append", client="c2")
+    behind = leave_behind(driver, 2)
+    lost = lose_parts(at_offset_0=not first_part)
+    arrived = driver.hold(to=behind, kinds=InstallSnapshot, copy=True)
+    driver.set_clock_rate(behind, 0.1)  # it must not start an election while it hears nothing
+    driver.run.restart(behind)
+    driver.reach("a snapshot transfer starts", lambda: lost.messages or arrived.messages)
+    driver.wait(12)
+    stalled = [lost, arrived, driver.drop(behind), driver.drop(to=behind)]
+    unanswered = [driver.run.drop(driver.next_reply("c2"), "ClientReply to c2")]
+    driver.invoke("c2", driver.random.choice(("append", "put")))
+    driver.reach("a reply is lost", lambda: unanswered[0].messages)
+    unanswered.append(driver.drop("c2", kinds=ClientRequest))
+    change_every_key(driver)
+    set_threshold(driver, 100)  # no later snapshot repairs a mistake
+    for rule in stalled:
+        rule.lift()
+    lost = lose_parts(at_offset_0=first_part)
+    driver.set_clock_rate(behind, 1)
+    driver.wait(120)
+    lost.lift()
+    driver.reach("a follower catches up", lambda: driver.monitor.holds[behind] >= driver.monitor.committed)
+    if (leader := driver.require_leader()) != behind:
+        driver.run.crash(leader)
+        driver.elect(behind)
+    for rule in unanswered:
+        rule.lift()
+    driver.finish("c2", when="when it retried a command that is only in a snapshot")
+    driver.run.restart(leader)
+    driver.require_progress(when=f"after {behind} returned")
 
 
 def unreliable_transfer(driver: Driver) -> None:
@@ -134,3 +179,5 @@ def snapshot_transfers(program: Program) -> None:
     drive(program, 5, older_snapshot_after_restart, runs=3)
     drive(program, 5, snapshot_from_a_later_leader, servers=(5,), runs=3)
     drive(program, 5, unreliable_transfer, runs=4)
+    for first_part in True, False:
+        drive(program, 5, partial(complementary_parts, first_part=first_part), clients="c1 c2", runs=2)
