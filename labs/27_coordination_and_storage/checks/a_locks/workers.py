@@ -6,6 +6,7 @@ from given_a_api import SESSION_TIMEOUT_MS, ZOOKEEPER
 from given_a_files import FILE_STORE, edit_under_lock
 
 from checks.a_locks.fencing import SEQUENCERS, WORKERS
+from checks.progress import within_limit
 from labkit import Link, Simulation, System, checks, expect, scenarios
 from labkit.nodes.program import Program
 
@@ -13,18 +14,20 @@ SERVERS = {ZOOKEEPER: "ZooKeeper", FILE_STORE: "FencedStore"}
 STALL_MS = 10_000
 
 
-def perform(run: Simulation, work: dict[str, list[tuple[str, ...]]]) -> None:
+def perform(run: Simulation, work: dict[str, list[tuple[str, ...]]], paused: str = "") -> None:
     """Let these workers run their operations concurrently, and wait until all have ended."""
-    remaining = sum(map(len, work.values()))
+    total = len(run.history) + sum(map(len, work.values()))
     for worker, operations in work.items():
         for operation in operations:
             run.invoke(worker, *operation)
-    deadline = run.now_ms + STALL_MS
-    while remaining > 0 and run.now_ms < deadline and not run.violation:
-        known = len(run.trace)
-        run.run(run.now_ms + 20)
-        remaining -= len(run.trace.last(len(run.trace) - known).of_kind("ok", "fail", "info"))
-    expect(remaining <= 0, f"the operations of {', '.join(work)} did not all end within {STALL_MS:,} ms")
+
+    def have_ended() -> bool:
+        return sum(operation.returned_us is not None for operation in run.history) == total
+
+    expect(
+        within_limit(run, have_ended, STALL_MS, absent=[paused]),
+        f"the operations of {', '.join(work)} did not all end within {STALL_MS:,} ms without lost messages",
+    )
 
 
 def expect_no_lost_update(run: Simulation) -> None:
@@ -46,7 +49,7 @@ def pause_holders(run: Simulation) -> None:
         stale, fresh = edit_under_lock(f"{old} paused"), edit_under_lock(f"{new} took over")
         perform(run, {old: stale[:2]})
         run.pause(old)
-        perform(run, {new: fresh[:steps]})
+        perform(run, {new: fresh[:steps]}, paused=old)
         run.crash(FILE_STORE)
         run.restart(FILE_STORE)
         run.resume(old)

@@ -9,6 +9,7 @@ from given_b_database import DATABASE
 from given_b_read_leases import MAX_CLOCK_RATIO, WRITE_POLL_MS
 
 from checks.b_caching.histories import latency_ms, stale_reads
+from checks.progress import cannot_judge, is_fault_free
 from labkit import KeyValue, Link, Simulation, System, expect, linearizable, scenarios
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -62,14 +63,20 @@ class LeaseTest:
 
     def await_put(self, position: int, fast_because: str = "") -> None:
         limit_ms = 2 * WRITE_POLL_MS if fast_because else 1.5 * self.term_ms
+        start = len(self.run.trace)
         self.run.run_until(lambda: self.took_ms(position) < float("inf"), self.run.now_ms + limit_ms + 1)
+        put = self.run.history.operations[position : position + 1]
+        is_late = self.took_ms(position) > limit_ms + 1 and self.run.violation is None
+        # The limit applies to a write at a running database. Lease holders may be unreachable.
+        if is_late and not (put and is_fault_free(self.run, start, [DATABASE, put[0].client])):
+            raise cannot_judge()
         expect(
-            self.took_ms(position) <= limit_ms + 1,
+            not is_late,
             f"a put waited for more than {limit_ms:g} ms"
             + (f", although {fast_because}" if fast_because else ", which is 1.5 terms")
             + f".{self.scenario}",
             "which leases the write waits for, and how they end",
-            about=tuple(self.run.history.operations[position : position + 1]),
+            about=tuple(put),
         )
 
     def put(self, key: str = "x", client: str = "writer", fast_because: str = "") -> None:

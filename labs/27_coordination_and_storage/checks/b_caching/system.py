@@ -7,6 +7,7 @@ from given_b_look_aside import CACHE_SERVER
 
 from checks.b_caching.histories import stale_reads
 from checks.b_caching.lease_driver import LINEARIZABLE, MAX_DRIFT_PPM, READERS
+from checks.progress import within_limit
 from labkit import Link, Simulation, System, Violation, checks, expect, scenarios, seeded_random
 from labkit.nodes.program import Program
 from labkit.runs.network import Stream
@@ -14,6 +15,7 @@ from labkit.runs.runtime import Runtime
 
 UNRELIABLE = Link(delay_ms=(1, 12), loss=0.03, duplication=0.1, tail=0.1, tail_ms=140)
 OPERATIONS = 30
+STALL_MS = 30_000
 
 
 def no_stale_reads(run: Runtime) -> Violation | None:
@@ -45,9 +47,17 @@ def random_faults(run: Simulation) -> None:
         run.at(at_ms, run.isolate, random.choice(READERS)).at(at_ms + 300, run.heal)
         at_ms = start_ms + random.below(700)
         run.at(at_ms, run.crash, server).at(at_ms + 5, run.restart, server)
-    run.run(30_000)
-    done, total = sum(op.outcome == "ok" for op in run.history), OPERATIONS * len(run.system.clients)
-    expect(done == total, f"only {done} of {total} operations succeeded")
+    run.run(2_000)  # the last restart and the last partition are over
+    total = OPERATIONS * len(run.system.clients)
+
+    def done() -> int:
+        return sum(op.outcome == "ok" for op in run.history)
+
+    expect(
+        within_limit(run, lambda: done() == total, STALL_MS),
+        f"only {done()} of {total} operations had succeeded after {STALL_MS:,} ms without faults",
+    )
+    run.run(run.now_ms + UNRELIABLE.tail_ms)  # late messages arrive
 
 
 def try_look_aside(program: Program, runs: int) -> None:

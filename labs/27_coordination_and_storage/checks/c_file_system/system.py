@@ -8,6 +8,7 @@ from random import Random
 from given_c_api import GFS_MASTER, REPLICATION_GOAL
 from given_c_master import gfs_nodes
 
+from checks.progress import within_limit
 from labkit import Link, Simulation, System, checks, expect, scenarios
 from labkit.nodes.program import Program
 from labkit.runs.nemesis import calm
@@ -22,12 +23,10 @@ def settled(run: Simulation, operations: int) -> bool:
     return replicated and sum(one.outcome == "ok" for one in run.history) == operations
 
 
-def settle(run: Simulation, operations: int) -> None:
-    deadline_ms = run.now_ms + 6_000
-    while run.violation is None and run.now_ms < deadline_ms and not settled(run, operations):
-        run.run(run.now_ms + 100)
+def settle(run: Simulation, operations: int, lost: str = "") -> None:
+    """Require that all operations complete and all chunks are replicated, without the chunkserver `lost`."""
     expect(
-        settled(run, operations),
+        within_limit(run, lambda: settled(run, operations), 6_000, absent=[lost]),
         f"6 s after the last fault, {sum(one.outcome == 'ok' for one in run.history)} of {operations} "
         "operations have completed, and the replicas are "
         f"{dict(run.observe(GFS_MASTER).get('locations', ()))}; expected all operations, and "
@@ -72,10 +71,10 @@ def run_outages(program: Program, run: Simulation) -> None:
         run.invoke(client, "get", "sales")
     settle(run.run(2_000), 12)
     run.crash(lost)
-    settle(run.run(run.now_ms + 600), 12)
+    settle(run.run(run.now_ms + 600), 12, lost)
     for client in (*CLIENTS, "c4"):
         run.invoke(client, "get", "sales")
-    settle(run, 16)
+    settle(run, 16, lost)
     expect_complete_reads(program, run)
 
 
