@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from grading.classroom.fingerprints import digest
-from grading.classroom.tables import heading_key, read_table
+from grading.classroom.tables import SEPARATORS, Table, heading_key, read_table
 from labkit.notebook.course.lab import CourseError
 
 COLUMNS = STUDENT, NAME, MARK, MAXIMUM, COMMENT = "student_id", "name", "mark", "max", "comment"
@@ -15,6 +15,8 @@ SUFFIXES = (".csv", ".tsv", ".txt")
 PAGE_SUFFIX = ".html"
 IGNORED_PREFIXES = (".", "~$")
 """The prefixes of hidden files, and of the lock files that spreadsheets create."""
+IGNORED_ENDINGS = (PAGE_SUFFIX, "desktop.ini", "thumbs.db", "zone.identifier")
+"""The pages beside the sheets, and the files that Windows adds to a folder or to a download."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +55,7 @@ class Sheets:
         for path in sorted(folder.rglob("*")):
             sheet = path.relative_to(folder)
             is_ignored = any(part.startswith(IGNORED_PREFIXES) for part in sheet.parts)
-            if path.is_file() and not is_ignored and path.suffix != PAGE_SUFFIX:
+            if path.is_file() and not is_ignored and not path.name.lower().endswith(IGNORED_ENDINGS):
                 try:
                     sheets.rows += _rows(path, sheet)
                 except CourseError as error:
@@ -75,9 +77,25 @@ def _rows(path: Path, sheet: Path) -> Iterator[Row]:
     for name in COLUMNS:
         if headings.count(heading_key(name)) > 1:
             raise CourseError(f"{path.name} has two columns {name!r}. Use one file for each marker.")
+    if _is_unsplit(table):
+        raise CourseError(
+            f"{path.name} was saved with whole rows in one column. "
+            "In your spreadsheet, split that column at its commas (Text to Columns), and save it again."
+        )
     columns = list(map(table.column, COLUMNS))
     for cells in table.rows:
         yield Row(sheet, *("" if at is None else cells[at] for at in columns))
+
+
+def _is_unsplit(table: Table) -> bool:
+    """Return True if a spreadsheet that expects another separator has read each row as a single cell.
+
+    It then quotes such a row as a whole, and appends any other cells with its own separator.
+    """
+    is_extended = table.header[-1].endswith(tuple(SEPARATORS))
+    return is_extended or any(
+        row[0].count(",") >= len(COLUMNS) - 1 and not any(row[1:]) for row in table.rows
+    )
 
 
 def _is_header(row: Sequence[str]) -> bool:

@@ -7,7 +7,9 @@ out.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 
 from grading.classroom.fingerprints import digest
 from grading.classroom.identity import Directory
@@ -16,6 +18,9 @@ from grading.classroom.matching import comparable
 from grading.classroom.record import ItemResult, Record, add_policy_flags, has_manual_points, lab_of
 from grading.classroom.settings import Item, Settings
 from grading.classroom.tables import number
+
+FORMULA_ERROR = re.compile(r"#[\w/¿¡]+[?!]|Err:\d+")
+"""What a spreadsheet saves, such as #NAME?, after it has taken a comment for a formula."""
 
 
 class Marks:
@@ -31,7 +36,11 @@ class Marks:
         """The filled-in rows, by item id and student."""
         self._problems = [(sheet.parts[0], f"{sheet.parent}: {why}") for sheet, why in sheets.unread.items()]
         self._applied: set[tuple[str, str]] = set()
+        self._listed: set[tuple[str, str]] = set()
+        """The item id and student of every row, including the blank ones."""
         for row in sheets.rows:
+            with suppress(ValueError):
+                self._listed.add((row.item, self.student_of(row)))
             if not row.is_blank:
                 self._add(row)
 
@@ -53,13 +62,16 @@ class Marks:
 
     def apply(self, record: Record, previous: Record | None) -> Record:
         """Add the marks to a record that has just come from the policy. `previous` is its last version."""
-        earlier = previous.get("items", {}) if previous else {}
         for item in self._settings.items(lab_of(record)) if record["max_score"] else ():
-            self._applied.add((item.id, record["student"]))
-            rows = self._rows.get((item.id, record["student"]), [])
-            result, flags = _result(item, rows)
+            key = item.id, record["student"]
+            self._applied.add(key)
+            result, flags = _result(item, self._rows.get(key, []))
+            if key in self._listed:
+                basis = _basis(item, result, record, previous)
+                if "points" in result or basis != _work(record):
+                    result["basis"] = basis
             if "points" in result:
-                flags += _review(record, result, earlier.get(item.name))
+                flags += _review(record, result)
             record.setdefault("items", {})[item.name] = result
             add_policy_flags(record, [f"{item.title}: {flag}" for flag in flags])
         return record
@@ -67,15 +79,23 @@ class Marks:
     def problems(self) -> Iterator[tuple[str, str]]:
         """Yield (item id, message) for each mark that was left out. Call `apply` on all records first.
 
-        The id is "" for a sheet that is not in the folder of an item.
+        The id is "" for a sheet that is not in the folder of an item. The items of a lab without any record
+        are skipped, because that lab may be graded into another folder.
         """
-        yield from ((id if id in self._items else "", why) for id, why in dict.fromkeys(self._problems))
+        graded = {id for id, _ in self._applied}
+        for id, why in dict.fromkeys(self._problems):
+            if id in graded or id not in self._items:
+                yield id if id in graded else "", why
         for (id, student), rows in self._rows.items():
             item = self._items[id]
-            if (id, student) not in self._applied:
-                yield id, f"{id}: {student} has no row for this lab; run grade --lab {item.lab}"
-            elif problem := _problem(item, rows):
-                yield id, f"{id}: {student}: {problem}"
+            if (id, student) in self._applied:
+                if problem := _problem(item, rows):
+                    yield id, f"{id}: {student}: {problem}"
+            elif id in graded:
+                advice = (
+                    f"correct {rows[0].sheet.name}, or create their folder and run grade --lab {item.lab}"
+                )
+                yield id, f"{id}: {student} has no row for this lab in summary.csv; {advice}"
 
     def _add(self, row: Row) -> None:
         try:
@@ -100,12 +120,20 @@ def _result(item: Item, rows: Sequence[Row]) -> tuple[ItemResult, list[str]]:
     result: ItemResult = {"title": item.title, "max": item.maximum}
     if problem := _problem(item, rows):
         return result, [f"{problem}, so there is no mark"]
-    if comments := dict.fromkeys(row.comment for row in rows if row.comment):
-        result["comment"] = "\n".join(comments)
+    flags = [
+        f"a spreadsheet replaced the comment in {row.sheet.name} with {row.comment}; type it again"
+        for row in rows
+        if FORMULA_ERROR.fullmatch(row.comment)
+    ]
+    comments = [row.comment for row in rows if row.comment and not FORMULA_ERROR.fullmatch(row.comment)]
+    if comments:
+        result["comment"] = "\n".join(dict.fromkeys(comments))
     marks = [mark for row in rows if (mark := number(row.mark)) is not None]
     if marks:
         result["points"] = marks[0]
-    return result, ["there is a comment, but no mark"] if comments and not marks else []
+    elif comments:
+        flags.append("there is a comment, but no mark")
+    return result, flags
 
 
 def _problem(item: Item, rows: Sequence[Row]) -> str:
@@ -119,17 +147,36 @@ def _problem(item: Item, rows: Sequence[Row]) -> str:
             return f"{where} is not between 0 and the maximum of {item.maximum:g}"
         if row.maximum and number(row.maximum) != item.maximum:
             return f"{where} is out of {row.maximum}, but the maximum in course.toml is {item.maximum:g}"
+        # In a comma-separated file, an unquoted "4,5" out of 5 shifts the maximum into the comment.
+        if row.mark.isdigit() and row.comment.isdigit():
+            return f"{where} has the comment {row.comment!r}; if it was split at a comma, use a decimal point"
     if len({number(row.mark) for row in marked}) > 1:
         return f"the marks differ ({', '.join(f'{row.mark} in {row.sheet.name}' for row in marked)})"
     return ""
 
 
-def _review(record: Record, result: ItemResult, earlier: ItemResult | None) -> Iterator[str]:
-    """Note in `result` which work was marked, and yield flags for a mark that may not be meant any more."""
-    work = digest([*(cell["source"] for cell in record.get("code", ())), *record.get("prose", ())])
-    is_same_entry = earlier and all(earlier.get(key) == result.get(key) for key in ("points", "comment"))
-    result["basis"] = earlier.get("basis", work) if earlier and is_same_entry else work
-    if result["basis"] != work and not record.get("failed"):
-        yield "the submission has changed since it was marked; to confirm the mark, edit its comment"
+def _work(record: Record) -> str:
+    return digest([*(cell["source"] for cell in record.get("code", ())), *record.get("prose", ())])
+
+
+def _basis(item: Item, result: ItemResult, record: Record, previous: Record | None) -> str:
+    """Return a digest of the work that a marker is taken to have read.
+
+    That is the work at the time when the student was put on a sheet. Editing a mark or its comment confirms
+    the mark for the current work.
+    """
+    if not previous:
+        return _work(record)
+    earlier = previous.get("items", {}).get(item.name)
+    is_edited = earlier and any(earlier.get(key) != result.get(key) for key in ("points", "comment"))
+    if earlier and is_edited and "points" in earlier and "points" in result:
+        return _work(record)
+    return earlier["basis"] if earlier and "basis" in earlier else _work(previous)
+
+
+def _review(record: Record, result: ItemResult) -> Iterator[str]:
+    """Yield flags for a mark that may not be meant any more."""
+    if result["basis"] != _work(record) and not record.get("failed"):
+        yield "the submission has changed since it was marked or put on a sheet; to confirm, edit the comment"
     if has_manual_points(record):
         yield "the student also has an adjustment for this lab; check that the work does not count twice"

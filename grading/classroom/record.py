@@ -79,7 +79,7 @@ class ItemResult(TypedDict):
     points: NotRequired[float]
     comment: NotRequired[str]
     basis: NotRequired[str]
-    """A digest of the student's work at the time when this mark was first read."""
+    """A digest of the student's work as the marker saw it."""
 
 
 class PolicyFields(TypedDict, total=False):
@@ -193,6 +193,17 @@ def item_record(record: Record, name: str) -> Record:
     if "comment" in item:
         result["comment"] = item["comment"]
     return result
+
+
+def authors_of(record: Record) -> tuple[str, ...]:
+    """Return a key that the members of a group share, and no other student has."""
+    origin = record.get("origin", {})
+    if group := origin.get("group"):
+        return "group", group
+    # Gradescope does not name a group, but gives its members the same answers and submission time.
+    if origin.get("service") == "gradescope" and record["timestamp"]:
+        return "submission", record["timestamp"], record.get("digest", "")
+    return "student", record["student"]
 
 
 def subject_of(record: Record) -> str:

@@ -106,6 +106,9 @@ class Export:
             return final_score(record)
         note = f"Lab {lab_of(record)} was scaled from {record['max_score']:g} to {maximum:g} points."
         self.notes += [note] * (note not in self.notes)
+        for name, item in record.get("items", {}).items():
+            note = f"! {item['title']} is also out of {maximum:g}. If you meant it, add --item {name}."
+            self.notes += [note] * (item["max"] == maximum and note not in self.notes)
         return final_score(record) * maximum / record["max_score"]
 
     def fits(self, record: Record, maximum: float | None) -> bool:

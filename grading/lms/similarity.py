@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from grading.classroom.record import Record
+from grading.classroom.record import Record, authors_of
 from grading.classroom.report import replacing
 from grading.content.course import CourseLab
 from labkit.loading.cell_text import as_python
@@ -48,10 +48,7 @@ def _programs(records: Sequence[Record]) -> list[list[Record]]:
     """Return the records of each submitted program. A group's program is listed once, with all members."""
     programs: dict[tuple[str, ...], list[Record]] = {}
     for record in filter(_sources, records):
-        origin = record.get("origin", {})
-        # Gradescope does not name a group, but gives its members the same submission time.
-        group = record["timestamp"] if origin.get("service") == "gradescope" else origin.get("group")
-        programs.setdefault((group or record["student"], *_sources(record)), []).append(record)
+        programs.setdefault((*authors_of(record), *_sources(record)), []).append(record)
     return list(programs.values())
 
 

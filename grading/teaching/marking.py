@@ -10,7 +10,7 @@ from pathlib import Path
 
 from grading.classroom.mark_sheets import COLUMNS, PAGE_SUFFIX, Sheets
 from grading.classroom.marks import Marks
-from grading.classroom.record import Record
+from grading.classroom.record import Record, authors_of
 from grading.classroom.report import replacing
 from grading.classroom.results import students_of
 from grading.classroom.settings import Item, Settings
@@ -35,6 +35,9 @@ def write_sheets(
     An existing sheet is never changed, but its page is written again, with the latest submissions.
     """
     _require_file_names(markers)
+    # Records from an earlier release have no documents, and would look as if nobody had written one.
+    if any(item.name not in record.get("items", ()) for record in records):
+        raise CourseError(f"These grades were computed before {item.title} was declared. Run grade again.")
     folder, students = settings.marks_folder / item.id, {record["student"]: record for record in records}
     sheets = _existing_sheets(settings, item, records)
     listed = {student for own in sheets.values() for student in own}
@@ -47,7 +50,10 @@ def write_sheets(
             sheets[path] = share
             yield f"Wrote {path} for {counted(len(share), 'student')}, and a page with their work."
     if not new:
-        yield f"Every student is already on a sheet in {folder}. Only the pages were written again."
+        yield (
+            f"Every student is already on a sheet in {folder}. Only the pages were written again. "
+            "To divide the students differently, delete the sheets that are still blank."
+        )
     for path, own in sheets.items():
         shown = [students[student] for student in own]
         with replacing(path.with_suffix(PAGE_SUFFIX)) as file:
@@ -76,10 +82,9 @@ def _existing_sheets(settings: Settings, item: Item, records: Sequence[Record]) 
 
 def _divided(records: Sequence[Record], markers: int) -> list[list[str]]:
     """Divide the students evenly, keeping the members of a group together."""
-    groups: dict[tuple[str, str], list[str]] = {}
+    groups: dict[tuple[str, ...], list[str]] = {}
     for record in records:
-        group = record.get("origin", {}).get("group", "")
-        groups.setdefault((group, "" if group else record["student"]), []).append(record["student"])
+        groups.setdefault(authors_of(record), []).append(record["student"])
     shares: list[list[str]] = [[] for _ in range(markers)]
     for members in groups.values():
         min(shares, key=len).extend(members)

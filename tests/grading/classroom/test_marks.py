@@ -110,6 +110,7 @@ def test_a_changed_mark_is_not_exported_until_grade_has_read_it(teacher):
 )
 def test_a_sheet_is_read_as_spreadsheets_save_it(teacher, text, encoding):
     write_files(SHEETS, {"~$Ann.csv": "lock", ".~lock.Ann.csv#": "lock"})
+    write_files(SHEETS, {"Ann.csv:Zone.Identifier": "[ZoneTransfer]", "desktop.ini": "[.ShellClassInfo]"})
     (SHEETS / "Ann.csv").write_bytes(text.encode(encoding))
     teacher.grade()
     assert (summary()["Zoë"], summary("90-design comment")["Zoë"]) == ("17.5", "Très bien, merci")
@@ -136,6 +137,7 @@ def test_an_id_may_lose_its_leading_zeros_unless_that_is_ambiguous(teacher):
         ("ada,,17. Mai,20,\n", "is not a number"),
         ("ada,,9,10,\n", "is out of 10, but the maximum in course.toml is 20"),
         ("ada,,17,5,20,\n", "is out of 5"),
+        ("ada,,17,20,20,\n", "has the comment '20'; if it was split at a comma"),
         ("ada,,17,20,\nada,,18,20,\n", "the marks differ (17 in Ben.csv, 18 in Ben.csv)"),
     ],
 )
@@ -154,6 +156,8 @@ def test_a_doubtful_mark_is_named_and_left_out(teacher, rows, said):
         ("90-design/Ann.xlsx", "PK", "Ann.xlsx is not a CSV file"),
         ("90-design/Ann.csv", "student_id,points\nada,1\n", "has no column 'mark'"),
         ("90-design/Ann.csv", "student_id,mark,mark\nada,1,2\n", "has two columns 'mark'"),
+        ("90-design/Ann.csv", HEADER + '"ada,""Lee, Ada"",18,20,"\n', "whole rows in one column"),
+        ("90-design/Ann.csv", HEADER.strip() + ";\nada,Ada,,20,;18\n", "whole rows in one column"),
         ("90-desing/Ann.csv", "student_id,mark\nada,1\n", "course.toml declares 90-design, 90-oral"),
         ("Ann.csv", "student_id,mark\nada,1\n", "not in the folder of an item"),
     ],
@@ -199,6 +203,62 @@ def test_a_document_that_changes_after_marking_is_flagged_until_the_mark_is_conf
     assert summary("flags")["ada"] == ""
 
 
+@pytest.mark.parametrize("is_graded_between", [False, True])
+def test_a_document_that_changes_while_its_marker_reads_it_is_flagged(teacher, is_graded_between):
+    teacher.grade()
+    teacher.run("marks", "grades", "--lab", "90")
+    submit_document(teacher, "A new design.")
+    if is_graded_between:
+        teacher.grade()
+        assert summary("flags")["ada"] == ""
+    fill("ada,,18,20,\nZoë,,12,20,\n")
+    teacher.grade()
+    assert ("has changed since" in summary("flags")["ada"], summary("flags")["Zoë"]) == (True, "")
+    fill("ada,,19,20,\n")
+    teacher.grade()
+    assert summary("flags")["ada"] == ""
+
+
+def test_a_document_that_changes_before_the_sheets_are_written_is_not_flagged(teacher):
+    teacher.grade()
+    submit_document(teacher, "A new design.")
+    teacher.grade()
+    fill("ada,,18,20,\n")
+    teacher.grade()
+    assert summary("flags")["ada"] == ""
+
+
+def test_a_comment_that_a_spreadsheet_took_for_a_formula_is_flagged_and_not_shown(teacher):
+    fill("ada,,18,20,#NAME?\nZoë,,12,20,#1 is missing!\n")
+    teacher.grade()
+    assert summary("90-design comment") == {"ada": "", "Zoë": "#1 is missing!"}
+    assert (summary()["ada"], "type it again" in summary("flags")["ada"]) == ("18.0", True)
+
+
+def test_the_marks_of_a_lab_that_is_graded_into_another_folder_are_not_reported(teacher):
+    for folder in (teacher.lab.own, teacher.lab.lab.folder):
+        shutil.copytree(folder, folder.with_name("91_other"))
+    write_files(".", {"course.toml": ITEMS + "[labs.91.items]\noral = { max = 5 }\n"})
+    fill("ada,,4,5,\ncem,,3,5,\n", folder="marks/91-oral")
+    assert "left out" not in teacher.grade()
+
+
+def test_the_mark_of_a_forgotten_student_names_its_sheet(teacher):
+    fill("ada,,18,20,\n")
+    teacher.grade()
+    shutil.rmtree("submitted/ada")
+    assert "correct Ann.csv" in teacher.grade("--forget", "ada", status=1)
+
+
+def test_sheets_are_not_written_from_grades_of_an_earlier_release(teacher):
+    write_files(".", {"course.toml": ""})
+    teacher.grade()
+    Path("grades/.last_run.json").unlink()
+    write_files(".", {"course.toml": ITEMS})
+    assert "Run grade again" in teacher.run("marks", "grades", "--lab", "90", status=2)
+    assert not Path("marks").exists()
+
+
 def test_a_student_without_a_submission_gets_the_mark_but_no_score(teacher):
     Path("submitted/cem").mkdir()
     fill("cem,,4,5,\n", folder="marks/90-oral")
@@ -225,9 +285,11 @@ def test_sheets_are_divided_among_markers_and_never_overwritten(teacher):
     assert "has no item 'essay'" in teacher.run(*command, "--item", "essay", status=2)
 
 
-def test_a_group_has_one_marker(teacher):
+@pytest.mark.parametrize("origin", [{"group": "Team 1"}, {"service": "gradescope"}])
+def test_a_group_has_one_marker(teacher, origin):
+    teacher.submit("Zoë", "2027-02-02T12:00:00Z", **SOLVED)
     for student in ("ada", "Zoë"):
-        write_files("submitted", {f"{student}/.{LAB}.json": '{"group": "Team 1"}'})
+        write_files("submitted", {f"{student}/.{LAB}.json": json.dumps(origin)})
     teacher.grade()
     teacher.run("marks", "grades", "--lab", "90", "--markers", "Ann", "Ben")
     assert students_on("Ann.csv") == ["Zoë", "ada"]
@@ -288,6 +350,8 @@ def test_moodle_gets_a_worksheet_for_each_item(marked):
     assert [(row[3], row[6]) for row in rows[1:]] == [("17.50", "Clear."), ("", "")]
     printed, rows = export(marked, "moodle", MOODLE)
     assert ("with --item design" in printed, rows[1][3]) == (True, "20.00")
+    assert printed.count("! Lab 90 design document is also out of 20") == 1
+    assert "is also out of" not in export(marked, "moodle", MOODLE.replace("20.00", "12.00"))[0]
     assert "no item 'essay'" in export(marked, "moodle", MOODLE, "--item", "essay", status=2)[0]
 
 
