@@ -382,5 +382,11 @@ bug(
                 "            request = self.log.pop(self.executed)\n            if request.command.f != 'put':\n                self.execute(request)\n            elif self.is_new(request):\n                self.store.apply(request.command)\n",
             )
         ],
+        "one_at_a_time": [
+            (
+                "                    self.execute(message.request)\n",
+                "                    self.execute(message.request)\n                    if message.request.command.f == 'put':\n                        del self.replies[message.request.client]\n",
+            )
+        ],
     },
 )

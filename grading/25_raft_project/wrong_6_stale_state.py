@@ -178,6 +178,17 @@ bug(
             ),
             ("self.save_snapshot(request.data, ", "self.save_snapshot(whole, "),
         ],
+        "ticking": [
+            (
+                "log.snapshot.term, log.snapshot)\n",
+                "log.snapshot.term, log.snapshot.sessions, 1, True)\n            self._outbox.append((peer, InstallSnapshot(self._term, self.id, log.base, log.snapshot.term, log.snapshot.machine, 0, False)))\n",
+            ),
+            ("        self._machine = StateMachine(self)\n", "        self._machine = StateMachine(self)\n        self._parts = {}\n"),
+            (
+                "                    self._log.compact(message.data)\n",
+                "                    self._parts[message.offset] = message.data\n                    if len(self._parts) < 2 or self._parts[0].index != index:\n                        return\n                    self._log.compact(Snapshot(index, message.last_included_term, self._parts.pop(0), self._parts.pop(1)))\n",
+            ),
+        ],
     },
 )
 bug(
@@ -190,6 +201,9 @@ bug(
                 "dict(self.snapshot.sessions)",
                 "{client: session for client, session in self.snapshot.sessions if session[1] is not None}",
             )
+        ],
+        "ticking": [
+            ("sorted(self._sessions.items())", "sorted(one for one in self._sessions.items() if one[1][1] is not None)")
         ],
     },
 )
