@@ -3,14 +3,18 @@
 A mutant survives if no check rejects it. A survivor either reveals an untested requirement or is equivalent
 to the solution. For example, a counter's initial value is irrelevant if the counter only has to increase. The
 author must decide which case applies. See DeMillo, Lipton and Sayward, "Hints on Test Data Selection" (1978).
+
+The ``oral`` command also uses ``mutants``, to make changes to a student's program.
 """
 
 from __future__ import annotations
 
 import ast
 import copy
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
+from enum import StrEnum, auto
+from typing import NamedTuple
 
 from grading.content.course import CourseLab
 from grading.untrusted.judge import judging
@@ -21,19 +25,83 @@ NEIGHBOURS: dict[type[ast.cmpop], type[ast.cmpop]] = {
     ast.NotEq: ast.Eq, ast.Is: ast.IsNot, ast.IsNot: ast.Is, ast.In: ast.NotIn, ast.NotIn: ast.In,
 }  # fmt: skip
 """The operator that replaces each comparison operator in a mutant."""
+SENDS = frozenset({"send", "broadcast"})
 
-Change = tuple[ast.expr | ast.stmt, str]
-"""A syntax node of a solution, and the text that replaces it."""
+
+class Kind(StrEnum):
+    """The mistake that a mutant imitates."""
+
+    SAVE_REMOVED = auto()
+    SAVE_DELAYED = auto()  # the save is moved after a send
+    GUARD_DROPPED = auto()
+    COMPARISON_CHANGED = auto()
+    STATEMENT_REMOVED = auto()  # a call, or an update of an object's state
+    OTHER = auto()
+
+
+class When(StrEnum):
+    """The condition on a syntax node under which a mutant can behave differently from the original."""
+
+    EXECUTED = auto()
+    TRUE = auto()
+    FALSE = auto()
+    # The following are about the two operands of a comparison.
+    EQUAL = auto()
+    LESS = auto()  # for integers only
+    GREATER = auto()
+
+
+ONE_SIDED: dict[type[ast.cmpop], dict[type[ast.cmpop], When]] = {
+    ast.Eq: {ast.LtE: When.LESS, ast.GtE: When.GREATER},
+    ast.NotEq: {ast.Lt: When.GREATER, ast.Gt: When.LESS},
+}
+"""The weaker operators that replace a test of equality, each with the difference that it overlooks."""
+
+
+class Span(NamedTuple):
+    """A range of source text. As in the ast module, columns count UTF-8 bytes."""
+
+    line: int
+    column: int
+    end_line: int
+    end_column: int
+
+    @classmethod
+    def of(cls, first: ast.expr | ast.stmt, last: ast.expr | ast.stmt | None = None) -> Span:
+        """Return the range of one syntax node, or from `first` to `last`."""
+        last = last or first
+        return cls(first.lineno, first.col_offset, last.end_lineno or 0, last.end_col_offset or 0)
+
+
+class Trigger(NamedTuple):
+    """A run can reveal a mutant only if the original's expression or statement at `span` meets `when`."""
+
+    span: Span
+    is_statement: bool
+    when: When
+
+
+class Change(NamedTuple):
+    """A range of a solution, and the text that replaces it."""
+
+    span: Span
+    after: str
+    kind: Kind
+    trigger: Trigger
 
 
 @dataclass(frozen=True, slots=True)
 class Mutant:
-    """A solution with one small change."""
+    """A solution with one small change, which is in the function or method called `function`."""
 
     text: str
     line: int
     before: str
     after: str
+    kind: Kind
+    function: str
+    span: Span
+    trigger: Trigger
 
 
 def survivors(lab: CourseLab, exercise: str, host: str, budget: str) -> Iterator[Mutant]:
@@ -48,47 +116,188 @@ def survivors(lab: CourseLab, exercise: str, host: str, budget: str) -> Iterator
                 yield mutant
 
 
-def mutants(text: str) -> Iterator[Mutant]:
-    """Yield every mutant that differs from `text` by one change inside a function or method."""
-    body = ast.parse(text).body
-    body += [member for node in body if isinstance(node, ast.ClassDef) for member in node.body]
-    functions = [node for node in body if isinstance(node, ast.FunctionDef)]
-    for node in (node for function in functions for part in function.body for node in ast.walk(part)):
-        for place, after in _changes(node):
-            before = ast.get_source_segment(text, place) or ""
-            yield Mutant(_replaced(text, place, after), place.lineno, before, after)
+def mutants(text: str, kinds: Collection[Kind] = tuple(Kind)) -> Iterator[Mutant]:
+    """Yield every mutant of these `kinds` that differs from `text` by one change inside a function."""
+    functions, source = list(_functions(ast.parse(text).body)), Source(text)
+    savers = {function.name for function in functions if _only_saves(function)}
+    senders = _senders(functions)
+    for function in functions:
+        nodes = [node for part in function.body for node in ast.walk(part)]
+        changes = [change for node in nodes for change in _changes(node, savers)]
+        changes += (one for node in (function, *nodes) for one in _late_saves(node, source, savers, senders))
+        for span, after, kind, trigger in changes:
+            if kind in kinds:
+                changed = source.replaced(span, after)
+                yield Mutant(changed, span.line, source.at(span), after, kind, function.name, span, trigger)
 
 
-def _changes(node: ast.AST) -> Iterator[Change]:
+def _functions(body: list[ast.stmt]) -> Iterator[ast.FunctionDef]:
+    yield from (node for node in body if isinstance(node, ast.FunctionDef))
+    for node in body:
+        if isinstance(node, ast.ClassDef):
+            yield from _functions(node.body)
+
+
+def _change(
+    node: ast.expr | ast.stmt,
+    after: str,
+    kind: Kind = Kind.OTHER,
+    when: When = When.EXECUTED,
+    watched: ast.expr | None = None,
+) -> Change:
+    """Replace `node`. The condition `when` is about the part `watched`, by default about the whole node."""
+    part = watched or node
+    return Change(Span.of(node), after, kind, Trigger(Span.of(part), isinstance(part, ast.stmt), when))
+
+
+def _changes(node: ast.AST, savers: Collection[str]) -> Iterator[Change]:
+    yield from _expression_changes(node)
+    yield from _branch_changes(node)
+    yield from _statement_changes(node, savers)
+
+
+def _expression_changes(node: ast.AST) -> Iterator[Change]:
     match node:
-        case ast.Compare(ops=[operator]):
-            changed = copy.copy(node)
-            changed.ops = [NEIGHBOURS[type(operator)]()]
-            yield node, ast.unparse(changed)
-        case ast.BoolOp(values=values):
-            yield from ((value, str(isinstance(node.op, ast.And))) for value in values)  # drops one operand
+        case ast.Compare(ops=[_]):
+            yield from _comparisons(node)
+        case ast.BoolOp(op=operator, values=values):
+            when = When.FALSE if isinstance(operator, ast.And) else When.TRUE
+            for value in values:
+                rest = [other for other in values if other is not value]
+                after = ast.unparse(ast.BoolOp(operator, rest) if len(rest) > 1 else rest[0])
+                yield _change(node, after, Kind.GUARD_DROPPED, when, value)
         case ast.UnaryOp(op=ast.Not(), operand=operand):
-            yield node, ast.unparse(operand)
+            yield _change(node, ast.unparse(operand))
         case ast.Constant(value=bool(value)):
-            yield node, str(not value)
+            yield _change(node, str(not value))
         case ast.Constant(value=int(value)):
-            yield from ((node, str(value + 1)), (node, f"({value - 1})"))
+            yield from (_change(node, str(value + 1)), _change(node, f"({value - 1})"))
         case ast.BinOp(left=left, right=right):
-            yield from ((node, f"({ast.unparse(side)})") for side in (left, right))
+            yield from (_change(node, f"({ast.unparse(side)})") for side in (left, right))
         case ast.Call(func=ast.Name(id="max" | "min" as name)):
-            yield node.func, "min" if name == "max" else "max"
-        case ast.If(test=test) | ast.IfExp(test=test):
-            yield from ((test, "True"), (test, "False"))
+            yield _change(node.func, "min" if name == "max" else "max")
+
+
+def _branch_changes(node: ast.AST) -> Iterator[Change]:
+    match node:
+        case ast.If(test=test, body=body, orelse=orelse):
+            # A guard either skips what follows it, or protects its own body.
+            skips = isinstance(body[-1], ast.Return | ast.Continue | ast.Pass)
+            protects = not (skips or orelse)
+            yield _change(test, "True", Kind.GUARD_DROPPED if protects else Kind.OTHER, When.FALSE)
+            yield _change(test, "False", Kind.GUARD_DROPPED if skips else Kind.OTHER, When.TRUE)
+        case ast.IfExp(test=test):
+            yield from (_change(test, "True"), _change(test, "False"))
+        case ast.match_case(guard=ast.expr() as guard, body=body):
+            if isinstance(body[0], ast.Pass | ast.Return):
+                yield _change(guard, "False", Kind.GUARD_DROPPED, When.TRUE)
+            else:
+                yield _change(guard, "True", Kind.GUARD_DROPPED, When.FALSE)
         case ast.comprehension(ifs=tests):
-            yield from ((test, "True") for test in tests)
+            yield from (_change(test, "True", Kind.GUARD_DROPPED, When.FALSE) for test in tests)
+
+
+def _statement_changes(node: ast.AST, savers: Collection[str]) -> Iterator[Change]:
+    match node:
+        case ast.Expr(value=ast.Call() as call) if _is_save(node, savers):
+            yield _change(node, "pass", Kind.SAVE_REMOVED)
+            for keyword in call.keywords if len(call.keywords) > 1 else ():
+                rest_of_call = ast.Call(call.func, call.args, [k for k in call.keywords if k is not keyword])
+                yield _change(node, ast.unparse(rest_of_call), Kind.SAVE_REMOVED)
         case ast.Assign() | ast.AugAssign() | ast.Expr(value=ast.Call()):
-            yield node, "pass"
+            is_local = not isinstance(node, ast.Expr) and not _updates_state(node)
+            yield _change(node, "pass", Kind.OTHER if is_local else Kind.STATEMENT_REMOVED)
 
 
-def _replaced(text: str, part: ast.expr | ast.stmt, new: str) -> str:
-    """Return `text` with `part` replaced by `new`. The ast module's column offsets count UTF-8 bytes."""
-    lines = text.encode().splitlines(keepends=True)
-    start = sum(map(len, lines[: part.lineno - 1])) + part.col_offset
-    end = sum(map(len, lines[: (part.end_lineno or 0) - 1])) + (part.end_col_offset or 0)
-    whole = b"".join(lines)
-    return (whole[:start] + new.encode() + whole[end:]).decode()
+def _comparisons(node: ast.Compare) -> Iterator[Change]:
+    def using(operator: type[ast.cmpop]) -> str:
+        changed = copy.copy(node)
+        changed.ops = [operator()]
+        return ast.unparse(changed)
+
+    operator = type(node.ops[0])
+    if operator in (ast.Lt, ast.LtE, ast.Gt, ast.GtE):
+        yield _change(node, using(NEIGHBOURS[operator]), Kind.COMPARISON_CHANGED, When.EQUAL)
+    else:
+        yield _change(node, using(NEIGHBOURS[operator]))
+    is_text = any(isinstance(getattr(side, "value", 0), str) for side in (node.left, *node.comparators))
+    for weaker, when in () if is_text else ONE_SIDED.get(operator, {}).items():
+        yield _change(node, using(weaker), Kind.COMPARISON_CHANGED, when)
+
+
+def _late_saves(
+    node: ast.AST, source: Source, savers: Collection[str], senders: Collection[str]
+) -> Iterator[Change]:
+    """Move each save in one of the node's blocks after the next statement of that block that sends."""
+    for block in (getattr(node, name, None) for name in ("body", "orelse")):
+        statements = block if isinstance(block, list) else []
+        for place, save in enumerate(statements):
+            later = statements[place + 1 :] if _is_save(save, savers) else []
+            send = next((one for one in later if not _called(one).isdisjoint(senders)), None)
+            if send is None or isinstance(send, ast.Return):
+                continue
+            indent = source.at(Span(save.lineno, 0, save.lineno, save.col_offset))
+            if indent.isspace() and later[0].lineno > (save.end_lineno or 0):  # it has its lines to itself
+                after = f"{source.at(Span.of(later[0], send))}\n{indent}{source.at(Span.of(save))}"
+                trigger = Trigger(Span.of(save), True, When.EXECUTED)
+                yield Change(Span.of(save, send), after, Kind.SAVE_DELAYED, trigger)
+
+
+def _is_save(node: ast.AST, savers: Collection[str] = ()) -> bool:
+    """Whether this statement calls ``storage.save``, or one of the functions in `savers`."""
+    match node:
+        case ast.Expr(ast.Call(ast.Attribute(ast.Attribute(attr="storage") | ast.Name("storage"), "save"))):
+            return True
+        case ast.Expr(ast.Call(ast.Attribute(attr=name) | ast.Name(name))):
+            return name in savers
+    return False
+
+
+def _only_saves(function: ast.FunctionDef) -> bool:
+    """Whether a function is a helper such as ``persist``, which saves and has no other effect."""
+    nodes = list(ast.walk(function))
+    calls = [node for node in nodes if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call)]
+    return bool(calls) and all(map(_is_save, calls)) and not _updates_state(function)
+
+
+def _updates_state(node: ast.AST) -> bool:
+    """Whether the code assigns to an attribute or an item."""
+    parts = (part for part in ast.walk(node) if isinstance(part, ast.Attribute | ast.Subscript))
+    return any(isinstance(part.ctx, ast.Store) for part in parts)
+
+
+def _senders(functions: Collection[ast.FunctionDef]) -> set[str]:
+    """Return the names of the functions that send a message, directly or through other functions."""
+    calls, names = [(function.name, _called(function)) for function in functions], set(SENDS)
+    while more := {name for name, called in calls if called & names} - names:
+        names |= more
+    return names
+
+
+def _called(node: ast.AST) -> set[str]:
+    """Return the names of the functions and methods that the code calls."""
+    called = (part.func for part in ast.walk(node) if isinstance(part, ast.Call))
+    return {one.attr if isinstance(one, ast.Attribute) else getattr(one, "id", "") for one in called}
+
+
+class Source:
+    """Source text that is addressed by ``Span``."""
+
+    def __init__(self, text: str) -> None:
+        self._bytes, self._line_starts = text.encode(), [0]
+        for line in self._bytes.splitlines(keepends=True):
+            self._line_starts.append(self._line_starts[-1] + len(line))
+
+    def at(self, span: Span) -> str:
+        """Return the text in a range."""
+        start, end = self._offsets(span)
+        return self._bytes[start:end].decode()
+
+    def replaced(self, span: Span, new: str) -> str:
+        """Return the whole text, with a range replaced."""
+        start, end = self._offsets(span)
+        return (self._bytes[:start] + new.encode() + self._bytes[end:]).decode()
+
+    def _offsets(self, span: Span) -> tuple[int, int]:
+        starts = self._line_starts
+        return starts[span.line - 1] + span.column, starts[span.end_line - 1] + span.end_column

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from grading.authoring.mutants import mutants
+from grading.authoring.mutants import Kind, mutants
 from tests.tiny import copy_course
 
 VOTE = '''
@@ -57,3 +57,75 @@ def test_an_unknown_exercise_gives_a_clear_error(tmp_path: Path, capsys: pytest.
     lab = copy_course(tmp_path)
     assert main(["--root", str(lab.lab.root), "mutants", "90", "90.7"]) == 2
     assert capsys.readouterr().err == "lab 90 has no exercise '90.7'; it has 90.1, 90.2\n"
+
+
+VOTER = """
+class Outer:
+    class Voter:
+        def persist(self):
+            self.storage.save(term=self.term, vote=self.vote)
+
+        def reply(self, to):
+            self.send(to, self.vote)
+
+        def on_request(self, to, term):
+            if term != self.term:
+                return
+            self.vote = to
+            self.persist()
+            self.count += 1  # one more
+            self.reply(to)
+
+        def on_message(self, name):
+            match name:
+                case "ping" if self.is_stale:
+                    pass
+                case _ if name == "tick" and (self.a or self.b):
+                    local = 1
+"""
+
+
+def of_kind(kind: Kind) -> set[tuple[str, str]]:
+    return {(one.before, one.after) for one in mutants(VOTER, [kind])}
+
+
+def test_a_save_is_removed_whole_or_in_part_and_also_through_a_helper() -> None:
+    save = "self.storage.save(term=self.term, vote=self.vote)"
+    assert of_kind(Kind.SAVE_REMOVED) == {
+        (save, "pass"),
+        (save, "self.storage.save(term=self.term)"),
+        (save, "self.storage.save(vote=self.vote)"),
+        ("self.persist()", "pass"),
+    }
+
+
+def test_a_save_is_moved_after_an_indirect_send() -> None:
+    (mutant,) = mutants(VOTER, [Kind.SAVE_DELAYED])
+    moved = ["self.count += 1  # one more", "self.reply(to)", "self.persist()"]
+    assert mutant.text.splitlines()[13:16] == [" " * 12 + line for line in moved]
+    assert (mutant.function, mutant.line) == ("on_request", 14)
+
+
+def test_guards_are_dropped_whole_or_one_condition_at_a_time() -> None:
+    both = 'name == "tick" and (self.a or self.b)'
+    assert of_kind(Kind.GUARD_DROPPED) == {
+        ("term != self.term", "False"),
+        ("self.is_stale", "False"),
+        (both, "True"),
+        (both, "name == 'tick'"),
+        (both, "self.a or self.b"),
+        ("self.a or self.b", "self.a"),
+        ("self.a or self.b", "self.b"),
+    }
+
+
+def test_a_test_of_equality_becomes_one_sided_unless_it_compares_strings() -> None:
+    assert {after for _, after in of_kind(Kind.COMPARISON_CHANGED)} == {
+        "term < self.term",
+        "term > self.term",
+    }
+
+
+def test_removing_an_assignment_to_a_local_variable_is_no_protocol_mistake() -> None:
+    removed = {before for before, _ in of_kind(Kind.STATEMENT_REMOVED)}
+    assert removed == {"self.send(to, self.vote)", "self.vote = to", "self.count += 1", "self.reply(to)"}
