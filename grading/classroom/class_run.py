@@ -96,7 +96,7 @@ class ClassRun:
         else:
             records = on_ray(self._worker, pending, self._checks, ray, tqdm.write)
         try:
-            with closing(records), _progress(len(pending)) as progress:
+            with closing(records), progress_bar(len(pending)) as progress:
                 for record in records:
                     self._add(record, inputs[record["student"], record["assignment"]])
                     progress.update()
@@ -241,7 +241,7 @@ class ClassRun:
             yield record
 
 
-def _progress(total: int) -> tqdm:
+def progress_bar(total: int) -> tqdm:
     """Return a progress bar with the time remaining. It is shown only if stderr is a terminal."""
     # Disable tqdm's monitor thread, because forking a multithreaded process is unsafe.
     tqdm.monitor_interval = 0

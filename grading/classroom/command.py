@@ -45,7 +45,7 @@ def add_to(commands: Any) -> None:
     )
     add("--force", action="store_true", help="regrade even if nothing has changed")
     where = parser.add_mutually_exclusive_group().add_argument
-    where("--jobs", "-j", type=_jobs, default=1, metavar="N", help="grade N submissions at a time")
+    where("--jobs", "-j", type=job_count, default=1, metavar="N", help="grade N submissions at a time")
     where("--ray", nargs="?", const="", metavar="ADDRESS", help="grade on the Ray cluster at ADDRESS")
     parser.set_defaults(run=_grade)
 
@@ -55,7 +55,8 @@ def add_to(commands: Any) -> None:
     parser.set_defaults(run=_diff)
 
 
-def _jobs(text: str) -> int:
+def job_count(text: str) -> int:
+    """Parse the value of ``--jobs``."""
     if not text.isdecimal() or not 1 <= int(text) <= JOBS_MAX:
         raise argparse.ArgumentTypeError(f"{text!r} is not a number from 1 to {JOBS_MAX}")
     return int(text)

@@ -106,7 +106,7 @@ class Grading:
         return Examiner(self.host, self.budget, self._seed)
 
     def _judged(self, record: Record, submission: Submission, lab: CourseLab) -> Record:
-        work = _work(submission, lab)
+        work = work_of(submission, lab)
         verdicts = self._verdicts(lab, work)
         questions: dict[str, QuestionResult] = {}
         credited: set[str] = set()
@@ -229,7 +229,7 @@ def save_counterexamples(record: Record, out: Path) -> None:
 
 def answers_digest(submission: Submission) -> str:
     """Return a digest of the student's own code, ignoring outputs and provided cells."""
-    return _digest(_work(submission, submission.lab)) if submission.lab and not submission.problem else ""
+    return _digest(work_of(submission, submission.lab)) if submission.lab and not submission.problem else ""
 
 
 def _own_code(submission: Submission, lab: CourseLab) -> Iterator[CodeCell]:
@@ -261,7 +261,8 @@ def _own_prose(submission: Submission, lab: CourseLab) -> Iterator[str]:
             yield text
 
 
-def _work(submission: Submission, lab: CourseLab) -> Work:
+def work_of(submission: Submission, lab: CourseLab) -> Work:
+    """Return the student's code in a submission."""
     notebooks = {one.number: one.content.cells for one in submission.notebooks}
     return Work(lab, notebooks or {0: submission.cells})
 

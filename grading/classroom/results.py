@@ -135,6 +135,17 @@ def one_student(students: Directory, text: str) -> str:
     return found[0]
 
 
+def submission_folder(out: Path, record: Record) -> Path:
+    """Return the folder that a record was graded from. It may have been moved with the grades folder."""
+    submissions, graded = _require_current(out), RunDetails.read(out).folders.get(label(record))
+    name = Path(graded).name if graded else record["assignment"]
+    if submissions and (folder := submissions / record["student"] / name).is_dir():
+        return folder
+    if graded and Path(graded).is_dir():
+        return Path(graded)
+    raise CourseError(f"The submission {printable(label(record))} is gone. Restore it, and run grade again.")
+
+
 def _require_current(out: Path) -> Path | None:
     """Return the submissions folder of the last ``grade`` run, or None if it is unknown.
 

@@ -7,17 +7,21 @@ import os
 import signal
 import tempfile
 import threading
-from collections.abc import Generator, Iterable
+from collections.abc import Callable, Generator, Iterable
 from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
 from concurrent.futures.process import BrokenProcessPool
 from dataclasses import dataclass, field
 from itertools import islice
 from pathlib import Path
+from typing import Any, TypeVar
 
 from grading.classroom.grade import Grading, Record
 from grading.classroom.submissions import Location, read_submission
 from grading.content.course import CourseLab, open_lab
 from grading.untrusted import sandbox
+
+Task = TypeVar("Task")
+Result = TypeVar("Result")
 
 
 class WorkerLost(Exception):
@@ -48,16 +52,23 @@ class Worker:
 
 def in_processes(worker: Worker, locations: Iterable[Location], jobs: int) -> Generator[Record, None, None]:
     """Grade with `jobs` processes, and yield records in completion order. Workers exit with the parent."""
+    return map_in_processes(worker.grade, locations, jobs)
+
+
+def map_in_processes(
+    function: Callable[[Task], Result], tasks: Iterable[Task], jobs: int
+) -> Generator[Result, None, None]:
+    """Yield the result of each task in completion order. Each process gets one copy of `function`."""
     if jobs == 1:
-        yield from map(worker.grade, locations)
+        yield from map(function, tasks)
         return
-    others, ahead = set(multiprocessing.active_children()), iter(locations)
-    context, setup = multiprocessing.get_context("spawn"), (worker, tempfile.gettempdir())
+    others, ahead = set(multiprocessing.active_children()), iter(tasks)
+    context, setup = multiprocessing.get_context("spawn"), (function, tempfile.gettempdir())
     with ProcessPoolExecutor(jobs, context, _start, setup) as pool:
-        running: set[Future[Record]] = set()
+        running: set[Future[Result]] = set()
         try:
             while running := running | {
-                pool.submit(_grade, one) for one in islice(ahead, 2 * jobs - len(running))
+                pool.submit(_call, one) for one in islice(ahead, 2 * jobs - len(running))
             }:
                 done, running = wait(running, return_when=FIRST_COMPLETED)
                 yield from (future.result() for future in done)
@@ -70,12 +81,12 @@ def in_processes(worker: Worker, locations: Iterable[Location], jobs: int) -> Ge
             raise
 
 
-_worker: Worker
+_function: Callable[[Any], Any]
 
 
-def _start(worker: Worker, scratch: str) -> None:
-    global _worker
-    _worker, tempfile.tempdir = worker, scratch
+def _start(function: Callable[[Any], Any], scratch: str) -> None:
+    global _function
+    _function, tempfile.tempdir = function, scratch
     # Ignore Ctrl-C in the workers. The parent process also receives the signal, and stops the workers.
     signal.signal(signal.SIGINT, lambda *_: None)
     threading.Thread(target=_exit_with_parent, daemon=True).start()
@@ -87,5 +98,5 @@ def _exit_with_parent() -> None:
         os._exit(1)
 
 
-def _grade(location: Location) -> Record:
-    return _worker.grade(location)
+def _call(task: Any) -> Any:
+    return _function(task)

@@ -147,7 +147,7 @@ def _question(id: str, record: Record) -> Question:
         )
     points, maximum = question_points(record).get(id, 0), about["max"] if about else None
     return Question(
-        id, name_of(id), points, maximum, result, list(_failures(failed)), override.get("comment", "")
+        id, name_of(id), points, maximum, result, list(failures_of(failed)), override.get("comment", "")
     )
 
 
@@ -166,7 +166,7 @@ def _result(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -> str
     return result
 
 
-def _failures(checks: Sequence[CheckResult]) -> Iterator[Failure]:
+def failures_of(checks: Sequence[CheckResult]) -> Iterator[Failure]:
     """Yield a Failure for each of these checks.
 
     Only the first counterexample is expanded by default, because the others usually have the same cause.

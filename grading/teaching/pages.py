@@ -9,10 +9,12 @@ from typing import Any
 
 import jinja2
 
+TEMPLATES = Path(__file__).with_name("templates")
 
-def render(template: str, **values: Any) -> str:
-    """Render a template from ``templates/``."""
-    return _environment().get_template(template).render(**values)
+
+def render(template: str, folder: Path = TEMPLATES, /, **values: Any) -> str:
+    """Render a template from `folder`. It may extend one from this package's ``templates/``."""
+    return _environment(folder).get_template(template).render(**values)
 
 
 def data_url(text: str, media_type: str) -> str:
@@ -21,9 +23,9 @@ def data_url(text: str, media_type: str) -> str:
 
 
 @cache
-def _environment() -> jinja2.Environment:
+def _environment(folder: Path) -> jinja2.Environment:
     environment = jinja2.Environment(
-        loader=jinja2.FileSystemLoader(Path(__file__).with_name("templates")),
+        loader=jinja2.FileSystemLoader([folder, TEMPLATES]),
         autoescape=True,
         undefined=jinja2.StrictUndefined,
         trim_blocks=True,

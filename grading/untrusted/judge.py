@@ -58,14 +58,20 @@ class LabJudge:
         checks = _named(self._lab.checks, names)
         if self._meter.is_exhausted:
             return [self._not_graded(check) for check in checks]
-        self._meter.start_check()
         try:
-            remote = remote_program(self._host, pruned(bundle), self._lab.given, self._meter)
+            remote = self.load(bundle)
         except ProgramError as error:
             return [Verdict(check, "failed", str(error), causes=self._load_causes(error)) for check in checks]
         with closing(remote):
             verdicts = (self._verdict(remote, check, seed(check), budget) for check in checks)
             return [_with_problems(verdict, remote, bundle) for verdict in verdicts]
+
+    def load(self, bundle: Bundle) -> RemoteProgram:
+        """Load a program in the host's processes. The caller must close it. Raises ProgramError."""
+        if self._host is None:
+            raise ValueError("this judge has no host process")
+        self._meter.start_check()
+        return remote_program(self._host, pruned(bundle), self._lab.given, self._meter)
 
     def _verdict(self, program: RemoteProgram, check: Check, seed: str, budget: str) -> Verdict:
         """Run one check within the time limits, and return its verdict.
