@@ -29,6 +29,7 @@ from grading.content.lint import SourceError
 from grading.exams import command as exams
 from grading.hub import command as hub
 from grading.lms import command as lms
+from grading.oral import command as oral
 from grading.teaching import command as teaching
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import HOSTS
@@ -152,7 +153,7 @@ def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m grading")
     parser.add_argument("--root", type=Path, default=ROOT, help="the folder that contains labs/ and grading/")
     commands = parser.add_subparsers(required=True, metavar="COMMAND")
-    for group in (teaching, exams, lms, classroom, hub, project_command):
+    for group in (teaching, exams, oral, lms, classroom, hub, project_command):
         group.add_to(commands)
     _add_build_commands(commands)
     _add_test_commands(commands)

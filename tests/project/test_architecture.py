@@ -59,6 +59,7 @@ GRADER_PACKAGES = {
     "teaching": ("lms", "authoring", "classroom", "content"),
     "nbval": ("authoring", "classroom", "content"),
     "exams": ("questions", "teaching", "classroom", "content"),
+    "oral": ("teaching", "lms", "authoring", "classroom", "untrusted", "content"),
     "hub": ("teaching", "classroom", "content"),
 }
 """The same for ``grading``, whose packages may all import the kit."""

@@ -1,0 +1,96 @@
+"""A project's ``oral.toml``: its bank of questions, and the settings for the search for changes."""
+
+from __future__ import annotations
+
+import random
+import tomllib
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from grading.content.course import CourseLab
+from labkit.notebook.course.lab import CourseError
+
+FILE = "oral.toml"
+SHEET_QUESTIONS = 5
+"""The number of questions on a sheet. The bank provides those that are not about a change."""
+GRADINGS = 5
+"""A student's budget, as a multiple of the events in one grading."""
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """A question about one milestone, with its model answer."""
+
+    milestone: str
+    text: str
+    answer: str
+
+
+@dataclass(frozen=True, slots=True)
+class Bank:
+    """The contents of ``oral.toml``. `budget` is the number of events for each student."""
+
+    questions: tuple[Question, ...]
+    budget: int
+    skipped_checks: tuple[str, ...]
+    synonyms: Mapping[str, str]
+    consequences: Mapping[str, str] = field(default_factory=dict)
+    """For each property, what its violation can lead to."""
+
+    def draw(self, count: int, milestones: Collection[str], seed: str) -> list[Question]:
+        """Choose questions. Prefer those about `milestones`, and spread them over different milestones."""
+        left, chosen = list(self.questions), list[Question]()
+        random.Random(seed).shuffle(left)
+        for _ in range(count):
+            asked = [question.milestone for question in chosen]
+            best = min(left, key=lambda one: (one.milestone not in milestones, asked.count(one.milestone)))
+            left.remove(best)
+            chosen.append(best)
+        return sorted(chosen, key=self.questions.index)
+
+
+def read_bank(lab: CourseLab) -> Bank:
+    """Read a project's bank. Raises CourseError if it is missing or invalid."""
+    path = lab.own / FILE
+    if not path.exists():
+        raise CourseError(
+            f"Lab {lab.id} has no oral checks. They need a project with a question bank, {path}."
+        )
+    try:
+        return _bank(tomllib.loads(path.read_text(encoding="utf-8-sig")), lab)
+    except ValueError as error:
+        raise CourseError(f"{path} is invalid: {error}") from None
+
+
+def _bank(raw: dict[str, Any], lab: CourseLab) -> Bank:
+    events, entries = raw.pop("grading_events", None), raw.pop("question", [])
+    skipped, synonyms = raw.pop("skipped_checks", []), raw.pop("synonyms", {})
+    consequences = raw.pop("consequences", {})
+    if raw:
+        raise ValueError(f"it has the unknown key {next(iter(raw))!r}")
+    if type(events) is not int or events < 1:
+        raise ValueError("grading_events must be a positive whole number")
+    if not isinstance(skipped, list) or not all(str(name) in lab.public for name in skipped):
+        raise ValueError("skipped_checks must be a list of the function names of public checks")
+    if not _is_table_of_strings(synonyms):
+        raise ValueError("[synonyms] must map names of invariants to names of properties")
+    if not _is_table_of_strings(consequences):
+        raise ValueError("[consequences] must map names of properties to explanations")
+    if not isinstance(entries, list) or len(entries) < SHEET_QUESTIONS:
+        raise ValueError(f"it needs at least {SHEET_QUESTIONS} [[question]] tables")
+    questions = tuple(_question(number, entry, lab) for number, entry in enumerate(entries, 1))
+    return Bank(questions, GRADINGS * events, tuple(skipped), synonyms, consequences)
+
+
+def _is_table_of_strings(table: Any) -> bool:
+    return isinstance(table, dict) and all(isinstance(value, str) for value in table.values())
+
+
+def _question(number: int, entry: Any, lab: CourseLab) -> Question:
+    has_keys = isinstance(entry, dict) and entry.keys() == {"milestone", "text", "answer"}
+    if not has_keys or not all(isinstance(value, str) and value.strip() for value in entry.values()):
+        raise ValueError(f"question {number} must have exactly the strings milestone, text and answer")
+    if entry["milestone"] not in lab.points:
+        raise ValueError(f"the milestone of question {number} must be one of {', '.join(lab.points)}")
+    return Question(**{key: " ".join(value.split()) for key, value in entry.items()})

@@ -1,0 +1,199 @@
+"""The ``oral`` command: write the sheets for an oral check of each student's project."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+from collections.abc import Sequence
+from contextlib import closing, suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from tqdm import tqdm
+
+from grading.authoring import mutants
+from grading.classroom import fingerprints
+from grading.classroom.class_run import progress_bar
+from grading.classroom.command import job_count
+from grading.classroom.record import Record, checks_of
+from grading.classroom.report import printable, replacing
+from grading.classroom.results import one_student, read_results, students_of, submission_folder
+from grading.classroom.settings import Settings, read_settings
+from grading.classroom.store import exclusive_run
+from grading.classroom.submissions import Location
+from grading.classroom.workers import WorkerLost, map_in_processes
+from grading.content.course import CourseLab, open_lab
+from grading.lms.roster import Roster
+from grading.oral.bank import SHEET_QUESTIONS, Bank, read_bank
+from grading.oral.preparation import Prepared, Preparer, Task
+from grading.oral.sheets import sheet_paths, write_sheets
+from grading.teaching.feedback import display_names, lab_title
+from grading.untrusted import sandbox
+from grading.untrusted.sandbox_advice import advice, read_system
+from labkit.nodes.plain import counted
+from labkit.notebook.course.lab import CourseError
+
+
+def add_to(commands: Any) -> None:
+    """Add ``oral`` to a parser's subcommands."""
+    parser = commands.add_parser("oral", help="write questions about each student's project, with answers")
+    add = parser.add_argument
+    add("grades", type=Path, metavar="GRADES", help="the --out folder of grade; sheets go to GRADES/oral/LAB")
+    add("--lab", required=True, help="the project: 24, 25 or 26")
+    add("--student", action="append", default=[], help="only this student: a name, email address or ID")
+    add("--roster", type=Path, metavar="CSV", help="a class list, for the students' full names")
+    add("--jobs", "-j", type=job_count, default=1, metavar="N", help="work on N programs at a time")
+    add("--force", action="store_true", help="search again even if nothing has changed")
+    add("--settings", type=Path, metavar="FILE", help="the course.toml to use")
+    add("--seed-file", type=Path, metavar="F", help="a file with the secret from which seeds are derived")
+    parser.set_defaults(run=_oral)
+
+
+@dataclass
+class OralRun:
+    """One run of ``oral``. A team is a student or a group, and is known by its first member's name."""
+
+    lab: CourseLab
+    bank: Bank
+    settings: Settings
+    folder: Path
+    teams: dict[str, list[Record]]
+    names: dict[str, str]
+    written: int = 0
+    short: int = 0
+    """The number of teams with too few changes."""
+
+    def tasks(self, grades: Path) -> list[Task]:
+        """Return a task for each team."""
+        code = [*sorted(Path(__file__).parent.glob("*.py")), Path(mutants.__file__)]
+        options = (self.bank.budget, self.bank.skipped_checks, self.bank.synonyms, self.settings.limits)
+        shared = fingerprints.digest(
+            [fingerprints.of_checks(self.lab), *map(Path.read_bytes, code), repr(options)]
+        )
+        tasks = []
+        for student, (record, *_) in self.teams.items():
+            location = Location(student, record["assignment"], self.lab.id, submission_folder(grades, record))
+            passed = tuple(check["name"] for _, check in checks_of(record) if check["status"] == "passed")
+            inputs = fingerprints.digest([shared, self._seed(student), record["digest"], *passed])
+            tasks.append(Task(location, record["digest"], passed, inputs))
+        return tasks
+
+    def saved(self, task: Task) -> Prepared | None:
+        """Return the result of an earlier search with the same inputs, if there is one."""
+        with suppress(OSError, ValueError, LookupError, TypeError):
+            prepared: Prepared = json.loads(self._result_path(task.location.student).read_bytes())
+            if prepared["inputs"] == task.inputs:
+                return prepared
+        return None
+
+    def discard(self, team: Sequence[Record]) -> None:
+        """Delete a team's earlier result and sheets, so that an interrupted run leaves no outdated ones."""
+        for student in (record["student"] for record in team):
+            for path in (self._result_path(student), *sheet_paths(self.folder, student)):
+                path.unlink(missing_ok=True)
+
+    def save(self, task: Task, prepared: Prepared) -> None:
+        """Keep the result of a search for later runs."""
+        with replacing(self._result_path(task.location.student)) as file:
+            json.dump(prepared, file)
+
+    def write(self, task: Task, prepared: Prepared) -> str:
+        """Write a team's sheets, and return a line that describes them."""
+        student, changes = task.location.student, len(prepared["changes"])
+        team = self.teams[student]
+        started = {id for id, check in checks_of(team[0]) if check["points"]}
+        questions = self.bank.draw(SHEET_QUESTIONS - changes, started, self._seed(student))
+        name = ", ".join(self.names[record["student"]] for record in team)
+        paths, title = sheet_paths(self.folder, student), lab_title(self.lab.name)
+        write_sheets(paths, name, title, prepared, questions, self.bank.consequences)
+        self.written += 1
+        self.short += bool(prepared["shortfall"])
+        members = ", ".join(record["student"] for record in team)
+        line = f"{members}: {counted(changes, 'change')}, {counted(len(questions), 'question')} from the bank"
+        return printable(line + (f"   ! {prepared['shortfall']}" if prepared["shortfall"] else ""))
+
+    def _seed(self, student: str) -> str:
+        return self.settings.seed("oral", self.lab.id, student)
+
+    def _result_path(self, student: str) -> Path:
+        return self.folder / "examiner" / ".searches" / f"{student}.json"
+
+
+def _oral(given: argparse.Namespace) -> int:
+    lab = open_lab(given.lab, given.root)
+    bank, settings = read_bank(lab), read_settings(given.root, given.seed_file, given.settings)
+    if not settings.is_secret:
+        raise CourseError(
+            "Oral checks need the course's secret, or students could compute their questions. Run this "
+            "command in the class folder, pass --seed-file, or create a secret with: labkit-grader init"
+        )
+    records = read_results(given.grades, lab.id)
+    names = display_names(records, Roster(given.roster) if given.roster else None)
+    chosen = {one_student(students_of(records), text) for text in given.student} or names.keys()
+    _require_sandbox()
+    teams = {
+        team[0]["student"]: team
+        for team in _teams([record for record in records if "digest" in record])
+        if any(record["student"] in chosen for record in team)
+    }
+    run = OralRun(lab, bank, settings, given.grades / "oral" / lab.id, teams, names)
+    # A class can take hours, so lock only the sheets' folder. The grader can run in the meantime.
+    with exclusive_run(run.folder):
+        for record in records:
+            if "digest" not in record and record["student"] in chosen:
+                run.discard([record])
+                print(printable(f"{record['student']}: no sheets, because no program was graded"))
+        _write_all(run, given)
+    short = f" {run.short} of them had too few changes, and got more bank questions." if run.short else ""
+    print(f"Wrote sheets for {run.written} of {counted(len(teams), 'submission')}.{short}")
+    if run.written:
+        print(f"Show those in {run.folder / 'student'}. The answers are in {run.folder / 'examiner'}.")
+    return int(not teams or run.written < len(teams))
+
+
+def _write_all(run: OralRun, given: argparse.Namespace) -> None:
+    pending = []
+    for task in run.tasks(given.grades):
+        if not given.force and (saved := run.saved(task)):
+            print(f"{run.write(task, saved)} (unchanged)")
+        else:
+            run.discard(run.teams[task.location.student])
+            pending.append(task)
+    if pending:
+        print(f"Searching {counted(len(pending), 'program')}. Each can take a few minutes.", flush=True)
+    submissions = dict.fromkeys(task.location.folder.parent.parent for task in pending)
+    private = [*submissions, given.grades, given.root / "grading", given.root / ".labkit"]
+    private += filter(None, [run.settings.secret_file])
+    preparer = Preparer(given.root, run.lab.id, run.bank, run.settings, tuple(private))
+    results = map_in_processes(preparer.prepare, pending, max(1, min(given.jobs, len(pending))))
+    try:
+        with closing(results), progress_bar(len(pending)) as progress:
+            for task, result in results:
+                if isinstance(result, str):
+                    tqdm.write(printable(f"{task.location.student}: no sheets, because {result}"))
+                else:
+                    run.save(task, result)
+                    tqdm.write(run.write(task, result))
+                sys.stdout.flush()
+                progress.update()
+    except (KeyboardInterrupt, WorkerLost) as error:
+        print(f"{error}\nStopped. Run the same command to resume.".strip())
+
+
+def _teams(records: Sequence[Record]) -> list[list[Record]]:
+    """Combine the records of each group. ``collect`` gives every member a copy of the group's submission."""
+    teams: dict[tuple[str, ...], list[Record]] = {}
+    for record in sorted(records, key=lambda record: record["student"]):
+        group = record.get("origin", {}).get("group")
+        teams.setdefault((group, record["digest"]) if group else (record["student"],), []).append(record)
+    return list(teams.values())
+
+
+def _require_sandbox() -> None:
+    if why := sandbox.lacking():
+        raise CourseError(
+            "Oral checks run changed versions of the students' programs, and do so only in the sandbox. "
+            f"This machine cannot create one ({why}).\n{advice(why, read_system())}"
+        )

@@ -1,0 +1,63 @@
+"""Write the two HTML sheets of an oral check. Every value from a submission is escaped."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from grading.authoring.mutants import Kind
+from grading.classroom.report import replacing
+from grading.oral.bank import Question
+from grading.oral.preparation import Prepared
+from grading.teaching.feedback import failures_of
+from grading.teaching.pages import render
+from labkit.figures.assets import stylesheet
+
+TEMPLATES = Path(__file__).with_name("templates")
+HEADINGS = {
+    Kind.SAVE_REMOVED: "Less is saved",
+    Kind.SAVE_DELAYED: "A save is moved",
+    Kind.GUARD_DROPPED: "A condition is dropped",
+    Kind.COMPARISON_CHANGED: "A comparison is changed",
+    Kind.STATEMENT_REMOVED: "A statement is removed",
+}
+
+
+def sheet_paths(folder: Path, student: str) -> tuple[Path, Path]:
+    """Return the paths of the sheet to show and of the examiner's sheet."""
+    return folder / "student" / f"{student}.html", folder / "examiner" / f"{student}.html"
+
+
+def write_sheets(
+    paths: tuple[Path, Path],
+    name: str,
+    lab: str,
+    prepared: Prepared,
+    questions: Sequence[Question],
+    consequences: Mapping[str, str],
+) -> None:
+    """Write both sheets. The student's template never receives an answer or a seed."""
+    changes = [
+        {
+            "heading": HEADINGS[Kind(one["kind"])],
+            "place": one["place"],
+            "function": one["function"],
+            "diff": one["diff"],
+        }
+        for one in prepared["changes"]
+    ]
+    shown = {"name": name, "lab": lab, "changes": changes, "questions": [one.text for one in questions]}
+    student = render("student.html", TEMPLATES, **shown)
+    examiner = render(
+        "examiner.html",
+        TEMPLATES,
+        **shown,
+        prepared=prepared,
+        failures=[next(failures_of([one["check"]])) for one in prepared["changes"]],
+        consequences=[consequences.get(one["property"]) for one in prepared["changes"]],
+        answers=[one.answer for one in questions],
+        replica_style=stylesheet("replicas"),
+    )
+    for path, text in zip(paths, (student, examiner), strict=True):
+        with replacing(path) as file:
+            file.write(text)

@@ -1,0 +1,87 @@
+"""The changes to a program, their diffs, and the probes that tell when a change could matter."""
+
+from __future__ import annotations
+
+import ast
+import itertools
+
+import pytest
+
+from grading.oral.candidates import candidates_in, with_probes
+from grading.oral.probes import MARK, TAKES_EFFECT
+from labkit.loading.bundle import Bundle, Section
+
+SOURCE = """\
+def decide(term, own, voted):
+    type = "shadowed"
+    if term < own:
+        return "stale"
+    if term == own and not voted:
+        return "granted"
+    return [n for n in (term, own) if n != 1]
+"""
+PROGRAM = Bundle("", (Section("cell 1", SOURCE),))
+INPUTS = list(itertools.product(range(3), range(3), (False, True)))
+
+
+def decide(program, arguments):
+    printed = []
+    namespace = {"print": printed.append}
+    exec(program.sections[0].source, namespace)
+    return namespace["decide"](*arguments), {text.removeprefix(MARK) for text in printed}
+
+
+def test_probes_do_not_change_what_a_program_computes():
+    probed = with_probes(PROGRAM, candidates_in(PROGRAM))
+    assert [decide(probed, one)[0] for one in INPUTS] == [decide(PROGRAM, one)[0] for one in INPUTS]
+
+
+def test_a_probe_reports_whenever_its_change_matters_but_not_always():
+    candidates = candidates_in(PROGRAM)
+    probed = with_probes(PROGRAM, candidates)
+    assert len(candidates) == 10
+    for candidate in candidates:
+        changed = candidate.applied_to(PROGRAM)
+        differs = {one for one in INPUTS if decide(changed, one)[0] != decide(PROGRAM, one)[0]}
+        reports = {one for one in INPUTS if candidate.probe in decide(probed, one)[1]}
+        assert differs <= reports < set(INPUTS), candidate.mutant.after
+
+
+def test_a_changed_program_announces_its_change_without_computing_anything_else():
+    for candidate in candidates_in(PROGRAM):
+        changed, announced = candidate.applied_to(PROGRAM), candidate.announced_in(PROGRAM)
+        assert [decide(announced, one)[0] for one in INPUTS] == [decide(changed, one)[0] for one in INPUTS]
+        differs = {one for one in INPUTS if decide(changed, one)[0] != decide(PROGRAM, one)[0]}
+        reports = {one for one in INPUTS if TAKES_EFFECT in decide(announced, one)[1]}
+        assert differs <= reports < set(INPUTS), candidate.mutant.after
+
+
+def test_every_announced_change_to_a_statement_is_valid_python():
+    source = (
+        "def vote(self):\n    if self.a: self.b = 1  # on one line\n    self.storage.save(a=1, b=2)\n"
+        "    for peer in self.peers:\n        self.send(peer)\n"
+    )
+    program = Bundle("", (Section("raft.py", source),))
+    texts = [one.announced_in(program).sections[0].source for one in candidates_in(program)]
+    assert len(texts) == 7
+    assert all(TAKES_EFFECT in ast.unparse(ast.parse(text)) for text in texts)
+
+
+@pytest.mark.parametrize("padding", [0, 10])
+def test_a_diff_turns_the_original_into_the_changed_program(padding):
+    saves = "def vote(self):\n    self.storage.save(\n        a=1, b=2\n    )\n    self.send(1)\n"
+    source = "\n" * padding + SOURCE + saves + "\n" * padding
+    for candidate in candidates_in(Bundle("", (Section("raft.py", source),))):
+        lines, diff = source.split("\n"), candidate.diff()
+        old = [(number, text) for sign, number, text in diff if sign != "+"]
+        assert all(lines[number - 1] == text for number, text in old)
+        lines[old[0][0] - 1 : old[-1][0]] = [text for sign, _, text in diff if sign != "-"]
+        assert "\n".join(lines) == candidate.mutant.text
+
+
+def test_modules_are_changed_too_and_a_cell_that_does_not_parse_is_skipped():
+    program = Bundle("", (Section("cell 1", "def broken(:"),), modules=(Section("votes.py", SOURCE),))
+    first, *_ = candidates_in(program)
+    changed = first.applied_to(program)
+    assert (first.section.name, changed.sections) == ("votes.py", program.sections)
+    assert changed.modules == (Section("votes.py", first.mutant.text),) != program.modules

@@ -1,0 +1,149 @@
+"""The ``oral`` command, from graded submissions of a small project to the sheets."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from grading.classroom.identity import origin_path
+from grading.oral import preparation
+from grading.untrusted import sandbox
+from labkit.notebook.program.project_file import with_embedded
+from tests.instructor import Instructor, write_files
+from tests.mirror import BROKEN, FIRST_MILESTONE, NAME, REFERENCE, copy_project, notebook
+
+needs_sandbox = pytest.mark.skipif(bool(sandbox.lacking()), reason="this machine cannot create a sandbox")
+
+BANK = "grading_events = 50_000\n" + "".join(
+    f'[[question]]\nmilestone = "91.{1 + n % 2}"\ntext = "Question {n}?"\nanswer = "Model {n}."\n'
+    for n in range(10)
+)
+SHEETS = Path("grades/oral/91")
+SECRET = ("--seed-file", "secret")
+
+
+@pytest.fixture
+def teacher(tmp_path, capsys, monkeypatch):
+    (tmp_path / "class").mkdir()
+    monkeypatch.chdir(tmp_path / "class")
+    monkeypatch.delenv("LABKIT_ROOT", raising=False)
+    teacher = Instructor(tmp_path / "other", capsys)
+    teacher.lab = copy_project(tmp_path)
+    (teacher.lab.own / "oral.toml").write_text(BANK)
+    Path("secret").write_text("the secret of this course")
+    return teacher
+
+
+def submit(teacher, student, program, *, in_file=False, **origin):
+    lab, folder = teacher.lab, Path("submitted", student, NAME)
+    text = with_embedded(lab.project, notebook(lab).encode(), program).decode() if in_file else None
+    write_files(folder, {f"{NAME}.ipynb": text or notebook(lab, program)})
+    if origin:
+        origin_path(folder).write_text(json.dumps(origin))
+
+
+def oral(teacher, *options, status=0):
+    return teacher.run("oral", "grades", "--lab", "91", *SECRET, *options, status=status)
+
+
+def sheets():
+    return {str(path.relative_to(SHEETS)): path.read_text() for path in sorted(SHEETS.rglob("*.html"))}
+
+
+@needs_sandbox
+@pytest.mark.slow
+def test_a_class_gets_sheets_with_answers_only_for_the_examiner(teacher):
+    marked = REFERENCE.replace("\n", "  # <script>alert(1)</script>\n")
+    submit(teacher, "ada", marked, name="<b>Ada</b>")
+    submit(teacher, "bo", REFERENCE, in_file=True, group="Team 1")
+    submit(teacher, "cy", REFERENCE, in_file=True, group="Team 1")
+    submit(teacher, "dee", FIRST_MILESTONE)
+    submit(teacher, "eve", BROKEN)
+    Path("submitted/fay").mkdir()
+    teacher.grade("--lab", "91")
+    printed = oral(teacher, "--jobs", "2")
+    assert "bo, cy: 1 change, 4 questions from the bank   ! the search tried" in printed
+    assert "eve: 0 changes, 5 questions from the bank   ! the program passes no public check" in printed
+    assert "fay: no sheets, because no program was graded" in printed
+    pages = sheets()
+    assert [*pages] == [
+        f"{to}/{id}.html" for to in ("examiner", "student") for id in ("ada", "bo", "dee", "eve")
+    ]
+    assert "(mirror.py)" in pages["student/bo.html"]
+    assert "(milestone 91.1)" in pages["examiner/dee.html"]
+    assert "Only 0 of 3 changes were found" in pages["examiner/eve.html"]
+    shown, answers = pages["student/ada.html"], pages["examiner/ada.html"]
+    seed = json.loads((SHEETS / "examiner/.searches/ada.json").read_text())["changes"][0]["check"]
+    for private in (
+        "the sums are",
+        "takes effect",
+        "Model ",
+        "data:image",
+        "data:application",
+        "counterexample:",
+    ):
+        assert (private in shown, private in answers) == (False, True), private
+    assert seed["counterexample"]["seed"].partition("/")[0] not in shown
+    for page in shown, answers:
+        assert page.count("Question ") == 4
+        assert "&lt;script&gt;" in page
+        assert "&lt;b&gt;Ada" in page
+        assert "<script" not in page
+        assert "<b>Ada" not in page
+
+
+@needs_sandbox
+@pytest.mark.slow
+def test_a_second_run_searches_only_what_is_missing_or_has_changed(teacher, monkeypatch):
+    for student in "ada", "bo":
+        submit(teacher, student, REFERENCE)
+    teacher.grade()
+    prepare = preparation.Preparer.prepare
+
+    def interrupted(self, task):
+        if task.location.student == "bo":
+            raise KeyboardInterrupt
+        return prepare(self, task)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(preparation.Preparer, "prepare", interrupted)
+        assert "Run the same command to resume" in oral(teacher, status=1)
+    lines = [line for line in oral(teacher).splitlines() if line.startswith(("ada:", "bo:"))]
+    assert [line.endswith("(unchanged)") for line in lines] == [True, False]
+    first = sheets()
+    assert "(unchanged)" not in oral(teacher, "--force", "--student", "ada")
+    assert sheets() == first
+
+    submit(teacher, "bo", BROKEN)
+    assert "has changed since it was graded" in oral(teacher, status=2)
+    teacher.grade()
+    assert "bo: 0 changes" in oral(teacher)
+
+    Path("secret").write_text("the secret of another course")
+    shutil.copytree(".", "../moved")
+    shutil.rmtree("submitted")
+    monkeypatch.chdir("../moved")
+    assert "ada: 1 change" in oral(teacher)
+    assert sheets()["student/ada.html"] != first["student/ada.html"]
+
+    Path("submitted/bo", NAME, f"{NAME}.ipynb").write_text("not a notebook")
+    teacher.grade()
+    assert "bo: no sheets" in oral(teacher)
+    assert [*sheets()] == ["examiner/ada.html", "student/ada.html"]
+
+
+def test_without_a_secret_nothing_is_written(teacher):
+    assert "need the course's secret" in teacher.run("oral", "grades", "--lab", "91", status=2)
+    assert not Path("grades").exists()
+
+
+@pytest.mark.slow
+def test_without_a_sandbox_no_program_is_run(teacher, monkeypatch):
+    submit(teacher, "ada", REFERENCE)
+    teacher.grade()
+    monkeypatch.setattr(sandbox, "lacking", lambda: "bubblewrap is not installed")
+    assert "only in the sandbox" in oral(teacher, status=2)
+    assert not SHEETS.exists()
