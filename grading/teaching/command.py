@@ -37,12 +37,14 @@ Four of them also handed in a project. Its design document and oral check are ma
   labkit-grader collect project.zip --lab 24
   labkit-grader grade submitted --out grades --jobs 2
   labkit-grader export similarity grades --lab 24 --to similarity
+  labkit-grader oral grades --lab 24 --roster gradebook.csv --jobs 2
   labkit-grader marks grades --lab 24 --markers Ann Ben --roster gradebook.csv
   cp -R filled-in/. marks
   labkit-grader grade submitted --out grades
   labkit-grader feedback grades --lab 24 --roster gradebook.csv
   labkit-grader export canvas grades --lab 24 --roster gradebook.csv --to import.csv
 
+The oral command needs the sandbox, and takes several minutes.
 The cp command stands in for the markers, who fill in the sheets in marks/."""
 
 

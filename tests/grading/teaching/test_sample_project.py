@@ -12,6 +12,7 @@ import pytest
 
 from grading.__main__ import main
 from grading.teaching.command import PROJECT_STEPS
+from grading.untrusted import sandbox
 from tests.instructor import lines
 
 STEPS = [shlex.split(line) for line in PROJECT_STEPS.splitlines() if line.startswith("  ")]
@@ -27,6 +28,8 @@ def test_the_sample_project_reaches_the_gradebook_with_its_marks(tmp_path, monke
             blank = sorted(path.relative_to("marks") for path in Path("marks").rglob("*.csv"))
             assert blank == sorted(path.relative_to("filled-in") for path in Path("filled-in").rglob("*.csv"))
             shutil.copytree(*arguments[-2:], dirs_exist_ok=True)
+        elif arguments[0] == "oral":  # one student is enough, since each takes as long as a grading
+            assert main([*arguments, "--student", "student002_48002"]) == (2 if sandbox.lacking() else 0)
         else:
             quick = ["--host", "local", "--budget", "small", "--jobs", "1"] if arguments[0] == "grade" else []
             assert main([*arguments, *quick]) == 0
@@ -35,6 +38,13 @@ def test_the_sample_project_reaches_the_gradebook_with_its_marks(tmp_path, monke
     assert rows[:3] == [["100", "18", "5"], ["100", "16.5", "4"], ["100", "11", "1"]]
     assert (0 < float(rows[3][0]) < 100, rows[3][1:], rows[4]) == (True, ["0", ""], ["", "", ""])
     assert Path("marks/24-design/Ann.html").read_text().count("My design document") == 2
+    if not sandbox.lacking():
+        shown, answers = (
+            Path("grades/oral/24", to, "student002_48002.html").read_text() for to in ("student", "examiner")
+        )
+        assert "Oral check: Student 002" in shown
+        assert [page.count("What can go wrong now?") for page in (shown, answers)] == [3, 3]
+        assert [page.count("Violated property") for page in (shown, answers)] == [0, 3]
     original, copy = (Path(f"similarity/submissions/student00{n}_4800{n}.py").read_text() for n in (2, 3))
     shapes = [[type(node) for node in ast.walk(ast.parse(text))] for text in (original, copy)]
     assert (original != copy, shapes[0]) == (True, shapes[1])
