@@ -39,7 +39,7 @@ from labkit.nodes.value_text import brief
 from labkit.notebook.course.cells import answered_in, exercise_of, kind_of
 from labkit.notebook.display.report import look_at
 from labkit.notebook.program.hand_in_file import LocalResults, kit_version
-from labkit.notebook.program.project_file import embedded_in, embedded_modules
+from labkit.notebook.program.project_file import embedded_in, embedded_modules, is_embedded
 
 __all__ = ["REVIEW", "Grading", "Record", "answers_digest", "save_counterexamples"]
 
@@ -249,9 +249,9 @@ def _own_code(submission: Submission, lab: CourseLab) -> Iterator[CodeCell]:
 
 
 def _own_prose(submission: Submission, lab: CourseLab) -> Iterator[str]:
-    """Yield the Markdown cells that the student added or changed, up to a total of PROSE_CHARS_MAX."""
+    """Yield the Markdown and raw cells that the student added or changed, up to PROSE_CHARS_MAX in all."""
     released, left = {source.strip() for source in lab.released.values()}, PROSE_CHARS_MAX
-    for cell in (cell for cell in submission.cells if cell.cell_type == "markdown"):
+    for cell in (cell for cell in submission.cells if cell.cell_type != "code" and not is_embedded(cell)):
         text = cell.source.strip()
         if text and text not in released and cell_digest(cell.source) not in lab.ids_by_digest:
             if len(text) > left:

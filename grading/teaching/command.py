@@ -7,7 +7,8 @@ import shlex
 from pathlib import Path
 from typing import Any
 
-from grading.classroom.report import replacing
+from grading.classroom.record import lab_of
+from grading.classroom.report import printable, replacing
 from grading.classroom.results import RunDetails, one_student, read_results, students_of
 from grading.classroom.settings import read_hint_policy, read_settings
 from grading.content.course import open_lab
@@ -160,6 +161,10 @@ def _feedback(given: argparse.Namespace) -> int:
         records = [record for record in records if record["student"] in chosen]
     pages = feedback.write_pages(records, folder, names)
     print(f"Wrote {counted(len(pages), 'page')} to {folder}")
+    items = {f"{lab_of(record)}-{name}" for record in records for name in record.get("items", ())}
+    for id, message in RunDetails.read(given.grades).unused_marks:
+        if id in items or (items and not id):
+            print(printable(f"! Mark left out: {message}"))
     if given.zip:
         feedback.write_archive(records, pages, given.zip)
         print(f"Wrote {given.zip}")

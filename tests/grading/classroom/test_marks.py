@@ -55,9 +55,9 @@ def export(teacher, service, roster, *options, status=0):
     return printed, list(csv.reader(lines("out.csv"))) if status < 2 else []
 
 
-def submit_document(teacher, text):
+def submit_document(teacher, text, kind="markdown"):
     notebook = json.loads(teacher.notebook(**SOLVED))
-    notebook["cells"].append({"cell_type": "markdown", "id": "mine", "metadata": {}, "source": text})
+    notebook["cells"].append({"cell_type": kind, "id": "mine", "metadata": {}, "source": text})
     write_files("submitted", {f"ada/{LAB}/{LAB}.ipynb": json.dumps(notebook)})
 
 
@@ -179,7 +179,7 @@ def test_two_markers_must_agree(teacher):
     assert "Zoë: the marks differ (12 in Ann.csv, 13 in Ben.csv)" in teacher.grade(status=1)
     assert summary() == {"ada": "18.0", "Zoë": ""}
     assert teacher.records()["ada"]["items"]["design"]["comment"] == "Clear.\nShort."
-    teacher.run("feedback", "grades")
+    assert "! Mark left out: 90-design: Zoë: the marks differ" in teacher.run("feedback", "grades")
     assert "Ben.csv" not in Path("grades/feedback/Zoë.html").read_text()
 
 
@@ -295,8 +295,9 @@ def test_a_group_has_one_marker(teacher, origin):
     assert students_on("Ann.csv") == ["Zoë", "ada"]
 
 
-def test_the_page_shows_only_the_students_own_document_as_text(teacher):
-    submit_document(teacher, "<script>my design</script>")
+@pytest.mark.parametrize("kind", ["markdown", "raw"])
+def test_the_page_shows_only_the_students_own_document_as_text(teacher, kind):
+    submit_document(teacher, "<script>my design</script>", kind)
     teacher.grade()
     teacher.run("marks", "grades", "--lab", "90")
     page = (SHEETS / "marks.html").read_text()
