@@ -1,64 +1,63 @@
 """Detect leftover state in a node's process, to decide whether the process can be reused.
 
-``LeftoverState`` takes a snapshot of a program's globals, class attributes and default arguments before the
-first node starts. Before each reuse, the current state is compared with the snapshot. To be safe, anything
-that cannot be compared counts as changed.
+Before the first node starts, ``LeftoverState`` visits every object that a program's globals lead to, and
+records which objects each one holds. Before each reuse, it compares them with that record. To be safe, an
+object of an unknown type, such as a NumPy array or an iterator, counts as changed.
 """
 
 from __future__ import annotations
 
-import abc
 import functools
-import re
+import gc
+import operator
 import types
-import typing
-from collections.abc import Iterator, Mapping
-from copy import deepcopy
-from dataclasses import Field, InitVar
-from decimal import Decimal
+from collections.abc import Mapping
 from enum import Enum
-from fractions import Fraction
-from typing import Any, NamedTuple
+from typing import Any
 
 from labkit.nodes.message import canonical, is_message
 from labkit.nodes.namespaces import namespaces_of
-from labkit.nodes.snapshots import CachedFunction, is_in_program, is_logging, snapshot
+from labkit.nodes.snapshots import SCALARS, CachedFunction, is_in_program, is_logging
 from labkit.nodes.streams import StepStream
 
-
-class _Pair(NamedTuple):
-    """Exists only to obtain the type of a named tuple's field descriptors."""
-
-    one: int
-
-
-FIXED = (
-    type(None), bool, int, float, str, bytes, Enum, type, property, types.ModuleType,
-    types.BuiltinFunctionType, types.MemberDescriptorType, types.GetSetDescriptorType,
-    types.GenericAlias, types.UnionType, typing.TypeVar, typing._Final, type(annotations),
-    complex, range, re.Pattern, Decimal, Fraction, Field, InitVar, functools.cached_property, StepStream,
-    type(_Pair.one), type(vars(abc.ABC)["_abc_impl"]),
-)  # fmt: skip
-"""Types that hold no state for a handler to change. Class attributes are checked separately."""
-_METHOD_WRAPPERS = (staticmethod, classmethod)
-_CONTAINERS = (dict, list, set, tuple, frozenset)
+FIXED = frozenset({
+    *SCALARS, object, range, type(...), StepStream, types.UnionType, types.MemberDescriptorType,
+    types.GetSetDescriptorType, types.MethodDescriptorType, types.WrapperDescriptorType,
+})  # fmt: skip
+"""Types that hold no state for a handler to change."""
+FIXED_MODULES = frozenset({"__future__", "_abc", "dataclasses", "datetime", "fractions", "typing", "uuid"})
+"""Standard modules that define only such types."""
+FIXED_NAMES = frozenset({"Decimal", "Pattern", "PosixPath", "Struct", "_tuplegetter"})
+"""The names of such types in other standard modules."""
+_IMMUTABLE = frozenset({
+    tuple, frozenset, staticmethod, classmethod, property, types.MethodType, types.MappingProxyType,
+    functools.partial, operator.attrgetter, operator.itemgetter,
+})  # fmt: skip
+"""Types whose instances always hold the same objects, although those may be mutable."""
+_DATA = frozenset({*SCALARS, *_IMMUTABLE, object, dict, list, set, types.CellType, types.SimpleNamespace})
+_DATA_MODULES = frozenset({"abc", "argparse", "collections", "collections.abc", "enum", "typing"})
+"""The objects of these modules, like those in ``_DATA``, have no state except the objects that they hold."""
+_METHOD_WRAPPERS = (functools.cached_property, functools.partialmethod, functools.singledispatchmethod)
 
 
 class LeftoverState:
-    """A snapshot of a program's global state, which is everything outside its node instances."""
+    """A record of a program's global state, which is everything outside its node instances."""
 
     def __init__(self, names: Mapping[str, Any]) -> None:
-        modules = namespaces_of(names)
-        classes = [v for module in modules for v in module.values() if isinstance(v, type) and _is_ours(v)]
-        self._names = [(holder, dict(holder)) for holder in (*modules, *map(vars, classes))]
-        values = [v for _, known in self._names for v in _plain_names(known).values() if not _is_the_kits(v)]
-        self._caches = [value for value in values if _is_own_cache(value)]
+        self._names: list[tuple[Mapping[str, Any], dict[str, Any]]] = []
+        self._objects: list[tuple[Any, list[Any]]] = []
+        self._caches: list[Any] = []
+        self._is_known = True
+        waiting = [value for module in namespaces_of(names) for value in self._watch_names(module)]
+        seen: dict[int, Any] = {}  # this keeps the objects alive, so that their ids stay unique
         try:
-            copied = [(part, _copy(part)) for value in values for part in _parts(value) if part is not None]
-        except Exception:  # the state cannot be copied, so store an unequal pair to prevent reuse
-            copied = [((), None)]
-        # deepcopy returns the same object for an immutable value, which needs no comparison.
-        self._parts = [(part, copy) for part, copy in copied if copy is not part]
+            while waiting:
+                value = waiting.pop()
+                if not (_is_fixed(value) or id(value) in seen):
+                    seen[id(value)] = value
+                    waiting += self._watch(value)
+        except Exception:
+            self._is_known = False
 
     def nothing(self) -> bool:
         """Whether the global state is unchanged, so that a new or restarted node can reuse this process."""
@@ -66,93 +65,102 @@ class LeftoverState:
             if cached.__wrapped__.results:  # a node may have modified one of these mutable results
                 return False
             cached.cache_clear()
-        return all(part == before for part, before in self._parts) and all(
-            holder == before or _plain_names(holder) == _plain_names(before) for holder, before in self._names
-        )
+        try:
+            return (
+                self._is_known
+                and all(_are_same(_held_by(value), before) for value, before in self._objects)
+                and all(now == old or _plain_names(now) == _plain_names(old) for now, old in self._names)
+            )
+        except Exception:  # a name now refers to an object whose ``==`` raises
+            return False
+
+    def _watch(self, value: Any) -> list[Any]:
+        """Record an object's state, and return the objects that it holds. Raises TypeError if unknown."""
+        if isinstance(value, type):
+            bases = [base for base in value.__mro__[1:] if is_in_program(base)]
+            return [type(value), *bases, *self._watch_names(vars(value))] if _is_ours(value) else []
+        if isinstance(value, types.FunctionType):
+            return self._watch_function(value)
+        if isinstance(value, types.BuiltinFunctionType):
+            return [value.__self__]  # a module, or the list in ``take = ids.pop``
+        if isinstance(value, _METHOD_WRAPPERS):
+            return list(filter(_is_not_a_lock, vars(value).values()))
+        if isinstance(value, functools._lru_cache_wrapper) and isinstance(value.__wrapped__, CachedFunction):
+            self._caches.append(value)
+            return [value.__wrapped__.__wrapped__]
+        if not all(map(_has_no_hidden_state, type(value).__mro__)):
+            raise TypeError(f"cannot check a value of type {type(value).__name__} for leftover state")
+        if isinstance(value, Enum):
+            return [value.value, *self._watch_names(vars(value))]
+        held = _held_by(value)
+        if type(value) not in _IMMUTABLE:
+            self._objects.append((value, held))
+        return held
+
+    def _watch_function(self, function: types.FunctionType) -> list[Any]:
+        if not str(function.__globals__.get("__name__")).startswith("labkit_"):
+            # A library's decorator, such as contextmanager or singledispatch, may wrap the program's code.
+            wrapped = [vars(function).get("__wrapped__"), *vars(function).get("registry", {}).values()]
+            return [one for one in wrapped if isinstance(one, types.FunctionType)]
+        kept = [function.__defaults__, function.__kwdefaults__, vars(function).get("__wrapped__")]
+        return [*kept, *(function.__closure__ or ()), *self._watch_names(vars(function))]
+
+    def _watch_names(self, names: Mapping[str, Any]) -> list[Any]:
+        """Record a namespace, and return its values. Of a special method, only the defaults are returned."""
+        self._names.append((names, dict(names)))
+        functions = [one for one in names.values() if isinstance(one, types.FunctionType)]
+        defaults = [one for function in functions for one in (function.__defaults__, function.__kwdefaults__)]
+        return [*_plain_names(names).values(), *defaults]
 
 
-class _Watched:
-    """A read-only object whose contents may be mutable. It is compared through a snapshot."""
-
-    def __init__(self, value: Any) -> None:
-        self._value = value
-
-    def __deepcopy__(self, _memo: Any) -> list[Any]:
-        return snapshot(self._value)
-
-    def __eq__(self, before: object) -> bool:
-        return snapshot(self._value) == before
-
-    __hash__ = None  # type: ignore[assignment]
+def _held_by(value: Any) -> list[Any]:
+    """Return the objects that `value` refers to directly."""
+    attributes = getattr(value, "__dict__", None)  # Python creates this dict on first use, so get it first
+    keys = list(value) if isinstance(value, dict) else []  # the garbage collector skips string keys
+    return [attributes, *keys, *gc.get_referents(value)]
 
 
-def _copy(part: Any) -> Any:
-    """Return a deep copy, with a fast path for the commonest case: a function's empty ``__dict__``."""
-    return {} if type(part) is dict and not part else deepcopy(part)
+def _are_same(these: list[Any], those: list[Any]) -> bool:
+    return len(these) == len(those) and all(map(operator.is_, these, those))
 
 
 def _is_ours(thing: Any) -> bool:
-    """Whether a class or function comes from labkit or the loaded program, rather than another library."""
+    """Whether a class comes from labkit or the loaded program, rather than another library."""
     return str(thing.__module__).startswith("labkit")
 
 
-def _is_the_kits(value: Any) -> bool:
-    """Whether `value` is a labkit function, such as an exercise stub. Such functions hold no node state."""
-    if isinstance(value, types.FunctionType):
-        return str(value.__module__).startswith("labkit.")
-    return isinstance(value, types.MethodType) and (value is canonical or _is_the_kits(value.__func__))
-
-
 def _plain_names(holder: Mapping[str, Any]) -> dict[str, Any]:
-    """Copy `holder` without its dunder names, because a message class replaces ``__init__`` on first use."""
-    return {n: value for n, value in holder.items() if not (n.startswith("__") and n.endswith("__"))}
+    """Copy `holder` without the names that Python manages, such as ``__init__`` and an Enum's caches.
 
-
-def _parts(value: Any) -> Iterator[Any]:
-    """Yield the parts of a value that can be mutated in place. Raises TypeError for an unknown type."""
-    if isinstance(value, _METHOD_WRAPPERS):
-        value = value.__func__
-    if _is_own_cache(value):
-        value = value.__wrapped__.__wrapped__
-    if isinstance(value, _CONTAINERS):
-        yield value
-    elif isinstance(value, FIXED) or is_message(value) or _is_given_cache(value) or is_logging(value):
-        return
-    elif isinstance(value, types.MappingProxyType) or _is_frozen_dataclass(value):
-        yield _Watched(value)
-    elif isinstance(value, types.FunctionType):
-        if _is_ours(value):
-            yield from (vars(value), value.__defaults__, value.__kwdefaults__)
-            for cell in value.__closure__ or ():
-                yield from _of_cell(cell.cell_contents)
-    else:
-        raise TypeError(f"cannot check a value of type {type(value).__name__} for leftover state")
-
-
-def _of_cell(content: Any) -> Iterator[Any]:
-    """Yield the mutable parts of a closure variable.
-
-    Classes and functions are allowed, because ``super()`` and decorators capture them. Any other value raises
-    TypeError, which prevents reuse of the process.
+    A message class replaces ``__init__`` on first use, and a Flag remembers its combinations.
     """
-    if not isinstance(content, type | types.FunctionType):
-        raise TypeError("cannot check a closure variable for leftover state")
-    yield from _parts(content)
+    return {n: value for n, value in holder.items() if not (len(n) > 2 and n[0] == n[-1] == "_")}
 
 
-def _is_frozen_dataclass(value: Any) -> bool:
-    return is_in_program(type(value)) and getattr(
-        getattr(value, "__dataclass_params__", None), "frozen", False
-    )
+def _is_fixed(value: Any) -> bool:
+    kind = type(value)
+    if kind in FIXED or isinstance(value, types.ModuleType | types.GenericAlias):
+        return True
+    if value is canonical or is_message(value):
+        return True
+    if isinstance(value, type):
+        return False
+    if isinstance(value, functools._lru_cache_wrapper):  # the lab's and the kit's caches hold no node state
+        return not isinstance(value.__wrapped__, CachedFunction) and _is_ours(value)
+    if _is_ours(kind):
+        return is_logging(value)
+    is_named = kind.__name__ in FIXED_NAMES or kind.__module__ in FIXED_MODULES
+    return is_named or isinstance(value, Enum) or is_logging(value)
 
 
-def _is_own_cache(value: Any) -> bool:
-    return isinstance(value, functools._lru_cache_wrapper) and isinstance(value.__wrapped__, CachedFunction)
+def _has_no_hidden_state(kind: type) -> bool:
+    is_data = kind.__module__ in _DATA_MODULES and not hasattr(kind, "__next__")
+    return is_data or kind in _DATA or _is_ours(kind)
 
 
-def _is_given_cache(value: Any) -> bool:
-    is_cache = isinstance(value, functools._lru_cache_wrapper)
-    return is_cache and value.__module__.startswith("labkit_given")
+def _is_not_a_lock(value: Any) -> bool:
+    """Before Python 3.12, a ``cached_property`` holds a lock."""
+    return type(value).__module__ != "_thread"
 
 
 # Released names.
