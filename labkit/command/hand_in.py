@@ -17,6 +17,7 @@ from textwrap import indent
 from labkit.command.hand_in_notebooks import Copy, LabNotebooks
 from labkit.command.saved import SavedNotebook, asked_in
 from labkit.command.update.files import write
+from labkit.judging.verdict import main_cause
 from labkit.loading.selection import select
 from labkit.loading.statements import parsed, rewritten
 from labkit.nodes.plain import counted
@@ -240,6 +241,9 @@ def _failure(report: Report) -> str:
     if report.never_returned:
         skipped = f", so {counted(report.left, 'more check')} did not run" if report.left else ""
         return f"✗ {report.exercise}: your code does not return{skipped}"
+    for verdict in failed:
+        if cause := main_cause(verdict):  # the problem is in the use of Python, and not in the protocol
+            return f"✗ {report.exercise}: {verdict.causes[cause].splitlines()[0]}"
     return f"✗ {report.exercise}: fails {len(failed)} of {counted(len(report.verdicts), 'check')}"
 
 

@@ -83,6 +83,19 @@ def test_the_hand_in_embeds_the_file_and_leaves_the_students_notebook_alone(teac
     assert "def tell_mirror" in page.read_text()
 
 
+@pytest.mark.parametrize(
+    ("added", "cause"),
+    [
+        ("class Other(Node):\n    def __init__(self): pass", "Other defines __init__"),
+        ("class Other(Node):\n    async def on_start(self): pass", "Other.on_start is async"),
+    ],
+)
+def test_the_hand_in_names_a_cause_that_is_not_a_protocol_bug(teacher, capsys, added, cause):
+    status, printed = hand_in(teacher.lab, capsys, {FILE: f"from labkit import Node\n{added}\n{REFERENCE}"})
+    assert status == 1
+    assert cause in next(line for line in printed.splitlines() if "✗" in line)
+
+
 def test_the_hand_in_refuses_to_choose_between_two_programs(teacher, capsys):
     lab = teacher.lab
     status, printed = hand_in(lab, capsys, {FILE: REFERENCE, NOTEBOOK: notebook(lab, FORGETFUL)})
