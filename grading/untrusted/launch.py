@@ -112,6 +112,7 @@ def _environment(scratch: Path, hash_seed: int) -> dict[str, str]:
     return {
         "PATH": "/usr/bin:/bin",
         "HOME": str(scratch),
+        "USER": "student",  # for getpass.getuser, since the sandbox has no /etc/passwd
         "TMPDIR": str(scratch),
         "LANG": "C.UTF-8",
         "PYTHONHASHSEED": str(hash_seed),

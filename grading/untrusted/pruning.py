@@ -7,7 +7,8 @@ the result of a slow experiment to a variable would run hundreds of times.
 from __future__ import annotations
 
 import ast
-from collections.abc import Collection, Mapping
+import re
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
 from labkit.loading.bundle import Bundle, Section, main_file, own_sources
@@ -16,6 +17,10 @@ from labkit.loading.selection import Choice, closure, defined_answers, select
 from labkit.loading.statements import ASSIGNMENTS, IMPORTS, Uses, parsed, rewritten
 
 DYNAMIC_LOOKUPS = frozenset({"globals", "eval", "exec"})
+ANNOTATION_READERS = frozenset(
+    {"get_annotations", "get_type_hints", "singledispatch", "singledispatchmethod"}
+)
+"""These functions evaluate annotations that are strings."""
 
 
 def pruned(bundle: Bundle) -> Bundle:
@@ -36,7 +41,7 @@ def pruned(bundle: Bundle) -> Bundle:
     def matters(use: Uses, needed: set[str]) -> bool:
         return bool(affected[id(use)] & needed or use.needed & factories) or _is_root(use.statement)
 
-    needed = closure(every, {ANSWER, "*", *defined_answers(every)}, matters)
+    needed = closure(every, {ANSWER, "*", *defined_answers(every), *_evaluated_strings(every)}, matters)
     if needed & DYNAMIC_LOOKUPS or any(
         _reads_globals(use.statement) for use in every if matters(use, needed)
     ):
@@ -55,6 +60,23 @@ def _candidates(section: Section, choices: Mapping[int, Choice]) -> list[Uses]:
         for index, use in enumerate(cell.every)
         if (choices[index].run or choices[index].reason if index in choices else id(use) in kept)
     ]
+
+
+def _evaluated_strings(every: list[Uses]) -> Iterator[str]:
+    """Yield the names in the program's annotations, if it may evaluate those that are strings."""
+    nodes = [node for use in every for node in ast.walk(use.statement)]
+    names = {getattr(node, field, None) for node in nodes for field in ("id", "attr", "name")}
+    for node in () if ANNOTATION_READERS.isdisjoint(names) else nodes:
+        if annotation := getattr(node, "annotation", None) or getattr(node, "returns", None):
+            yield from re.findall(r"\w+", ast.unparse(annotation))
+
+
+def _creates_class(node: ast.AST) -> bool:
+    """Whether this call defines a class. Like a class statement, it shows up in ``__subclasses__()``."""
+    if not isinstance(node, ast.Call):
+        return False
+    name = getattr(node.func, "id", getattr(node.func, "attr", ""))
+    return name in ("make_dataclass", "new_class") or (name == "type" and len(node.args) > 1)
 
 
 def _is_decorated_factory(statement: ast.stmt) -> bool:
@@ -82,7 +104,8 @@ def _is_root(statement: ast.stmt) -> bool:
     if isinstance(statement, ASSIGNMENTS):
         stores = [node for node in ast.walk(statement) if isinstance(getattr(node, "ctx", None), ast.Store)]
         changes_an_object = any(isinstance(node, ast.Attribute | ast.Subscript) for node in stores)
-        return changes_an_object or any(getattr(node, "id", "") == "_" for node in stores)
+        has_side_effect = changes_an_object or any(map(_creates_class, ast.walk(statement)))
+        return has_side_effect or any(getattr(node, "id", "") == "_" for node in stores)
     return isinstance(statement, ast.ClassDef) or bool(getattr(statement, "decorator_list", None))
 
 

@@ -15,13 +15,14 @@ class Cause(StrEnum):
     CHECK_CRASHED = auto()
     NEVER_RETURNED = auto()  # the watchdog interrupted a call
     NOT_LOADED = auto()  # the code that the check needs failed to load
-    # The following are found by ``inspector.Inspector``. A check that passed can have the last four.
+    # The following are found by ``inspector.Inspector``. A check that passed can have the last five.
     REDEFINED_CLASS = auto()
     SHARED_STATE = auto()
     CLASS_MISTAKE = auto()  # a name clash, or a method whose body never runs
     WALL_CLOCK = auto()
     RANDOMNESS = auto()
     NONDETERMINISM = auto()  # another source of it, such as threads or hash()
+    FORBIDDEN_OPERATION = auto()  # the sandbox does not allow it, such as writing a file
     # Only the grader reports the following.
     OMISSION = auto()  # a statement that an answer needs was skipped
     TIME_LIMIT = auto()

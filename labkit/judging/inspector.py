@@ -13,14 +13,16 @@ from typing import Any
 from labkit.judging.evidence import Cause
 from labkit.judging.shared import SharedState
 from labkit.loading.bundle import CLASH
+from labkit.loading.system_calls import FORBIDDEN
 from labkit.nodes import nondeterminism
 from labkit.nodes.class_mistakes import class_mistakes
+from labkit.nodes.namespaces import namespaces_of
 
 ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE)
 """The causes that fail a check whose properties all held."""
 EXPLAIN = (Cause.CLASS_MISTAKE, Cause.WALL_CLOCK)
 """The causes that come first in the report of a failure. After a pass, they are only warnings."""
-ONLY_WARN = (Cause.RANDOMNESS, Cause.NONDETERMINISM)
+ONLY_WARN = (Cause.FORBIDDEN_OPERATION, Cause.RANDOMNESS, Cause.NONDETERMINISM)
 INSPECTED = (*ALWAYS_FAIL, *EXPLAIN, *ONLY_WARN)
 
 _OBSERVED = {
@@ -50,6 +52,9 @@ class Inspector:
             )
         if CLASH in self._namespace:
             found[Cause.REDEFINED_CLASS] = self._namespace[CLASH]
+        for names in namespaces_of(self._namespace):
+            if FORBIDDEN in names:
+                found.setdefault(Cause.FORBIDDEN_OPERATION, names[FORBIDDEN])
         if has_failed and ran_nodes and self._class_mistake:
             found[Cause.CLASS_MISTAKE] = self._class_mistake
         return found

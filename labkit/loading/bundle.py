@@ -39,6 +39,7 @@ from labkit.loading.sections import (
 from labkit.loading.selection import Choice, select
 from labkit.loading.statements import reachable, uses
 from labkit.loading.substitutes import Substitutes
+from labkit.loading.system_calls import watched_open
 from labkit.loading.undefined_names import undefined_names
 from labkit.nodes.blocking import guarded_input
 from labkit.nodes.handle import GIVEN, explain
@@ -207,7 +208,7 @@ class Bundle:
         if self.given:
             loaded.given = _load_given(self.given, self.bases, of)
         names = program_builtins({"given": loaded.given} if loaded.given else {})
-        own = {"__import__": Substitutes(names["__import__"]), "input": guarded_input}
+        own = {"__import__": Substitutes(names["__import__"]), "input": guarded_input, "open": watched_open}
         loaded.namespace["__builtins__"] = names | own
         return loaded
 

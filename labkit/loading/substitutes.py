@@ -5,6 +5,7 @@ They behave like the originals, with these differences:
 - ``logging`` is a private copy for each program, so its configuration never reaches the notebook or another
   load. Like ``warnings``, it writes to the handler's step, even if it is configured to write to a file.
 - Calls that read the wall clock or use unseeded randomness are recorded (``nodes.nondeterminism``).
+- Operations that the grader's sandbox forbids are recorded too (``system_calls``).
 - ``time.sleep`` raises during a check (``nodes.blocking``).
 - ``functools.lru_cache`` remembers mutable results, so that a check can tell whether a node modified one.
 """
@@ -25,6 +26,7 @@ from importlib.util import find_spec
 from types import CodeType, ModuleType
 from typing import Any
 
+from labkit.loading import system_calls
 from labkit.nodes import running
 from labkit.nodes.blocking import guarded_time
 from labkit.nodes.nondeterminism import CLOCK, RANDOM, note, watched_call
@@ -45,6 +47,8 @@ class Substitutes:
     def __call__(
         self, name: str, globals: Any = None, locals: Any = None, fromlist: Sequence[str] = (), level: int = 0
     ) -> Any:
+        if name.partition(".")[0] in system_calls.MODULES:
+            system_calls.watch()
         if name in _SHARED and not level:
             return _SHARED[name]()
         if name == "warnings" and not level:

@@ -102,12 +102,23 @@ def data_file_warnings(bundle: Bundle, folder: Path) -> Iterator[str]:
     if FILE_READERS.isdisjoint(getattr(call, "id", getattr(call, "attr", "")) for call in calls):
         return
     texts = (node.value for node in nodes if isinstance(node, ast.Constant) and isinstance(node.value, str))
+    written = set(map(_written_file, nodes))
     for name in dict.fromkeys(texts):
-        if any(os.path.isfile(place / name) for place in (folder, Path())):
+        if name not in written and any(os.path.isfile(place / name) for place in (folder, Path())):
             yield (
                 f"Your program reads {name}, but data files are not handed in, so it fails in the grader. "
                 "Write the data as constants in your code."
             )
+
+
+def _written_file(node: ast.AST) -> str:
+    """Return the file name in a call such as ``open("debug.txt", "a")``, or "" for any other node."""
+    match node:
+        case ast.Call(ast.Name("open"), [ast.Constant(str(name)), ast.Constant(str(mode))]) if (
+            "r" not in mode
+        ):
+            return name
+    return ""
 
 
 def unsaved(executed: Sequence[Ran], files: Sequence[Path]) -> str:

@@ -1,0 +1,94 @@
+"""Record that a learner's program has done something that the grader's sandbox forbids, such as write a file.
+
+The operation still succeeds, and the check warns about it. It is observed through Python's audit events, so
+code that is switched off causes no warning, and every library that leads to it is covered.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import threading
+from functools import cache, wraps
+from types import FrameType
+from typing import Any
+
+from labkit.nodes.namespaces import is_learners
+
+FORBIDDEN = "__forbidden_operation__"
+"""This global of a program's file holds the message about its first forbidden operation."""
+MODULES = frozenset({
+    "asyncio", "codecs", "concurrent", "dbm", "gzip", "io", "multiprocessing", "os", "pathlib",
+    "shelve", "shutil", "socket", "subprocess", "tempfile", "threading",
+})  # fmt: skip
+"""A program is watched once it has imported one of these modules, or has called ``open``."""
+
+_FILES = "Use print or logging for output, and self.storage for state."
+_CONCURRENCY = "Call the code directly, or set a timer to run it later."
+_EVENTS = {
+    "open": ("writes a file", _FILES),
+    "os.mkdir": ("creates a folder", _FILES),
+    "os.remove": ("deletes a file", _FILES),
+    "_thread.start_new_thread": ("starts a thread", _CONCURRENCY),
+    "_thread.start_joinable_thread": ("starts a thread", _CONCURRENCY),  # Python 3.13 and later
+    "os.fork": ("starts a process", _CONCURRENCY),
+    "subprocess.Popen": ("starts a process", _CONCURRENCY),
+    "socket.__new__": ("opens a socket or an event loop", "Use self.send and timers."),
+}
+
+
+@cache
+def watch() -> None:
+    """Start observing. An audit hook cannot be removed and slows Python down, so it is added only on need."""
+    sys.addaudithook(_audit)
+    if sys.version_info < (3, 12):  # Python 3.11 has no audit event for a new thread
+        start = vars(threading)["_start_new_thread"]
+
+        def audited_start(*given: Any) -> Any:
+            _audit("_thread.start_new_thread", given)
+            return start(*given)
+
+        vars(threading)["_start_new_thread"] = audited_start
+
+
+@wraps(open)
+def watched_open(*given: Any, **named: Any) -> Any:
+    watch()
+    return open(*given, **named)
+
+
+def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    if event not in _EVENTS or (event == "open" and not _is_write(*arguments)):
+        return
+    if frame := _responsible(sys._getframe(1)):
+        (what, advice), code = _EVENTS[event], frame.f_code
+        subject = "Your program" if code.co_name == "<module>" else code.co_qualname
+        frame.f_globals.setdefault(
+            FORBIDDEN,
+            f"{subject} {what} ({code.co_filename}, line {frame.f_lineno}). The grader's sandbox forbids "
+            f"that, so this code fails there and earns no points. {advice}",
+        )
+
+
+def _is_write(path: Any, _mode: Any, flags: int) -> bool:
+    is_file = not isinstance(path, int) and not str(path).startswith((os.devnull, "/dev/"))
+    return is_file and bool(flags & (os.O_WRONLY | os.O_RDWR))
+
+
+def _responsible(frame: FrameType | None) -> FrameType | None:
+    """Return the innermost frame of the learner's code, unless the operation does not matter to the grader.
+
+    The kit and Python's import system have their own reasons, and the grader leaves out most of the top-level
+    statements of a notebook.
+    """
+    own = None
+    while frame is not None:
+        module = str(frame.f_globals.get("__name__"))
+        if is_learners(frame.f_globals):
+            own = own or frame
+            if frame.f_code.co_name == "<module>" and not frame.f_code.co_filename.endswith(".py"):
+                return None
+        elif not own and module != __name__ and module.startswith(("labkit.", "importlib", "_frozen")):
+            return None
+        frame = frame.f_back
+    return own
