@@ -43,6 +43,8 @@ processes, where a step costs twenty times as much; grading also uses secret see
 
 EVIDENCE_MAX = 6
 """The maximum number of items in ``Verdict.evidence``. It is enough for one call of ``portfolio``."""
+WHAT_MAX = 6_000
+"""The middle of a longer failure message is left out. A message may quote a huge result of the program."""
 
 
 class CheckViolation(AssertionError):
@@ -52,6 +54,8 @@ class CheckViolation(AssertionError):
     """
 
     def __init__(self, what: str, counterexample: Counterexample | None = None, look_at: str = "") -> None:
+        if len(what) > WHAT_MAX:
+            what = f"{what[: WHAT_MAX // 2]} ... {what[-WHAT_MAX // 2 :]}"
         super().__init__(what)
         self.about: tuple[Any, ...] = ()
         self.safety = False
