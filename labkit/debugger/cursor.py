@@ -114,8 +114,11 @@ class Cursor:
         found = {}
         for id in self.timeline.servers:
             state = self.timeline.state(id, self.position)
-            before = self.step.before.attributes if id == self.step.node else None
-            found[id] = Replica(state.attributes or {}, state.storage, state.status, before)
+            now = self.timeline.own_attributes(id, state.attributes)
+            before = self.timeline.own_attributes(
+                id, self.step.before.attributes if id == self.step.node else {}
+            )
+            found[id] = Replica(now, state.storage, state.status, before)
         return found
 
     @property

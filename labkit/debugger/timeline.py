@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import InitVar, dataclass, field
 from functools import cached_property
 from typing import Any
@@ -115,6 +115,13 @@ class Timeline:
             return frozenset()
         role = dict((*self.setup.system.nodes, *self.setup.system.clients)).get(node)
         return private_names(program.role(role)) if role else frozenset()
+
+    def own_attributes(self, node: NodeId, attributes: Mapping[str, Any] | None) -> dict[str, Any]:
+        """Remove the given code's private fields. If the node's class is unknown, remove all private ones."""
+        is_known = self.setup is not None and isinstance(self.setup.program, LocalProgram)
+        names = attributes or {}
+        private = self.private_fields(node) if is_known else {name for name in names if name.startswith("_")}
+        return {name: value for name, value in names.items() if name not in private}
 
     def of_node(self, node: NodeId) -> list[int]:
         """Return the indexes of the steps that happened at `node`."""

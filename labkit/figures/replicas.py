@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from labkit.figures.assets import stylesheet
 from labkit.figures.theme import NODE_COLOURS, clean
+from labkit.nodes.handle import view
 from labkit.nodes.message import NodeId
 from labkit.nodes.replica_tables import Cell, Comparison, Table
 from labkit.nodes.replicas import Replica, compare
+from labkit.nodes.reprs import as_source
+from labkit.nodes.state_layout import DEPTH_MAX, layout_of
 
 SCREEN_COLUMNS, SCREEN_LINES = 156, 22
 """The room for tables, in characters. Further tables are collapsed."""
@@ -53,7 +57,10 @@ def compare_replicas(source: Any, *names: str, around: Any = None) -> Replicas:
     if hasattr(source, "replicas"):  # a debugger
         replicas = source.replicas()
     elif isinstance(source, Mapping) and all(isinstance(state, Mapping) for state in source.values()):
-        replicas = {str(id): Replica(state) for id, state in source.items()}
+        replicas = {
+            str(id): Replica({str(name): _frozen(value) for name, value in state.items()})
+            for id, state in source.items()
+        }
     elif hasattr(source, "observe") and hasattr(source, "system"):
         replicas = {id: _replica(source, id) for id in source.system.node_ids}
     else:
@@ -62,14 +69,28 @@ def compare_replicas(source: Any, *names: str, around: Any = None) -> Replicas:
             'or a dict such as {"n1": {"log": [...]}, "n2": {"log": [...]}}'
         )
     known = {name for one in replicas.values() for name in (*one.attributes, *one.storage)}
-    if unknown := [name for name in names if known and name not in known]:
+    if unknown := [name for name in names if known and name.partition(".")[0] not in known]:
         raise ValueError(f"no node has {unknown[0]!r}; they have {', '.join(sorted(known))}")
     return Replicas(Comparison("Replicas", compare(replicas, around=around, names=names)))
 
 
 def _replica(run: Any, id: NodeId) -> Replica:
     is_up = run.is_up(id) if hasattr(run, "is_up") else True
-    return Replica(run.observe(id) if is_up else {}, run.storage(id), "up" if is_up else "down")
+    state = run.observe(id) if is_up else {}
+    if is_up and hasattr(run, "handle"):  # a simulation also knows its dicts, and the fields of its objects
+        handle = run.handle(id)
+        state = layout_of(handle).displayed(state | handle.attributes())
+    return Replica(state, run.storage(id), "up" if is_up else "down")
+
+
+def _frozen(value: Any, depth: int = 0) -> Any:
+    """Copy a live value, and replace each object with a text that lists its fields."""
+    if depth < DEPTH_MAX and isinstance(value, Mapping):
+        return {key: _frozen(item, depth + 1) for key, item in value.items()}
+    if depth < DEPTH_MAX and isinstance(value, list | tuple | deque):
+        make = getattr(value, "_make", tuple) if isinstance(value, tuple) else list  # keep a tuple's names
+        return make(_frozen(item, depth + 1) for item in value)
+    return as_source(view(value, set()))
 
 
 def html(comparison: Comparison) -> str:

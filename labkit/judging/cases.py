@@ -67,8 +67,10 @@ def last_case_state(taken: Sequence[Taken]) -> Comparison | None:
         saved = {
             name: value for kind, *data in one.effects if kind == "save" for name, value in data[0].items()
         }
+        # These steps do not record which private fields belong to the given code, so all are left out.
+        public = {name: value for name, value in one.attributes.items() if not name.startswith("_")}
         replicas[one.step.node] = Replica(
-            one.attributes, one.storage | saved, "up", earlier.attributes if earlier else None
+            public, one.storage | saved, "up", earlier.attributes if earlier else None
         )
     return comparison("State after the last step", replicas)
 

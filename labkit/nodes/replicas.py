@@ -4,13 +4,26 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
+from itertools import chain
 from os.path import commonprefix
 from typing import Any, NamedTuple
 
 from labkit.nodes.formatting import brief, cut, short_form_of
 from labkit.nodes.handle import view
 from labkit.nodes.message import NodeId, is_message
-from labkit.nodes.replica_fields import ERAS, INDEXES, LOG, Items, commit_index, fields_of, sorted_fields
+from labkit.nodes.replica_fields import (
+    ERAS,
+    INDEXES,
+    LOG,
+    Items,
+    commit_index,
+    entry_fields,
+    fields_of,
+    is_placeholder,
+    resolve_pairs,
+    sorted_fields,
+)
 from labkit.nodes.replica_tables import GAP, Cell, Comparison, Table
 from labkit.nodes.value_text import readable
 
@@ -33,7 +46,8 @@ ProtocolView = Callable[[Any, Sequence[tuple[Any, ...]], str], Sequence[Table]]
 class Replica(NamedTuple):
     """A node's state. If it is down, `attributes` are its last ones, or empty.
 
-    `before` holds its attributes before the current step, if it took that step.
+    `before` holds its attributes before the current step, if it took that step. The caller leaves out the
+    private fields of given code.
     """
 
     attributes: Mapping[str, Any]
@@ -69,7 +83,10 @@ def compare(
         values = [fields[name] for row in having for fields in (row.fields, row.before) if name in fields]
         if len(having) < min(2, len(rows)) and not name.startswith(SAVED):
             continue
-        if names and name.removeprefix(SAVED).partition(".")[0] not in names:
+        path = name.removeprefix(SAVED)
+        if names and path not in names and path.partition(".")[0] not in names:
+            continue
+        if all(is_placeholder(value) and value == values[0] for value in values):
             continue
         if not all(isinstance(value, Items) or value is None for value in values) or not any(values):
             scalars.append(name)
@@ -114,12 +131,12 @@ def _rows(replicas: Mapping[NodeId, Replica]) -> list[_Row]:
     """Merge each node's attributes and storage. A saved value is listed separately only if it differs."""
     rows, saved = [], {}
     for id, (attributes, storage, status, before) in replicas.items():
-        fields = sorted_fields(attributes, {**storage, **attributes})
-        earlier = sorted_fields(before, {**storage, **before}) if before else {}
+        fields = sorted_fields(attributes, storage)
+        earlier = sorted_fields(before, storage) if before else {}
         status = "before its crash" if status == "down" and attributes else status
         label = id if status == "up" else f"{id} ({status})"
         rows.append(_Row(id, label, fields, earlier, commit_index(attributes)))
-        saved[id] = sorted_fields(storage, storage)
+        saved[id] = sorted_fields(storage, {})
     for name in dict.fromkeys(name for fields in saved.values() for name in fields):
         live = [row for row in rows if name in row.fields]
         is_same = live and all(_is_saved(row.fields[name], saved[row.id].get(name)) for row in live)
@@ -128,6 +145,7 @@ def _rows(replicas: Mapping[NodeId, Replica]) -> list[_Row]:
                 row.fields[SAVED + name] = saved[row.id][name]
             if name in saved[row.id] and live and not replicas[row.id].attributes:
                 row.fields[name] = saved[row.id][name]  # a node that is down has only its storage
+    resolve_pairs([fields for row in rows for fields in (row.fields, row.before)])
     return rows
 
 
@@ -165,7 +183,7 @@ def _scalar(name: str, row: _Row) -> Cell:
         return Cell()
     new, old = (_whole(fields.get(name, row.fields[name])) for fields in (row.fields, row.before))
     text, detail = _shown(new, SCALAR_MAX), _shown(new, DETAIL_MAX, is_exact=True)
-    if new == old:
+    if not _differ(new, old):
         return Cell(text, "", detail)
     change = f"{_shown(old, SCALAR_MAX)} → {text}"
     detail += f"; was {_shown(old, DETAIL_MAX)}"
@@ -189,9 +207,11 @@ def _collection(
     before = {row.id: (row.before.get(name) or row.fields[name] or _EMPTY).entries for row in rows}
     kinds = {row.fields[name].keys for row in rows if now[row.id]}
     is_aligned = "unknown" not in kinds
-    keys = [*dict.fromkeys(key for id in now for key in (*now[id], *before[id]))]
-    is_numbered = all(type(key) is int for key in keys)
-    keys.sort(key=None if is_numbered else str)
+    keys = [*dict.fromkeys(chain(*now.values(), *before.values()))]
+    is_numbered = set(map(type, keys)) <= {int}
+    keys.sort(key=None if is_numbered else _natural_order)
+    if is_numbered and type(around) is int:
+        around = min(keys, key=lambda key: abs(key - around))
     is_log = is_aligned and is_numbered and bool(LOG.search(name))
     commits = {row.id: row.commit for row in rows if is_log and row.commit}
 
@@ -207,10 +227,10 @@ def _collection(
     important = [*disputed[:1], *wanted * is_aligned, *changed[:1], *commits.values(), *ends, *disputed[1:3]]
 
     shown = _columns(keys, important, around, COLUMNS_MAX)
-    is_mixed = len({type(entries[key]) for entries in now.values() for key in shown if key in entries}) > 1
-    cells = {
-        key: [_entry(key, now[id], before[id], commits.get(id), is_mixed) for id in now] for key in shown
-    }
+    types = {type(entries.get(key)) for entries in now.values() for key in shown} - {type(None)}
+    has_terms = all(row.fields[name].has_terms for row in rows if now[row.id]) and bool(kinds)
+    describe = partial(_entry, is_mixed=len(types) > 1, has_term=has_terms)
+    cells = {key: _column(key, now, before, commits, describe) for key in shown}
     cells[GAP] = [Cell()] * len(now)
     for key in lacking:
         cells[key] = [cell if cell.text else Cell("(missing)") for cell in cells.get(key, ())]
@@ -221,16 +241,28 @@ def _collection(
     lines = list(zip((row.label for row in rows), zip(*_fitted(columns), strict=True), strict=True))
     heading = "position" if kinds & {"position", "unknown"} else "index" if is_numbered else "key"
     heading = "index" if is_log else heading
-    note = (
-        f"{'first ' * (not lacking)}disagreement at {heading} {_shown(disputed[0], 40)}" if disputed else ""
-    )
-    headings = [heading, *(GAP if key is GAP else _shown(key, 24) for key in shown)]
+    is_exact = len({_shown(key, 24) for key in shown if key is not GAP}) < len(shown) - shown.count(GAP)
+    first = _shown(disputed[0], 40, is_exact=is_exact) if disputed else ""
+    note = first and f"{'first ' * (not lacking)}disagreement at {heading} {first}"
+    headings = [heading, *(GAP if key is GAP else _shown(key, 24, is_exact=is_exact) for key in shown)]
     marked = [shown.index(key) for key in dict.fromkeys(disputed) if key in shown]
     return Table(name, headings, lines, marked, note if is_aligned else UNALIGNED)
 
 
 def _changed(old: Mapping[Any, Any], new: Mapping[Any, Any]) -> list[Any]:
-    return [] if old is new else [key for key in {**new, **old} if old.get(key, GAP) != new.get(key, GAP)]
+    if old is new or old == new:
+        return []
+    return [key for key in {**new, **old} if _differ(old.get(key, GAP), new.get(key, GAP))]
+
+
+def _differ(one: Any, other: Any) -> bool:
+    """Like ``!=``, except that NaN equals NaN."""
+    return bool(one is not other and one != other and not (type(one) is float and repr(one) == repr(other)))
+
+
+def _natural_order(key: Any) -> list[str]:
+    """Return a sort key that puts "k2" before "k10"."""
+    return [part.zfill(20) if part.isdecimal() else part for part in re.split(r"(\d+)", str(key))]
 
 
 def _disagreements(collections: Mapping[NodeId, Mapping[Any, Any]]) -> set[Any]:
@@ -240,7 +272,7 @@ def _disagreements(collections: Mapping[NodeId, Mapping[Any, Any]]) -> set[Any]:
     for id, entries in collections.items():
         known = seen.setdefault(_group(id), {})
         for key, value in entries.items():
-            if (other := known.setdefault(key, value)) is not value and other != value:
+            if (other := known.setdefault(key, value)) is not value and _differ(other, value):
                 differing.add(key)
     return differing
 
@@ -263,25 +295,56 @@ def _columns(keys: list[Any], important: Sequence[Any], around: Any, most: int) 
     return columns
 
 
-def _entry(
-    key: Any, entries: Mapping[Any, Any], before: Mapping[Any, Any], commit: int | None, is_mixed: bool
-) -> Cell:
+def _column(
+    key: Any,
+    now: Mapping[NodeId, Mapping[Any, Any]],
+    before: Mapping[NodeId, Mapping[Any, Any]],
+    commits: Mapping[NodeId, int],
+    describe: Callable[[Any], Cell],
+) -> list[Cell]:
+    """Return each node's cell for one key. Replicas mostly agree, so each value is formatted only once."""
+    described: list[tuple[Any, Cell]] = []
+    cells = []
+    for id, entries in now.items():
+        cell = Cell()
+        if key in entries:
+            entry = entries[key]
+            equal = (
+                one for value, one in described if type(value) is type(entry) and not _differ(value, entry)
+            )
+            if (known := next(equal, None)) is None:
+                described.append((entry, known := describe(entry)))
+            cell = known._replace(is_committed=id in commits and key <= commits[id])
+        cells.append(cell)
+    if len({(one.tag, one.text) for _, one in described}) < len(described):  # a label hides the difference
+        cells = [cell._replace(text=cell.detail) for cell in cells]
+    return [_with_change(cell, key, now[id], before[id]) for id, cell in zip(now, cells, strict=True)]
+
+
+def _entry(entry: Any, *, is_mixed: bool, has_term: bool) -> Cell:
     """Describe one entry. If the entries are of mixed types, each names its own."""
-    was = f"was {_shown(before[key], DETAIL_MAX)}" if key in before else ""
-    if key not in entries:
-        return Cell("(removed)", "", was, is_changed=True) if was else Cell()
-    entry = entries[key]
-    fields = {name: part for name, part in fields_of(entry).items() if name not in INDEXES}
+    parts = entry_fields(entry, has_term=has_term)
+    fields = {name: part for name, part in parts.items() if name not in INDEXES}
     era = next((name for name in ERAS if name in fields), "")
     tag = f"{era} {_label(fields.pop(era)).replace(' ', '.')}" if era else ""
-    is_changed = key not in before or before[key] != entry
-    detail = _shown(entry, DETAIL_MAX, is_exact=True) + f"; {was}" * bool(is_changed and was)
     text = _label(tuple(fields.values()) if era else entry)
     if is_mixed and is_message(entry) and not short_form_of(entry):
         text = f"{type(entry).__name__} {text}"
-    if is_changed and was and not era and len(change := f"{_label(before[key])} → {text}") <= LEGIBLE_WIDTH:
-        text = change
-    return Cell(text, cut(tag, 24), detail, commit is not None and key <= commit, is_changed)
+    return Cell(text, cut(tag, 24), _shown(entry, DETAIL_MAX, is_exact=True))
+
+
+def _with_change(cell: Cell, key: Any, entries: Mapping[Any, Any], before: Mapping[Any, Any]) -> Cell:
+    """Mark the cell for `key` if the current step added, replaced or removed its entry."""
+    if key not in before:
+        return cell._replace(is_changed=key in entries)
+    if key in entries and not _differ(before[key], entries[key]):
+        return cell
+    was = f"was {_shown(before[key], DETAIL_MAX)}"
+    if key not in entries:
+        return Cell("(removed)", "", was, is_changed=True)
+    change = f"{_label(before[key])} → {cell.text}"
+    text = change if not cell.tag and len(change) <= LEGIBLE_WIDTH else cell.text
+    return cell._replace(text=text, detail=f"{cell.detail}; {was}", is_changed=True)
 
 
 def _label(value: Any) -> str:

@@ -1,0 +1,161 @@
+"""The replica comparison on state that students organize in their own ways."""
+
+from __future__ import annotations
+
+from collections import deque
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import pytest
+
+from labkit import Node, Simulation, System, compare_replicas, debug, message
+from labkit.nodes.replica_tables import Table
+from labkit.nodes.replicas import UNALIGNED, Replica, compare
+
+
+@message
+class Entry:
+    term: int
+    command: str = "x"
+
+
+class Named(NamedTuple):
+    term: int
+    command: str
+
+
+@dataclass
+class Data:
+    term: int
+    command: str
+
+
+class Plain:
+    def __init__(self, term, command):
+        self.term, self.command = term, command
+
+
+class Log:
+    def __init__(self, entries, **others):
+        self.entries = entries
+        vars(self).update(others)
+
+
+def log(*terms: int) -> list[Entry]:
+    return list(map(Entry, terms))
+
+
+def tables(source, *names, **options) -> dict[str, Table]:
+    return {one.title: one for one in compare_replicas(source, *names, **options).comparison.tables}
+
+
+def two(one: dict, other: dict, **common) -> dict[str, Table]:
+    return tables({"n1": one | common, "n2": other | common})
+
+
+def grid(table: Table, part: str = "text") -> list[list]:
+    return [[getattr(cell, part) for cell in cells] for _, cells in table.rows]
+
+
+@pytest.mark.parametrize("container", [list, tuple, deque])
+@pytest.mark.parametrize(
+    "entry", [Entry, Named, Data, Plain, lambda *parts: parts, lambda term, c: {"term": term, "command": c}]
+)
+def test_every_form_of_log_shows_its_terms_and_the_right_disagreement(container, entry):
+    one, other = ({"log": container([entry(1, "a"), entry(term, "b")])} for term in (2, 3))
+    found = two(one, other, current_term=3)["log"]
+    assert found.headings == ["index", "1", "≠ 2"]
+    assert grid(found, "tag") == [["term 1", "term 2"], ["term 1", "term 3"]]
+    assert grid(found) == [["a", "b"]] * 2
+
+
+def test_a_sentinel_tuple_is_at_index_0():
+    found = two({"log": [(0, None), (1, "a")]}, {"log": [(0, None), (2, "a")]}, term=2)["log"]
+    assert found.headings == ["index", "0", "≠ 1"]
+
+
+def test_pairs_are_a_sequence_on_every_node_if_they_are_on_one():
+    applied = (("put", "a"), ("get", "b"), ("put", "c"))
+    assert two({"applied": applied[:2]}, {"applied": applied})["applied"].headings == ["position", *"123"]
+
+
+@pytest.mark.parametrize(
+    ("title", "state"),
+    [
+        ("journal", lambda entries, base: {"journal": entries, "snapshot_index": base}),
+        ("log", lambda entries, base: {"log": entries, "lastIncludedIndex": base}),
+        ("log.entries", lambda entries, base: {"log": Log(entries, base=base)}),
+        ("log.entries", lambda entries, base: {"log": (base, tuple(entries))}),
+    ],
+)
+def test_a_compacted_log_has_no_false_disagreement(title, state):
+    found = two(state(log(1, 1, 2), 0), state(log(2), 2))[title]
+    assert (found.note, found.differing) == (UNALIGNED, [])
+
+
+def test_the_hook_works_inside_a_log_object():
+    one, other = Log(log(1, 1, 2), entries_first_index=1), Log(log(3), entries_first_index=3)
+    assert two({"log": one}, {"log": other})["log.entries"].headings == ["index", "1", "2", "≠ 3"]
+
+
+def test_a_database_is_no_sign_of_compaction():
+    assert two({"log": log(1)}, {"log": log(2)}, database={"x": 1})["log"].differing == [0]
+
+
+def test_values_and_keys_that_differ_never_look_the_same():
+    @message
+    class Put:
+        value: str
+
+        def short_form(self) -> str:
+            return "put"
+
+    found = two({"data": {1: 1, "1": Put("a")}}, {"data": {1: "1", "1": Put("b")}})["data"]
+    assert found.headings == ["key", "≠ 1", "≠ '1'"]
+    assert grid(found) == [["1", "Put(value='a')"], ["'1'", "Put(value='b')"]]
+
+
+def test_nan_is_neither_a_change_nor_a_disagreement():
+    def state() -> dict:
+        return {"data": {"x": float("nan")}, "mean": float("nan")}
+
+    found = compare({id: Replica(state(), before=state()) for id in ("n1", "n2")})
+    assert [table.differing for table in found] == [(), []]
+    assert not any(cell.is_changed for table in found for cell in table.cells)
+
+
+def test_a_string_in_angle_brackets_is_shown():
+    assert grid(two({"leader": "<none>"}, {"leader": "n1"})[""]) == [["'<none>'"], ["n1"]]
+
+
+def test_a_ballot_of_two_numbers_is_one_value():
+    assert grid(two({"ballot": (1, 2)}, {"ballot": (2, 1)})[""]) == [["(1, 2)"], ["(2, 1)"]]
+
+
+def test_keys_are_in_natural_order():
+    assert two({}, {}, data={"k10": 0, "k2": 0, "j": 0})["data"].headings == ["key", "j", "k2", "k10"]
+
+
+def test_around_an_index_that_no_node_has_shows_the_nearest_entries():
+    states = {id: {"log": log(*[1] * 50)} for id in ("n1", "n2")}
+    assert tables(states, around=0)["log"].columns[1] == "1"
+
+
+class Tidy(Node):
+    """Keeps all of its state in private attributes and objects."""
+
+    def on_start(self):
+        self._log = Log(log(1, int(self.id[1])))
+        self._commit = 1
+        self.data = {None: 0, 1.5: self.id}
+
+
+@pytest.mark.parametrize("opened", [lambda run: run, debug], ids=["run", "debugger"])
+def test_a_students_own_private_state_is_compared(opened):
+    source = opened(Simulation(Tidy, System.of(2, "Tidy")).run(10))
+    found = tables(source)
+    assert found[""].columns == ["node", "_commit"]
+    assert found["_log.entries"].headings == ["index", "1", "≠ 2"]
+    assert grid(found["_log.entries"], "is_committed") == [[True, False]] * 2
+    assert found["data"].headings == ["key", "≠ 1.5", "None"]
+    assert list(tables(source, "_log.entries")) == ["_log.entries"]
