@@ -60,10 +60,11 @@ def _message_actions(
 ) -> Iterator[Action]:
     busy_links = set()
     for sent in timeline.in_flight(index):
+        subject = _describe(sent)
         if states[sent.peer or ""].status == "up" and not (is_fifo and (sent.node, sent.peer) in busy_links):
-            yield Action("deliver", (sent.id,), _describe(sent))
+            yield Action("deliver", (sent.id,), subject)
         busy_links.add((sent.node, sent.peer))
-        yield Action("drop", (sent.id,), _describe(sent))
+        yield Action("drop", (sent.id,), subject)
     for lost in timeline.steps[index].events:
         if lost.kind == "drop" and states[lost.node].status == "up" and not is_fifo:
             yield Action("deliver", (lost.id,), f"{_describe(timeline.sends[lost.peer, lost.id][1])} (lost)")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
 from enum import Enum
+from functools import lru_cache
 from itertools import islice
 from operator import is_
 from random import Random
@@ -24,6 +25,7 @@ MAX_DEPTH, MAX_DIFF_DEPTH = 30, 4
 SUMMARY_MAX, DISPLAY_MAX = 200, 100_000
 """A message is summarized up to the first limit. Above the second, it is complete, even with its defaults."""
 _SCALARS = frozenset({type(None), bool, int, float, str, bytes})
+_CONTAINERS = frozenset({dict, list, tuple, set})
 _IMMUTABLE = (Enum, Operation, frozenset)
 
 
@@ -48,14 +50,16 @@ class Instance(dict[str, Any]):
 
 def snapshot(value: Any, previous: Any = MISSING, parents: tuple[int, ...] = ()) -> Any:
     """Return a deep copy of `value` that shares its unchanged parts with the `previous` snapshot."""
-    if type(value) in _SCALARS or is_message(value) or isinstance(value, _IMMUTABLE):
+    if type(value) not in _CONTAINERS and (
+        type(value) in _SCALARS or is_message(value) or isinstance(value, _IMMUTABLE)
+    ):
         return value
     # Handle the top-level dict item by item. Comparing it as a whole first would compare each item twice.
     if not parents and type(value) is type(previous) is dict:
         fields = _snapshot_items(value, previous, (id(value),))
         is_same = list(fields) == list(previous) and all(map(is_, fields.values(), previous.values()))
         return previous if is_same else fields
-    is_equal = type(previous) in (dict, list, tuple, set) and _equal(value, previous)
+    is_equal = type(previous) in _CONTAINERS and _equal(value, previous)
     if is_equal and (type(previous) is not dict or list(value) == list(previous)):
         return previous
     if id(value) in parents or len(parents) > MAX_DEPTH:
@@ -80,10 +84,12 @@ def _equal(one: Any, other: Any) -> bool:
 
 def _snapshot_items(value: Mapping[Any, Any], previous: Any, parents: tuple[int, ...]) -> dict[Any, Any]:
     old = previous if isinstance(previous, dict) else {}
-    return {
-        key: item if type(item) in _SCALARS else snapshot(item, old.get(key, MISSING), parents)
-        for key, item in value.items()
-    }
+    items = dict(value)
+    for key, item in items.items():
+        # A snapshot shares only immutable values with the node, so an identical one needs no copy.
+        if type(item) not in _SCALARS and item is not (before := old.get(key, MISSING)):
+            items[key] = snapshot(item, before, parents)
+    return items
 
 
 def _snapshot_sequence(items: list[Any], previous: Any, parents: tuple[int, ...]) -> list[Any]:
@@ -102,11 +108,16 @@ def _snapshot_object(value: Any, previous: Any, parents: tuple[int, ...]) -> Any
         return f"<{getattr(value, '__name__', name)}>"
     if type(value).__module__ in ("builtins", "fractions", "decimal", "datetime", "numpy"):
         return f"<{name}>" if type(value) is object else repr(value)
-    slots = [slot for cls in type(value).__mro__ for slot in vars(cls).get("__slots__", ())]
-    fields = {slot: getattr(value, slot) for slot in slots if hasattr(value, slot) and slot[:2] != "__"}
+    kind: type = type(value)
+    fields = {slot: getattr(value, slot) for slot in _slots(kind) if hasattr(value, slot)}
     made = Instance(_snapshot_items(fields | getattr(value, "__dict__", {}), previous, parents))
     made.class_name, made.private = name, private_names(type(value))
     return previous if isinstance(previous, Instance) and made == previous else made
+
+
+@lru_cache(maxsize=256)
+def _slots(kind: type) -> tuple[str, ...]:
+    return tuple(slot for cls in kind.__mro__ for slot in vars(cls).get("__slots__", ()) if slot[:2] != "__")
 
 
 def entries(value: Any) -> Mapping[Any, Any] | None:
@@ -152,6 +163,8 @@ def text(value: Any, limit: int = 200) -> str:
     >>> text({"a": [1, 2]}), text(list(range(100)), 12)
     ("{'a': [1, 2]}", '[0, 1, 2, 3, … 96 more]')
     """
+    if type(value) is str:
+        return cut(repr(value), limit)
     if isinstance(value, Instance):
         names = [name for name in value if name not in value.private]
         fields = (f"{name}={text(value[name], limit)}" for name in names)

@@ -51,6 +51,8 @@ class View:
         self._shows_private = False
         self._links: list[Callable[[], object]] = []
         self._serial = 0
+        self._texts: dict[int, tuple[Any, str]] = {}
+        self._earlier_texts = self._texts
 
     def apply(self, command: Mapping[str, Any]) -> None:
         """Execute a command from the browser. Any error is displayed as a notice in the view."""
@@ -110,6 +112,7 @@ class View:
     def look(self) -> dict[str, Any]:
         """Return all the data that the widget displays, in JSON-serializable form."""
         self._links, self._serial = [], self._serial + 1
+        self._earlier_texts, self._texts = self._texts, {}
         common = {"serial": self._serial, "notice": self._notice, "isOpen": self._is_open}
         if not self._is_open:
             return common
@@ -232,7 +235,7 @@ class View:
         key = node, is_storage, path
         is_open = key in self._expanded
         has_parts = bool(value if isinstance(value, dict | list | tuple) else entries(value))
-        shown = text(value, VALUE_LENGTH)
+        shown = self._text(value)
         parts = list((entries(value) or {}).items()) if is_open and has_parts else []
         yield {
             "key": f"{node} {is_storage} {path!r}", "name": name, "depth": len(path) - 1,
@@ -244,6 +247,12 @@ class View:
         }  # fmt: skip
         for part, item in parts[-MAX_ENTRIES:]:
             yield from self._rows(node, is_storage, (*path, part), subscript(value, part), item, changed)
+
+    def _text(self, value: Any) -> str:
+        """Format a value. Snapshots share the values that a step leaves unchanged, so reuse their texts."""
+        known = self._earlier_texts.get(id(value)) or (value, text(value, VALUE_LENGTH))
+        self._texts[id(value)] = known  # holding the value keeps its id unique
+        return known[1]
 
     def _options(self) -> list[Any]:
         """Return the what-if buttons, grouped by the message, timer or node that they act on.

@@ -73,6 +73,22 @@ def reproduce(check: Check | None, program: Program, example: Counterexample) ->
     raise NotReproducible(f"no node took a step when this counterexample was replayed{reason}")
 
 
+def reproduce_quickly(check: Check | None, program: Program, example: Counterexample) -> FailingRun:
+    """Like ``reproduce``, but if the run fails as it did before, its verdict has no counterexample.
+
+    A new counterexample takes most of the time. It is needed only to minimize a timed run, or to find the
+    step to look at first in a run that has changed.
+    """
+    kind = example.setup.get("kind")
+    if check is not None and (kind == "schedule" or (kind == "run" and "omitted" in example.setup)):
+        current = Trial(check, base_seed_of(example), replaying=example, explains=False)
+        verdict = run_trial(current, program)
+        replayed, is_same = current.replayed, verdict.what == example.what
+        if replayed and is_same and (kind == "schedule" or replayed.run.events == example.events):
+            return _failing_run(replayed, verdict, example)
+    return reproduce(check, program, example)
+
+
 def _failing_run(replayed: Replayed, verdict: Verdict | None, found: Counterexample) -> FailingRun:
     run, violation = replayed.run, replayed.violation
     steps = [index for index, row in enumerate(run.trace.rows) if row[KIND] in HANDLERS]

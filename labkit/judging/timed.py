@@ -172,6 +172,9 @@ def _replay_minimized(scenario: _Scenario, saved: Counterexample, cause: Any) ->
     if outcome.violation and outcome.cause and (outcome.is_unsafe or is_valid or outcome.cause == cause):
         if outcome.violation.is_unwritten:
             raise Unwritten(outcome.violation.what)
+        if not scenario.current.explains:
+            _keep_replayed(scenario, outcome)
+            raise CheckViolation(outcome.violation.what)
         _record_and_fail(scenario, saved, outcome)
     if cause is None:
         _keep_replayed(scenario, outcome._replace(violation=None))
@@ -222,7 +225,7 @@ def _record_and_fail(scenario: _Scenario, found: Counterexample, outcome: Outcom
     if violation is None or again.cause != outcome.cause or not watched.calls:
         raise CheckViolation(found.what, found)
     if current.replaying:
-        _keep_replayed(scenario, again)
+        _keep_replayed(scenario, outcome)  # not `again`, whose program records every state
     with suppress(Exception):  # a value that cannot be formatted must not change the verdict
         found = _described(scenario, found, again, violation, watched)
     raise CheckViolation(found.what, found)

@@ -256,7 +256,8 @@ def _inspected(trial: Trial, program: Any) -> Verdict:
     nondeterminism.observed.clear()  # a simulation outside of any check may have left entries
     with output_by_step():
         verdict = _verdict(trial, program)
-    causes = _inspectors[program].causes(ran_nodes=program.nodes > nodes, has_failed=not verdict.passed)
+    has_failed = not verdict.passed and trial.explains  # the analysis of the source only explains a failure
+    causes = _inspectors[program].causes(ran_nodes=program.nodes > nodes, has_failed=has_failed)
     return explained(verdict, causes)
 
 

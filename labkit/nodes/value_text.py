@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import fields
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from labkit.nodes.plain import is_message, words
@@ -74,7 +75,7 @@ def _short_form(value: Any) -> str:
 
 def _shown_fields(message: Any, is_named: bool) -> list[tuple[str, Any]]:
     """Return a (label, value) pair for each field that is displayed. A label is ``"term="``, or ""."""
-    given = [(f.name, getattr(message, f.name), f.default) for f in fields(message)]
+    given = [(name, getattr(message, name), default) for name, default in _defaults(type(message))]
     if len(given) > POSITIONAL_MAX:
         return [(f"{name}=", value) for name, value, default in given if not _is_same(value, default)]
     if is_named:
@@ -82,6 +83,12 @@ def _shown_fields(message: Any, is_named: bool) -> list[tuple[str, Any]]:
     while given and _is_same(*given[-1][1:]):
         given.pop()
     return [("", value) for _, value, _ in given]
+
+
+@lru_cache(maxsize=256)
+def _defaults(cls: type) -> tuple[tuple[str, Any], ...]:
+    """Return the name and the default of each field of a message class."""
+    return tuple((field.name, field.default) for field in fields(cls))
 
 
 def _is_same(value: Any, default: Any) -> bool:

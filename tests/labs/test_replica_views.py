@@ -18,6 +18,7 @@ from grading.untrusted.judge import judging
 from labkit import Cluster, Node, System, compare_replicas, panel
 from labkit.cluster.recording import load_recording
 from labkit.debugger.view import View
+from labkit.judging.reproduce import reproduce, reproduce_quickly
 from labkit.judging.verdict import Verdict, run_check
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram
@@ -182,3 +183,27 @@ def test_a_real_cluster_shows_what_a_killed_node_had_saved():
     assert "n1 (down)" in shown
     assert "first disagreement at index 2" in shown
     assert "first disagreement at index 2" in repr(compare_replicas(cluster))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("id", "bug", "check_name"),
+    [
+        FIGURE_8,
+        ("09", "a majority has it, so it stays", "figure_8"),
+        ("24", "[reference] the state transfer drops a part", "state_transfer"),
+    ],
+)
+def test_the_debugger_gets_the_same_run_without_a_new_report(id, bug, check_name):
+    lab, bundle, verdict = failure(id, bug, check_name)
+    loaded = bundle.load()
+    program = LocalProgram(loaded.namespace)
+    example = Counterexample.from_encoded(verdict.counterexample.encoded(), program.classes)
+    check = next(one for one in checks_of(lab.lab, loaded, example.check) if one.name == check_name)
+    full, quick = (how(check, program, example) for how in (reproduce, reproduce_quickly))
+    assert quick.verdict.counterexample is None
+    assert (quick.trace.digest(), quick.focus) == (full.trace.digest(), full.focus)
+    assert quick.violation.what == full.violation.what
+    assert quick.run.program is full.run.program is program  # the debugger needs the nodes' classes
+    changed = reproduce_quickly(check, program, replace(example, what="another failure"))
+    assert changed.verdict.counterexample is not None

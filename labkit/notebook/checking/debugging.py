@@ -13,7 +13,7 @@ from labkit.debugger.recording import record
 from labkit.debugger.step_checks import record_step_check
 from labkit.debugger.stepper import Setup
 from labkit.debugger.steps import DebuggerError
-from labkit.judging.reproduce import FailingRun, NotReproducible, reproduce
+from labkit.judging.reproduce import FailingRun, NotReproducible, reproduce, reproduce_quickly
 from labkit.judging.verdict import Verdict
 from labkit.judging.watchdog import watched
 from labkit.loading.bundle import Bundle
@@ -128,7 +128,7 @@ def _reproduced(
     if check is not None and check.runtime != "simulation":
         raise CourseError("this check runs real processes, so its run cannot be repeated in the debugger")
     try:
-        return reproduce(check, program, example), example, program
+        return reproduce_quickly(check, program, example), example, program
     except NotReproducible as reason:
         raise CourseError(f"there is no run to debug: {reason}") from None
 
