@@ -22,11 +22,14 @@ from labkit.figures.ring import Snapshot
 from labkit.figures.theme import clip, node_colours
 from labkit.nodes.formatting import observed
 from labkit.nodes.replicas import Replica, comparison
+from labkit.nodes.reprs import Source
 from labkit.nodes.trace import ENDS, Event
+from labkit.nodes.value_text import readable
 
 ERAS = ("current_term", "term", "view", "ballot")
 LEADERS = ("leader", "primary", "captain")
 VALUES_MAX, LINES_MAX, ANSWERS_MAX, FLIGHTS_MAX, NEWS_MAX = 8, 30, 6, 12, 100
+TEXT_MAX = 240
 STATUS = {"start": "up", "crash": "down", "pause": "paused", "resume": "up"}
 SILENCE_MAX, BUSY_TICKS = 40, 5
 """Refreshing stops after SILENCE_MAX ticks without a heartbeat from a visible panel widget.
@@ -120,7 +123,7 @@ class Panel:
         role = next((_plain(seen[key]) for key in ("role", "state") if key in seen), "")
         era = next((str(seen[key]) for key in ERAS if key in seen), "")
         log = seen.get("log")
-        values = {key: _plain(value) for key, value in seen.items() if key not in ("log", "role")}
+        values = {key: _plain(value, TEXT_MAX) for key, value in seen.items() if key not in ("log", "role")}
         return {
             "name": name, "status": self.status[name], "role": role, "era": era,
             "leads": self.status[name] == "up" and role in LEADERS,
@@ -138,7 +141,7 @@ class Panel:
             if event.kind in STATUS:
                 self.status[event.node] = STATUS[event.kind]
             if event.kind not in ("send", "set_timer", "cancel_timer"):
-                self._lines = [*self._lines[1 - LINES_MAX :], clip(str(event), 120)]
+                self._lines = [*self._lines[1 - LINES_MAX :], _line(event)]
 
     def _new_events(self) -> list[Event]:
         """Return the events since the last call. For a busy cluster, return only the most recent ones."""
@@ -286,8 +289,15 @@ class Panel:
         return Snapshot(self.look()).text()
 
 
-def _plain(value: Any) -> str:
+def _line(event: Event) -> str:
+    """Describe an event for the log, with its message formatted as in a report."""
+    if event.kind in ("deliver", "drop"):
+        event = event._replace(data=Source(readable(event.data, TEXT_MAX)))
+    return clip(str(event), 2 * TEXT_MAX)
+
+
+def _plain(value: Any, limit: int = 60) -> str:
     name = getattr(value, "name", None)  # an Enum member
     if isinstance(name, str):
         return name.lower()
-    return clip(value, 60) if isinstance(value, str) else observed(value, 60)
+    return clip(value, limit) if isinstance(value, str) else observed(value, limit)

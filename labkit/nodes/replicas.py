@@ -224,7 +224,11 @@ def _collection(
         ends = [max(entries) for entries in now.values() if entries]
     else:  # the keys that some node lacks
         ends = [key for key in keys if any(entries and key not in entries for entries in now.values())][:3]
-    important = [*disputed[:1], *wanted * is_aligned, *changed[:1], *commits.values(), *ends, *disputed[1:3]]
+    # With many nodes, not all commit points and ends fit, so the highest and the lowest come first.
+    points = [list(commits.values()), ends] if is_numbered else []
+    extremes = [pick(some) for pick in (max, min) for some in points if some]
+    important = [*disputed[:1], *wanted * is_aligned, *changed[:1], *extremes]
+    important += [*commits.values(), *ends, *disputed[1:3]]
 
     shown = _columns(keys, important, around, COLUMNS_MAX)
     types = {type(entries.get(key)) for entries in now.values() for key in shown} - {type(None)}

@@ -216,8 +216,10 @@ class PanelView {
       label(crash, isDown ? "restart" : "crash", node.name);
       label(pause, node.status === "paused" ? "resume" : "pause", node.name);
       pause.disabled = isDown;
+      const values = names.map((name) => node.values[name] ?? "");
+      if (!isNew(this.drawn, `values of ${node.name}`, values)) return; // a new cell would close its tooltip
       while (row.children.length > 2) row.lastChild.remove();
-      names.forEach((name) => element("td", {}, row, brief(node.values[name] ?? "", 24)));
+      values.forEach((value) => element("td", { title: value }, row, brief(value, 24)));
     });
   }
 

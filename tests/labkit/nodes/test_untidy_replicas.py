@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pytest
 
-from labkit import Node, Simulation, System, compare_replicas, debug, message
+from labkit import Node, Simulation, System, compare_replicas, debug, message, panel
 from labkit.nodes.replica_tables import Table
 from labkit.nodes.replicas import UNALIGNED, Replica, compare
 
@@ -159,3 +159,31 @@ def test_a_students_own_private_state_is_compared(opened):
     assert grid(found["_log.entries"], "is_committed") == [[True, False]] * 2
     assert found["data"].headings == ["key", "≠ 1.5", "None"]
     assert list(tables(source, "_log.entries")) == ["_log.entries"]
+
+
+def test_many_commit_points_leave_room_for_the_ends_of_the_logs():
+    entries = [Entry(1, f"a long command, number {n}") for n in range(2_000)]
+    states = {f"n{n}": {"log": entries[: 2_000 - 9 * n], "commit_index": 1_400 + 9 * n} for n in range(7)}
+    assert {"1400", "1454", "1946", "2000"} <= set(tables(states)["log"].columns)
+
+
+@message
+class Append:
+    term: int
+    leader: str
+    entries: tuple[int, ...] = ()
+
+
+class Sender(Node):
+    def on_start(self):
+        self.numbers = tuple(range(40))
+        self.broadcast(Append(1, self.id))
+
+    def on_message(self, source, message):
+        pass
+
+
+def test_the_panel_omits_a_messages_defaults_and_keeps_a_long_value():
+    shown = panel(Simulation(Sender, System.of(2, "Sender")).run(100)).look()
+    assert any(line.endswith("n1 → n2 Append(term=1, leader='n1')") for line in shown["lines"])
+    assert shown["nodes"][0]["values"]["numbers"] == str(tuple(range(40)))
