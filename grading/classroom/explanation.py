@@ -16,7 +16,7 @@ from grading.classroom.record import CheckResult, Record, without_policy
 from grading.untrusted.wire import read_classes
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.plain import is_message
-from labkit.nodes.value_text import MESSAGE_MAX, readable
+from labkit.nodes.value_text import MESSAGE_MAX, UNNAMED, readable
 
 GRADER_FAILED = "The grader could not finish this submission. Your instructor will grade it again."
 
@@ -56,6 +56,7 @@ def counterexample_of(check: CheckResult) -> Counterexample | None:
 
     for name in (name for name, (kind, _) in shapes.items() if kind == "message"):
         classes[name].short_form = short_form  # type: ignore[attr-defined]
+        setattr(classes[name], UNNAMED, True)
     return example
 
 

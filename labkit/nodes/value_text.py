@@ -20,6 +20,8 @@ VALUE_MAX, MESSAGE_MAX, SHORT_MAX, FIELD_MIN = 64, 140, 24, 12
 UNLIMITED = 1 << 30
 POSITIONAL_MAX = 2
 """A message with at most this many fields is shown without their names."""
+UNNAMED = "__unnamed_fields__"
+"""Marks a placeholder message class, whose field names are made up. Its ``short_form`` is always used."""
 
 _BARE = re.compile(r"[\w.:#-]+( [\w.:#-]+)*|\w+: \w+\(.*\)")
 """Matches strings that need no quotes: a name, a few words, or an already formatted operation."""
@@ -75,7 +77,8 @@ def _short_form(value: Any) -> str:
 
 def _shown_fields(message: Any, is_named: bool) -> list[tuple[str, Any]]:
     """Return a (label, value) pair for each field that is displayed. A label is ``"term="``, or ""."""
-    given = [(name, getattr(message, name), default) for name, default in _defaults(type(message))]
+    kind: type = type(message)
+    given = [(name, getattr(message, name), default) for name, default in _defaults(kind)]
     if len(given) > POSITIONAL_MAX:
         return [(f"{name}=", value) for name, value, default in given if not _is_same(value, default)]
     if is_named:
@@ -147,7 +150,7 @@ def _prefix(value: Any, limit: int, *, is_exact: bool = False) -> str:
         return repr(value if is_exact else _abbreviated(value))
     if not is_exact and type(value) is bytes and len(value) > SHORT_MAX:
         return f"<{len(value)} bytes: {value[:3].hex()}…{value[-2:].hex()}>"
-    if not is_exact and (text := _short_form(value)):
+    if (not is_exact or hasattr(type(value), UNNAMED)) and (text := _short_form(value)):
         return text
     group = _group(value, is_named=is_exact)
     if group is None:

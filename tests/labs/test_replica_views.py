@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 import json
 import re
 from dataclasses import replace
@@ -109,6 +110,9 @@ def test_a_feedback_page_compares_replicas_that_ran_in_the_sandbox():
     )
     assert "logs as last seen in messages" in shown.replicas
     assert "commit_index" in shown.replicas
+    diagram = base64.b64decode(shown.diagram.partition(",")[2]).decode()
+    assert "RequestVote" in diagram
+    assert "field0" not in diagram  # the page decodes messages into classes with made-up field names
 
 
 @pytest.mark.slow
