@@ -14,7 +14,7 @@ import pytest
 
 from grading.authoring.stored import wrong_answers
 from grading.content.course import ROOT, open_lab
-from grading.teaching.feedback import _failures
+from grading.teaching.feedback import failures_of
 from grading.untrusted.judge import judging
 from labkit import Cluster, Node, System, compare_replicas, panel
 from labkit.cluster.recording import load_recording
@@ -105,7 +105,7 @@ def test_a_feedback_page_compares_replicas_that_ran_in_the_sandbox():
     lab, bundle, _ = failure(*FIGURE_8)
     with judging(lab, "process") as judge:
         (verdict,) = judge.verdicts(bundle, {FIGURE_8[2]}, lambda _: "public", "hidden")
-    (shown,) = _failures(
+    (shown,) = failures_of(
         [{"what": verdict.what, "counterexample": json.loads(json.dumps(verdict.counterexample.encoded()))}]
     )
     assert "logs as last seen in messages" in shown.replicas
