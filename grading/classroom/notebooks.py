@@ -108,10 +108,16 @@ def choose(lab: CourseLab, folder: Path) -> tuple[list[Notebook], list[str]]:
 
 
 def own_work(lab: CourseLab, notebook: Notebook) -> set[str]:
-    """Return a notebook's answers, and the other code cells that the student added or changed."""
+    """Return a notebook's answers, its documents, and the other code cells that the student changed."""
     cells = (cell.source for cell in notebook.content.cells if cell.cell_type == "code")
     own = {source.strip() for source in cells if cell_digest(source) not in lab.ids_by_digest}
-    return {*own, *map(repr, notebook.content.written)} - {""}
+    return {*own, *own_documents(lab, notebook), *map(repr, notebook.content.written)} - {""}
+
+
+def own_documents(lab: CourseLab, notebook: Notebook) -> set[str]:
+    """Return the Markdown cells that the student wrote in a project, where they are the design document."""
+    cells = (cell.source for cell in notebook.content.cells if lab.project and cell.cell_type == "markdown")
+    return {source.strip() for source in cells if cell_digest(source) not in lab.ids_by_digest}
 
 
 def _is_displaced(notebook: Notebook, best: Notebook) -> bool:

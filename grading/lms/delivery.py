@@ -15,7 +15,7 @@ from grading.classroom import fingerprints
 from grading.classroom.grade import answers_digest
 from grading.classroom.identity import Origin, origin_path, read_origin
 from grading.classroom.local_results import manifests_in, save_manifest
-from grading.classroom.notebooks import notebook_files
+from grading.classroom.notebooks import notebook_files, own_documents
 from grading.classroom.submissions import Location, Submission, read_submission
 from grading.content.course import CourseLab
 from grading.lms.uploads import joined, listed
@@ -149,12 +149,16 @@ class Delivery:
         new = self._read(self.staged)
         if new.origin.upload_number != old.origin.upload_number and new.origin.upload_number:
             return new.origin.upload_number < old.origin.upload_number
-        if is_same or not old.notebooks:
+        if (is_same and self._documents(old) == self._documents(new)) or not old.notebooks:
             return False
         if new.handed_in and old.handed_in and new.handed_in != old.handed_in:
             return new.handed_in < old.handed_in
-        backups = (self.folder.parent / PREVIOUS).glob(f"{self.lab.name}-*")
-        return answers_digest(new) in {answers_digest(self._read(path)) for path in backups}
+        backups = map(self._read, (self.folder.parent / PREVIOUS).glob(f"{self.lab.name}-*"))
+        earlier = [(answers_digest(one), self._documents(one)) for one in backups]
+        return (answers_digest(new), self._documents(new)) in earlier
+
+    def _documents(self, submission: Submission) -> set[str]:
+        return {text for one in submission.notebooks for text in own_documents(self.lab, one)}
 
 
 def write_origin(folder: Path, origin: Origin) -> None:
