@@ -92,7 +92,7 @@ class Change(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Mutant:
-    """A solution with one small change, which is in the function or method called `function`."""
+    """A solution with one small change, which is in `function`, such as "Server.on_start"."""
 
     text: str
     line: int
@@ -118,24 +118,34 @@ def survivors(lab: CourseLab, exercise: str, host: str, budget: str) -> Iterator
 
 def mutants(text: str, kinds: Collection[Kind] = tuple(Kind)) -> Iterator[Mutant]:
     """Yield every mutant of these `kinds` that differs from `text` by one change inside a function."""
-    functions, source = list(_functions(ast.parse(text).body)), Source(text)
+    functions, source = dict(_functions(ast.parse(text).body)), Source(text)
     savers = {function.name for function in functions if _only_saves(function)}
     senders = _senders(functions)
-    for function in functions:
+    for function, name in functions.items():
         nodes = [node for part in function.body for node in ast.walk(part)]
         changes = [change for node in nodes for change in _changes(node, savers)]
         changes += (one for node in (function, *nodes) for one in _late_saves(node, source, savers, senders))
         for span, after, kind, trigger in changes:
             if kind in kinds:
-                changed = source.replaced(span, after)
-                yield Mutant(changed, span.line, source.at(span), after, kind, function.name, span, trigger)
+                before = source.at(span)
+                after = _quoted_like(before, after)
+                yield Mutant(
+                    source.replaced(span, after), span.line, before, after, kind, name, span, trigger
+                )
 
 
-def _functions(body: list[ast.stmt]) -> Iterator[ast.FunctionDef]:
-    yield from (node for node in body if isinstance(node, ast.FunctionDef))
+def _quoted_like(before: str, after: str) -> str:
+    """Restore the double quotes that ``ast.unparse`` replaced, so that a diff shows only the real change."""
+    has_plain_strings = not {"'", "\\"} & set(before) and '"' not in after
+    return after.replace("'", '"') if has_plain_strings else after
+
+
+def _functions(body: list[ast.stmt], prefix: str = "") -> Iterator[tuple[ast.FunctionDef, str]]:
+    """Yield each function and method with its qualified name."""
+    yield from ((node, prefix + node.name) for node in body if isinstance(node, ast.FunctionDef))
     for node in body:
         if isinstance(node, ast.ClassDef):
-            yield from _functions(node.body)
+            yield from _functions(node.body, f"{prefix}{node.name}.")
 
 
 def _change(
@@ -231,16 +241,26 @@ def _late_saves(
     """Move each save in one of the node's blocks after the next statement of that block that sends."""
     for block in (getattr(node, name, None) for name in ("body", "orelse")):
         statements = block if isinstance(block, list) else []
-        for place, save in enumerate(statements):
-            later = statements[place + 1 :] if _is_save(save, savers) else []
+        for place, moved in enumerate(statements):
+            if (save := _save_in(moved, savers, senders)) is None:
+                continue
+            later = statements[place + 1 :]
             send = next((one for one in later if not _called(one).isdisjoint(senders)), None)
             if send is None or isinstance(send, ast.Return):
                 continue
-            indent = source.at(Span(save.lineno, 0, save.lineno, save.col_offset))
-            if indent.isspace() and later[0].lineno > (save.end_lineno or 0):  # it has its lines to itself
-                after = f"{source.at(Span.of(later[0], send))}\n{indent}{source.at(Span.of(save))}"
+            indent = source.at(Span(moved.lineno, 0, moved.lineno, moved.col_offset))
+            if indent.isspace() and later[0].lineno > (moved.end_lineno or 0):  # it has its lines to itself
+                after = f"{source.at(Span.of(later[0], send))}\n{indent}{source.at(Span.of(moved))}"
                 trigger = Trigger(Span.of(save), True, When.EXECUTED)
-                yield Change(Span.of(save, send), after, Kind.SAVE_DELAYED, trigger)
+                yield Change(Span.of(moved, send), after, Kind.SAVE_DELAYED, trigger)
+
+
+def _save_in(statement: ast.stmt, savers: Collection[str], senders: Collection[str]) -> ast.stmt | None:
+    """Return the statement if it is a save, or the save in an ``if`` that can be moved as a whole."""
+    if isinstance(statement, ast.If) and not statement.orelse and _called(statement).isdisjoint(senders):
+        leaves = any(isinstance(part, ast.Return | ast.Continue | ast.Break) for part in ast.walk(statement))
+        return next((one for one in statement.body if _is_save(one, savers) and not leaves), None)
+    return statement if _is_save(statement, savers) else None
 
 
 def _is_save(node: ast.AST, savers: Collection[str] = ()) -> bool:

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import difflib
+import io
+import tokenize
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from grading.authoring.mutants import Kind, Mutant, mutants
@@ -47,8 +50,8 @@ class Candidate:
         return range(self.mutant.line, self.mutant.line + self.mutant.before.count("\n") + 1)
 
     def diff(self) -> list[DiffLine]:
-        """Return the changed lines with a few lines of context."""
-        old, new = self.section.source.split("\n"), self.mutant.text.split("\n")
+        """Return the changed lines with a few lines of context. Comments could give the answer away."""
+        old, new = _lines_without_comments(self.section.source), _lines_without_comments(self.mutant.text)
         start = max(0, self._lines.start - 1 - CONTEXT_LINES)
         end = min(len(old), self._lines.stop - 1 + CONTEXT_LINES)
         old, new = old[start:end], new[start : end + len(new) - len(old)]
@@ -83,11 +86,23 @@ def with_probes(program: Bundle, candidates: Sequence[Candidate]) -> Bundle:
 def _mutants_of(section: Section) -> Iterator[Mutant]:
     try:
         for mutant in mutants(section.source, KINDS):
-            is_setup = mutant.kind == Kind.STATEMENT_REMOVED and mutant.function in CONSTRUCTORS
+            is_setup = (
+                mutant.kind == Kind.STATEMENT_REMOVED and mutant.function.split(".")[-1] in CONSTRUCTORS
+            )
             if not is_setup and mutant.before.count("\n") < CHANGED_LINES_MAX:
                 yield mutant
     except (SyntaxError, ValueError, RecursionError):  # a scratch cell need not be valid Python
         return
+
+
+def _lines_without_comments(source: str) -> list[str]:
+    lines = source.split("\n")
+    with suppress(tokenize.TokenError, SyntaxError):
+        for token in tokenize.generate_tokens(io.StringIO(source).readline):
+            if token.type == tokenize.COMMENT:
+                number, column = token.start
+                lines[number - 1] = lines[number - 1][:column].rstrip()
+    return lines
 
 
 def _with_source(program: Bundle, section: Section, source: str) -> Bundle:

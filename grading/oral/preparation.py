@@ -17,18 +17,16 @@ from grading.classroom.submissions import Location, read_submission
 from grading.content.course import CourseLab, open_lab
 from grading.oral.bank import Bank
 from grading.oral.candidates import DiffLine
-from grading.oral.probes import TAKES_EFFECT
 from grading.oral.runs import Budget, OutOfTime
 from grading.oral.search import SEARCH_SHARE, WANTED, Finding, Search
 from grading.untrusted import sandbox
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
-from labkit.nodes.counterexample import FormattedStep
 from labkit.nodes.plain import counted
 from labkit.nodes.value_text import brief
 from labkit.notebook.course.lab import CourseError
 
-OMITTED_SHOWN = 4
+OMITTED_AT_EACH_END = 2
 
 
 class ChangeQuestion(TypedDict):
@@ -36,7 +34,7 @@ class ChangeQuestion(TypedDict):
 
     The change takes effect in the counterexample's steps at `positions`, counted from 1. If the
     counterexample is an excerpt, it may skip `omitted_count` other such steps, and `omitted` describes
-    the last few.
+    the first and last few.
     """
 
     place: str
@@ -144,7 +142,9 @@ def _question(finding: Finding) -> ChangeQuestion:
         "counterexample": example.encoded(), "messages": [brief(one) for one in messages_of(example)],
         "file": file, "replay": f'replay("{check.exercise}", file="{file}")',
     }  # fmt: skip
-    positions, omitted = _effects(finding)
+    lines = list(map(str, finding.omitted))
+    if len(lines) > 2 * OMITTED_AT_EACH_END + 1:
+        lines[OMITTED_AT_EACH_END:-OMITTED_AT_EACH_END] = ["…"]
     return ChangeQuestion(
         place=candidate.section.name,
         function=candidate.mutant.function,
@@ -154,21 +154,7 @@ def _question(finding: Finding) -> ChangeQuestion:
         property=finding.failure.property,
         milestone=check.exercise,
         check=result,
-        positions=positions,
-        omitted=[str(step) for step in omitted[-OMITTED_SHOWN:]],
-        omitted_count=len(omitted),
+        positions=finding.positions,
+        omitted=lines,
+        omitted_count=len(finding.omitted),
     )
-
-
-def _effects(finding: Finding) -> tuple[list[int], list[FormattedStep]]:
-    """Return where the change takes effect: positions in the counterexample, and steps that it skips."""
-    steps = finding.counterexample.steps
-    shown = {step.number for step in steps if step.number}  # only an excerpt's steps have numbers
-    affected = {step.number: step for step in finding.affected_steps if step.number}
-    positions = [
-        place
-        for place, step in enumerate(steps, 1)
-        if step.number in affected or TAKES_EFFECT in step.printed
-    ]
-    end = max(shown, default=0)
-    return positions, [step for number, step in affected.items() if number < end and number not in shown]

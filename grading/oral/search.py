@@ -14,10 +14,12 @@ import random
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from enum import IntEnum
 from itertools import accumulate, pairwise, zip_longest
 
 from grading.authoring.mutants import Kind
 from grading.oral.candidates import SAVES, Candidate, candidates_in, with_probes
+from grading.oral.probes import TAKES_EFFECT
 from grading.oral.runs import Budget, MeteredProgram, Outcome, Scenario, loaded
 from grading.untrusted.judge import LabJudge
 from labkit.judging.verdict import Check, Verdict
@@ -38,11 +40,18 @@ SHRINK_EVENTS = 40_000
 """If shrinking a failure takes more events than this, the answer shows an excerpt of the run instead."""
 SEARCH_SHARE = 0.85
 """The share of the budget after which the search stops. The rest is for shrinking the reserve's failures."""
-PATIENCE = {True: 10, False: 24}
-"""How many candidates are tried before a failure in the reserve will do, by whether it needs a fault."""
 
 SAFETY_ASSERTION, OTHER_ASSERTION = "a safety assertion", "another assertion"
 """A scenario's own assertions do not name their property, so they count as only these two properties."""
+
+
+class Weakness(IntEnum):
+    """Why a failure is a poorer question. The value is how many candidates are tried before it is used."""
+
+    NONE = 0
+    NO_SAFETY_PROPERTY = 10
+    CAUSE_NOT_SHOWN = 20
+    NEEDS_NO_FAULT = 24
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +61,7 @@ class Failure:
     candidate: Candidate
     outcome: Outcome
     property: str
-    needs_fault: bool = True
+    weakness: Weakness = Weakness.NONE
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +73,31 @@ class Finding:
     counterexample: Counterexample
     affected_steps: tuple[FormattedStep, ...]
     """The steps of the whole run in which the change took effect, if they are known."""
+
+    @property
+    def positions(self) -> list[int]:
+        """The counterexample's steps in which the change takes effect, counted from 1."""
+        affected = {step.number for step in self.affected_steps}
+        steps = enumerate(self.counterexample.steps, 1)
+        return [place for place, step in steps if step.number in affected or TAKES_EFFECT in step.printed]
+
+    @property
+    def omitted(self) -> list[FormattedStep]:
+        """The steps in which the change takes effect, but which an excerpt skips."""
+        shown = {step.number for step in self.counterexample.steps if step.number}
+        end = max(shown, default=0)  # only an excerpt's steps have numbers
+        return [step for step in self.affected_steps if (step.number or 0) < end and step.number not in shown]
+
+    @property
+    def shows_cause(self) -> bool:
+        """Whether the counterexample has the change's first effect, or at least a third of its effects.
+
+        A lost save has no effect until a restart, so it does not matter which of the saves are shown.
+        """
+        if self.failure.candidate.mutant.kind in SAVES:
+            return True
+        shown, omitted = len(self.positions), self.omitted
+        return shown > 0 and (2 * shown >= len(omitted) or omitted[0] is not self.affected_steps[0])
 
 
 @dataclass
@@ -81,7 +115,7 @@ class Search:
     """The positions in the ranking of the candidates that were run."""
     _baseline: list[Outcome] = field(default_factory=list)
     _reserve: list[Failure] = field(default_factory=list)
-    """Failures that need no fault or violate no safety property. They are used if there are few others."""
+    """Failures with a weakness. They are used if there are few others."""
 
     def run(self) -> None:
         """Add up to WANTED findings to ``found``. Raises OutOfTime."""
@@ -92,7 +126,7 @@ class Search:
         ):
             self._baseline = [one for check in self.checks for one in self._sample(probed, check)]
         self._try_all(self._ranked(candidates))
-        self._use_reserve()
+        self._use_reserve(max(Weakness))
 
     def _sample(self, program: MeteredProgram, check: Check) -> Iterator[Outcome]:
         """Run some of a check's scenarios on the original, and yield those that it passes."""
@@ -117,18 +151,19 @@ class Search:
         reached = [one for one in candidates if self._scenarios_for(one)]
         random.Random(self.seed("order")).shuffle(reached)
         reached.sort(key=lambda one: bool(self._fault_free_for(one)))
-        saves, guards, comparisons, statements = (
-            [one for one in reached if one.mutant.kind in kinds]
-            for kinds in (SAVES, [Kind.GUARD_DROPPED], [Kind.COMPARISON_CHANGED], [Kind.STATEMENT_REMOVED])
-        )
-        turns = zip_longest(guards[::2], saves, comparisons, guards[1::2])
-        return [one for turn in turns for one in turn if one] + statements
+        of_kind = {kind: [one for one in reached if one.mutant.kind == kind] for kind in Kind}
+        guards, comparisons = of_kind[Kind.GUARD_DROPPED], of_kind[Kind.COMPARISON_CHANGED]
+        removed, delayed = of_kind[Kind.SAVE_REMOVED], of_kind[Kind.SAVE_DELAYED]
+        turns = zip_longest(guards[::2], removed, comparisons, delayed, guards[1::2])
+        return [one for turn in turns for one in turn if one] + of_kind[Kind.STATEMENT_REMOVED]
 
     def _scenarios_for(self, candidate: Candidate) -> list[Outcome]:
         """Return the original's runs that could reveal a change, with the most promising ones first."""
         runs = [one for one in self._baseline if one.probes[candidate.probe]]
         if candidate.mutant.kind in SAVES:  # storage is read only after a restart
             runs = [one for one in runs if one.faults["restart"] or not one.scenario.number]
+        if candidate.mutant.kind == Kind.SAVE_DELAYED:  # the crash must fall between the send and the save
+            runs = [one for one in runs if one.faults["crash within a handler"] or not one.scenario.number]
         runs.sort(key=lambda one: (not one.faults, one.events / one.probes[candidate.probe] ** 0.5))
         # Take one scenario of every check before a second one of any.
         by_check: dict[str, list[Outcome]] = {}
@@ -156,18 +191,16 @@ class Search:
                         failed.add(place)
 
     def _is_done(self) -> bool:
-        self._use_reserve_if_enough()
+        usable = (one for one in self._reserve if one.weakness <= len(self.tried) and self._is_new(one))
+        if len(self.found) + len({failure.property for failure in usable}) >= WANTED:
+            self._use_reserve(len(self.tried))
         return len(self.found) >= WANTED or self.budget.spent > SEARCH_SHARE * self.budget.events
 
-    def _use_reserve_if_enough(self) -> None:
-        acceptable = (one for one in self._reserve if len(self.tried) >= PATIENCE[one.needs_fault])
-        properties = {failure.property for failure in acceptable if self._is_new(failure)}
-        if len(self.found) + len(properties) >= WANTED:
-            self._use_reserve()
-
-    def _use_reserve(self) -> None:
-        self._reserve.sort(key=lambda failure: (not failure.needs_fault, failure.outcome.events))
+    def _use_reserve(self, weakness_max: int) -> None:
         while self._reserve and len(self.found) < WANTED:
+            self._reserve.sort(key=lambda failure: (failure.weakness, failure.outcome.events))
+            if self._reserve[0].weakness > weakness_max:
+                return
             if self._is_new(failure := self._reserve.pop(0)):
                 self._explain(failure)
 
@@ -187,9 +220,9 @@ class Search:
         if without_fault is None and failure.property != OTHER_ASSERTION:
             self._explain(failure)
         elif without_fault is None:
-            self._reserve.append(failure)
+            self._reserve.append(replace(failure, weakness=Weakness.NO_SAFETY_PROPERTY))
         elif violated := self._property_of(without_fault):  # the student would name this simpler failure
-            self._reserve.append(Failure(candidate, without_fault, violated, needs_fault=False))
+            self._reserve.append(Failure(candidate, without_fault, violated, Weakness.NEEDS_NO_FAULT))
         return True
 
     def _failure_without_fault(self, changed: MeteredProgram, failure: Failure) -> Outcome | None:
@@ -227,15 +260,21 @@ class Search:
 
     def _explain(self, failure: Failure) -> None:
         """Add a finding if the failure recurs with a counterexample that the unchanged program passes."""
-        scenario, changed = failure.outcome.scenario, failure.candidate.applied_to(self.program)
-        # The instrumented version shows where the change takes effect, but might behave differently.
-        for version in failure.candidate.announced_in(self.program), changed:
-            with suppress(ProgramError):
-                finding = self._finding(failure, version)
-                if finding and (version is changed or self._reproduces(changed, finding)):
-                    if self._original_passes(scenario, finding.counterexample):
-                        self.found.append(finding)
-                    return
+        with suppress(ProgramError):
+            finding = self._faithful_finding(failure)
+            if finding and not finding.shows_cause and failure.weakness < Weakness.CAUSE_NOT_SHOWN:
+                self._reserve.append(replace(failure, weakness=Weakness.CAUSE_NOT_SHOWN))
+            elif finding and self._original_passes(failure.outcome.scenario, finding.counterexample):
+                self.found.append(finding)
+
+    def _faithful_finding(self, failure: Failure) -> Finding | None:
+        """Use the instrumented change, which shows where it takes effect, unless it behaves differently."""
+        changed = failure.candidate.applied_to(self.program)
+        with suppress(ProgramError):
+            finding = self._finding(failure, failure.candidate.announced_in(self.program))
+            if finding and self._reproduces(changed, finding):
+                return finding
+        return self._finding(failure, changed)
 
     def _finding(self, failure: Failure, program: Bundle) -> Finding | None:
         """Repeat a failure to get its counterexample: a shrunk schedule if possible, or else an excerpt."""

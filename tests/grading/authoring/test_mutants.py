@@ -103,7 +103,7 @@ def test_a_save_is_moved_after_an_indirect_send() -> None:
     (mutant,) = mutants(VOTER, [Kind.SAVE_DELAYED])
     moved = ["self.count += 1  # one more", "self.reply(to)", "self.persist()"]
     assert mutant.text.splitlines()[13:16] == [" " * 12 + line for line in moved]
-    assert (mutant.function, mutant.line) == ("on_request", 14)
+    assert (mutant.function, mutant.line) == ("Outer.Voter.on_request", 14)
 
 
 def test_guards_are_dropped_whole_or_one_condition_at_a_time() -> None:
@@ -112,11 +112,17 @@ def test_guards_are_dropped_whole_or_one_condition_at_a_time() -> None:
         ("term != self.term", "False"),
         ("self.is_stale", "False"),
         (both, "True"),
-        (both, "name == 'tick'"),
+        (both, 'name == "tick"'),
         (both, "self.a or self.b"),
         ("self.a or self.b", "self.a"),
         ("self.a or self.b", "self.b"),
     }
+
+
+def test_a_mutant_keeps_the_value_of_every_string() -> None:
+    for literal in ('"a"', "'a'", '"it\'s"', "'say \"a\"'", '"\\x27"', '"""a "b" c"""'):
+        (first, _) = mutants(f"def f(x):\n    return x or {literal}", [Kind.GUARD_DROPPED])
+        assert ast.literal_eval(first.after) == ast.literal_eval(literal)
 
 
 def test_a_test_of_equality_becomes_one_sided_unless_it_compares_strings() -> None:
