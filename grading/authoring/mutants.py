@@ -248,6 +248,9 @@ def _late_saves(
             send = next((one for one in later if not _called(one).isdisjoint(senders)), None)
             if send is None or isinstance(send, ast.Return):
                 continue
+            passed = later[: later.index(send) + 1]
+            if any(_names(moved, ast.Store) & _names(one, ast.Load) for one in passed):
+                continue  # this would delay an update as well as the save
             indent = source.at(Span(moved.lineno, 0, moved.lineno, moved.col_offset))
             if indent.isspace() and later[0].lineno > (moved.end_lineno or 0):  # it has its lines to itself
                 after = f"{source.at(Span.of(later[0], send))}\n{indent}{source.at(Span.of(moved))}"
@@ -284,6 +287,12 @@ def _updates_state(node: ast.AST) -> bool:
     """Whether the code assigns to an attribute or an item."""
     parts = (part for part in ast.walk(node) if isinstance(part, ast.Attribute | ast.Subscript))
     return any(isinstance(part.ctx, ast.Store) for part in parts)
+
+
+def _names(node: ast.AST, context: type[ast.expr_context]) -> set[str]:
+    """Return the variables and attributes that the code reads (``ast.Load``) or assigns (``ast.Store``)."""
+    parts = (part for part in ast.walk(node) if isinstance(part, ast.Name | ast.Attribute))
+    return {ast.unparse(part) for part in parts if isinstance(part.ctx, context)}
 
 
 def _senders(functions: Collection[ast.FunctionDef]) -> set[str]:

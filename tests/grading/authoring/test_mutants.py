@@ -106,6 +106,14 @@ def test_a_save_is_moved_after_an_indirect_send() -> None:
     assert (mutant.function, mutant.line) == ("Outer.Voter.on_request", 14)
 
 
+def test_a_conditional_save_is_moved_with_its_condition_unless_that_changes_more() -> None:
+    head, send = "def vote(self, granted):\n", "    self.send(granted)\n"
+    block = "    if granted:\n        self.storage.save(vote=1)\n"
+    assert [one.text for one in mutants(head + block + send, [Kind.SAVE_DELAYED])] == [head + send + block]
+    assert [*mutants(head + block + "        return\n" + send, [Kind.SAVE_DELAYED])] == []
+    assert [*mutants(head + block + "        granted = 2\n" + send, [Kind.SAVE_DELAYED])] == []
+
+
 def test_guards_are_dropped_whole_or_one_condition_at_a_time() -> None:
     both = 'name == "tick" and (self.a or self.b)'
     assert of_kind(Kind.GUARD_DROPPED) == {

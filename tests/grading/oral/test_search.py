@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import pytest
 
+from grading.authoring.mutants import Kind
 from grading.authoring.programs import Runner, bundle_of, designs, open_project, public_checks, read_program
 from grading.oral import search
+from grading.oral.candidates import candidates_in
 from grading.oral.probes import TAKES_EFFECT
 from grading.oral.runs import Budget
 from grading.untrusted import sandbox
 from grading.untrusted.judge import judging
 from labkit.judging.verdict import run_check
 from labkit.loading.bundle import Section
-from labkit.nodes.counterexample import Counterexample
+from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
 from labkit.nodes.handle import origin
 from labkit.nodes.program import LocalProgram
 from tests.counter_project import COURSE
@@ -64,7 +66,11 @@ def test_a_change_that_raises_is_not_used(judge):
     assert not origin(finding.verdict.what)
 
 
-def test_the_answer_describes_the_plain_change_even_if_a_condition_has_a_side_effect(judge):
+def test_the_answer_describes_the_plain_change_even_if_a_condition_has_a_side_effect(judge, monkeypatch):
+    def only_the_condition(program):
+        return [one for one in candidates_in(program) if one.mutant.before == "self.is_new(request)"]
+
+    monkeypatch.setattr(search, "candidates_in", only_the_condition)
     source = REFERENCE.replace("if request.id > self.last:", "if self.is_new(request):")
     source = source.replace("Sum(self.total)", "Sum(self.total + 1 - self.tests)")
     source = source.replace("source, request):", "source, request):\n        self.tests = 0")
@@ -74,12 +80,34 @@ def test_the_answer_describes_the_plain_change_even_if_a_condition_has_a_side_ef
     checks = [check for check in public_checks(COUNTER) if check.name == "ignores_duplicates"]
     result = searched(judge, source, checks=checks)
     (finding,) = result.found
-    assert finding.failure.candidate.mutant.before == "self.is_new(request)"
     changed = Runner(COUNTER, finding.failure.candidate.applied_to(result.program))
     assert (
         changed.run("ignores_duplicates", finding.failure.outcome.scenario.seed).verdict.what
         == finding.verdict.what
     )
+
+
+@pytest.mark.parametrize(
+    ("affected", "positions", "omitted", "shows_cause"),
+    [
+        ([1, 2, 3], [], [1, 2, 3], False),
+        ([1, 2, 3, 10], [1], [1, 2, 3], False),
+        ([1, 2, 10], [1], [1, 2], True),
+        ([10, 11, 12, 13, 21, 22], [1], [11, 12, 13], True),
+    ],
+)
+def test_an_excerpt_shows_the_cause_if_it_has_the_first_effect_or_a_third_of_them(
+    affected, positions, omitted, shows_cause
+):
+    def steps(numbers):
+        return tuple(FormattedStep(Step("timer", "n1"), number=number) for number in numbers)
+
+    candidates = candidates_in(bundle_of(COUNTER, Section("program.py", REFERENCE)))
+    guard = next(one for one in candidates if one.mutant.kind == Kind.GUARD_DROPPED)
+    excerpt = Counterexample("92.1", "", "", steps([10, 20]), 30, "", {})
+    finding = search.Finding(search.Failure(guard, None, ""), None, excerpt, steps(affected))
+    assert (finding.positions, [step.number for step in finding.omitted]) == (positions, omitted)
+    assert finding.shows_cause == shows_cause
 
 
 def test_the_search_stays_within_its_budget(judge):
