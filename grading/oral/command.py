@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import json
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,7 +17,7 @@ from grading.authoring import mutants
 from grading.classroom import fingerprints
 from grading.classroom.class_run import progress_bar
 from grading.classroom.command import job_count
-from grading.classroom.record import Record, checks_of
+from grading.classroom.record import Record, authors_of, checks_of
 from grading.classroom.report import printable, replacing
 from grading.classroom.results import one_student, read_results, students_of, submission_folder
 from grading.classroom.settings import Settings, read_settings
@@ -34,6 +34,9 @@ from grading.untrusted import sandbox
 from grading.untrusted.sandbox_advice import advice, read_system
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
+
+SEARCHES = Path("examiner", ".searches")
+"""Where the results are saved. They contain the answers."""
 
 
 def add_to(commands: Any) -> None:
@@ -77,7 +80,8 @@ class OralRun:
             location = Location(student, record["assignment"], self.lab.id, submission_folder(grades, record))
             passed = tuple(check["name"] for _, check in checks_of(record) if check["status"] == "passed")
             inputs = fingerprints.digest([shared, self._seed(student), record["digest"], *passed])
-            tasks.append(Task(location, record["digest"], passed, inputs))
+            problems = (one["what"] for _, one in checks_of(record) if one["public"] and one["what"])
+            tasks.append(Task(location, record["digest"], passed, next(problems, ""), inputs))
         return tasks
 
     def saved(self, task: Task) -> Prepared | None:
@@ -88,9 +92,13 @@ class OralRun:
                 return prepared
         return None
 
-    def discard(self, team: Sequence[Record]) -> None:
-        """Delete a team's earlier result and sheets, so that an interrupted run leaves no outdated ones."""
-        for student in (record["student"] for record in team):
+    def searched(self) -> set[str]:
+        """Return the teams for which an earlier run saved a result."""
+        return {path.stem for path in (self.folder / SEARCHES).glob("*.json")}
+
+    def discard(self, teams: Iterable[str]) -> None:
+        """Delete the outdated results and sheets of these teams."""
+        for student in teams:
             for path in (self._result_path(student), *sheet_paths(self.folder, student)):
                 path.unlink(missing_ok=True)
 
@@ -118,7 +126,7 @@ class OralRun:
         return self.settings.seed("oral", self.lab.id, student)
 
     def _result_path(self, student: str) -> Path:
-        return self.folder / "examiner" / ".searches" / f"{student}.json"
+        return self.folder / SEARCHES / f"{student}.json"
 
 
 def _oral(given: argparse.Namespace) -> int:
@@ -133,17 +141,16 @@ def _oral(given: argparse.Namespace) -> int:
     names = display_names(records, Roster(given.roster) if given.roster else None)
     chosen = {one_student(students_of(records), text) for text in given.student} or names.keys()
     _require_sandbox()
+    every_team = {team[0]["student"]: team for team in _teams([one for one in records if "digest" in one])}
     teams = {
-        team[0]["student"]: team
-        for team in _teams([record for record in records if "digest" in record])
-        if any(record["student"] in chosen for record in team)
+        first: team for first, team in every_team.items() if any(one["student"] in chosen for one in team)
     }
     run = OralRun(lab, bank, settings, given.grades / "oral" / lab.id, teams, names)
     # A class can take hours, so lock only the sheets' folder. The grader can run in the meantime.
     with exclusive_run(run.folder):
+        run.discard(run.searched() - every_team.keys())
         for record in records:
             if "digest" not in record and record["student"] in chosen:
-                run.discard([record])
                 print(printable(f"{record['student']}: no sheets, because no program was graded"))
         _write_all(run, given)
     short = f" {run.short} of them had too few changes, and got more bank questions." if run.short else ""
@@ -159,7 +166,7 @@ def _write_all(run: OralRun, given: argparse.Namespace) -> None:
         if not given.force and (saved := run.saved(task)):
             print(f"{run.write(task, saved)} (unchanged)")
         else:
-            run.discard(run.teams[task.location.student])
+            run.discard([task.location.student])
             pending.append(task)
     if pending:
         print(f"Searching {counted(len(pending), 'program')}. Each can take a few minutes.", flush=True)
@@ -186,8 +193,7 @@ def _teams(records: Sequence[Record]) -> list[list[Record]]:
     """Combine the records of each group. ``collect`` gives every member a copy of the group's submission."""
     teams: dict[tuple[str, ...], list[Record]] = {}
     for record in sorted(records, key=lambda record: record["student"]):
-        group = record.get("origin", {}).get("group")
-        teams.setdefault((group, record["digest"]) if group else (record["student"],), []).append(record)
+        teams.setdefault((*authors_of(record), record["digest"]), []).append(record)
     return list(teams.values())
 
 

@@ -22,11 +22,13 @@ from grading.oral.search import SEARCH_SHARE, WANTED, Finding, Search
 from grading.untrusted import sandbox
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
+from labkit.nodes.formatting import cut
 from labkit.nodes.plain import counted
 from labkit.nodes.value_text import brief
 from labkit.notebook.course.lab import CourseError
 
 OMITTED_AT_EACH_END = 2
+PROBLEM_MAX = 200
 
 
 class ChangeQuestion(TypedDict):
@@ -67,6 +69,8 @@ class Task:
     location: Location
     digest: str
     passed_checks: tuple[str, ...]
+    problem: str
+    """The message of the first public check that did not pass."""
     inputs: str
 
 
@@ -99,7 +103,10 @@ class Preparer:
         lab, wanted = self._lab, (self._lab.public & {*task.passed_checks}) - {*self.bank.skipped_checks}
         checks = sorted((one for one in lab.checks if one.name in wanted), key=lambda one: one.exercise)
         if not checks:
-            shortfall = "the program passes no public check that could reveal a change"
+            cause = f" (the first one reports: {cut(' '.join(task.problem.split()), PROBLEM_MAX)})"
+            shortfall = "the program passes no public check that could reveal a change" + cause * bool(
+                task.problem
+            )
             return Prepared(inputs=task.inputs, changes=[], shortfall=shortfall, tried=0, events=0)
         submission = read_submission(task.location, lab, self.settings.timezone)
         if answers_digest(submission) != task.digest:

@@ -6,7 +6,7 @@ import pytest
 
 from grading.content.course import open_lab
 from grading.oral.bank import Bank, Question, read_bank
-from grading.oral.search import SAFETY_ASSERTION
+from grading.oral.search import OTHER_ASSERTION, SAFETY_ASSERTION
 from labkit.notebook.course.lab import CourseError
 from tests.counter_project import CounterProject
 
@@ -30,7 +30,10 @@ def test_a_bank_names_only_properties_that_the_checks_have(id):
     lab = open_lab(id)
     bank, files = read_bank(lab), (lab.lab.root / "labs" / lab.name / "checks").glob("*.py")
     source = "".join(path.read_text(encoding="utf-8") for path in files)
-    names = {*bank.synonyms, *bank.synonyms.values(), *bank.consequences} - {SAFETY_ASSERTION}
+    names = {*bank.synonyms, *bank.synonyms.values(), *bank.consequences} - {
+        SAFETY_ASSERTION,
+        OTHER_ASSERTION,
+    }
     assert [name for name in names if f'"{name}"' not in source] == []
     assert bank.consequences.keys().isdisjoint(bank.synonyms)
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from pathlib import Path
 
 import pytest
 
 from grading.classroom.identity import origin_path
-from grading.oral import preparation
+from grading.oral import command, preparation
 from grading.untrusted import sandbox
 from labkit.notebook.program.project_file import with_embedded
 from tests.instructor import Instructor, write_files
@@ -56,7 +57,7 @@ def sheets():
 @needs_sandbox
 @pytest.mark.slow
 def test_a_class_gets_sheets_with_answers_only_for_the_examiner(teacher):
-    marked = REFERENCE.replace("\n", "  # <script>alert(1)</script>\n")
+    marked = re.sub(r"(?m)^( +self\..*)$", r'\1; "<script>"  # a hint', REFERENCE)
     submit(teacher, "ada", marked, name="<b>Ada</b>")
     submit(teacher, "bo", REFERENCE, in_file=True, group="Team 1")
     submit(teacher, "cy", REFERENCE, in_file=True, group="Team 1")
@@ -67,6 +68,7 @@ def test_a_class_gets_sheets_with_answers_only_for_the_examiner(teacher):
     printed = oral(teacher, "--jobs", "2")
     assert "bo, cy: 1 change, 4 questions from the bank   ! the search tried" in printed
     assert "eve: 0 changes, 5 questions from the bank   ! the program passes no public check" in printed
+    assert "SyntaxError" in next(line for line in printed.splitlines() if line.startswith("eve:"))
     assert "fay: no sheets, because no program was graded" in printed
     pages = sheets()
     assert [*pages] == [
@@ -89,6 +91,7 @@ def test_a_class_gets_sheets_with_answers_only_for_the_examiner(teacher):
     assert seed["counterexample"]["seed"].partition("/")[0] not in shown
     for page in shown, answers:
         assert page.count("Question ") == 4
+        assert "a hint" not in page
         assert "&lt;script&gt;" in page
         assert "&lt;b&gt;Ada" in page
         assert "<script" not in page
@@ -133,6 +136,25 @@ def test_a_second_run_searches_only_what_is_missing_or_has_changed(teacher, monk
     teacher.grade()
     assert "bo: no sheets" in oral(teacher)
     assert [*sheets()] == ["examiner/ada.html", "student/ada.html"]
+
+
+def test_gradescope_groups_share_a_sheet_unless_their_code_differs():
+    def record(student, timestamp, digest):
+        return {
+            "student": student,
+            "timestamp": timestamp,
+            "digest": digest,
+            "origin": {"service": "gradescope"},
+        }
+
+    records = [
+        record("ada", "9:00", "a"),
+        record("bo", "9:00", "a"),
+        record("cy", "9:01", "a"),
+        record("dee", "9:00", "b"),
+    ]
+    teams = [[one["student"] for one in team] for team in command._teams(records)]
+    assert teams == [["ada", "bo"], ["cy"], ["dee"]]
 
 
 def test_without_a_secret_nothing_is_written(teacher):
