@@ -17,7 +17,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
-from labkit.nodes.facts import STORM, Violation
+from labkit.nodes.facts import Violation
 from labkit.nodes.formatting import REMOVED, changes, sendings
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import Handle, origin
@@ -262,8 +262,7 @@ def counterexample(
     experiment = _with_own_duplicates(experiment, schedule)
     short = shrink(experiment, schedule, violation.rule, origin(violation.what))
     if short is None:
-        is_storm = violation.rule == STORM  # a message storm never ends, so show how it starts
-        formatted = [FormattedStep(step) for step in (schedule[:TAIL] if is_storm else schedule[-TAIL:])]
+        formatted = [FormattedStep(step) for step in schedule[-TAIL:]]
         again = replicas = None
     else:
         formatted, again, replicas = _replayed(experiment, short)

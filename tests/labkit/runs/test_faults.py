@@ -6,6 +6,8 @@ import pytest
 
 from labkit import Link, Node, Simulation, System, message
 from labkit.nodes.facts import RAISED, STORM
+from labkit.runs.explorer import Experiment, schedule_of
+from labkit.runs.shrink import counterexample
 
 
 @message
@@ -228,3 +230,23 @@ def test_a_message_storm_stops_at_the_event_limit():
     run = Simulation(Storms, System.of(3, "Storms"), events_max=500).run(10_000)
     assert run.violation.rule == STORM
     assert run.events == 500
+
+
+class StormsLater(Storms):
+    def on_start(self):
+        self.ticks = 0
+        self.set_timer("tick", 1)
+
+    def on_timer(self, name):
+        self.ticks += 1
+        if self.ticks < 20:
+            self.set_timer("tick", 1)
+        else:
+            self.broadcast(Ping(0))
+
+
+def test_the_counterexample_of_a_storm_that_starts_late_shows_its_messages():
+    run = Simulation(StormsLater, System.of(3, "StormsLater"), events_max=5_000).run(10_000)
+    experiment = Experiment(StormsLater, run.system)
+    found = counterexample(experiment, schedule_of(run.trace), run.violation, check="storm", seed=0)
+    assert {formatted.step.kind for formatted in found.steps} == {"deliver"}
