@@ -465,3 +465,50 @@ bug(
         ],
     },
 )
+bug(
+    "24.3",
+    misconception="the state transfer is retried with a backoff that has no cap",
+    rejected_by="disturbed_state_transfer",
+    edits={
+        "reference": [
+            ("view, 0, {}\n", "view, 0, {}\n        self.attempts = 0\n"),
+            (
+                "            sessions = tuple(sorted(self.sessions.items()))\n",
+                "            self.attempts += 1\n            if self.attempts.bit_count() > 1:\n                return\n            sessions = tuple(sorted(self.sessions.items()))\n",
+            ),
+        ],
+        "one_at_a_time": [
+            ("        self.view = view\n", "        self.view, self.attempts = view, 0\n"),
+            (
+                "            status = Ack(",
+                "            self.attempts += 1\n            if not self.synchronized and self.attempts.bit_count() > 1:\n                return\n            status = Ack(",
+            ),
+        ],
+    },
+)
+bug(
+    "24.3",
+    misconception="the snapshot of an unfinished transfer can be sent to the next backup",
+    rejected_by="disturbed_state_transfer",
+    edits={
+        "reference": [
+            ('        self.on_timer("tick")\n', '        self.image = None\n        self.on_timer("tick")\n'),
+            (
+                "            self.send(self.view.backup.id, Transfer(self.view.number, self.store.snapshot(), sessions))\n",
+                "            self.image = self.image or (self.store.snapshot(), sessions)\n            self.send(self.view.backup.id, Transfer(self.view.number, *self.image))\n",
+            ),
+            ("            self.ping()\n", "            self.image = None\n            self.ping()\n"),
+        ],
+        "one_at_a_time": [
+            ('        self.on_timer("tick")\n', '        self.image = None\n        self.on_timer("tick")\n'),
+            (
+                "                self.send(source, State(self.view.number, self.store.snapshot(), tuple(self.replies.items())))\n",
+                "                self.image = self.image or (self.store.snapshot(), tuple(self.replies.items()))\n                self.send(source, State(self.view.number, *self.image))\n",
+            ),
+            (
+                "            self.synchronized = True\n            self.ping()\n",
+                "            self.synchronized, self.image = True, None\n            self.ping()\n",
+            ),
+        ],
+    },
+)

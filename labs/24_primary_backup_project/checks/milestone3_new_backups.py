@@ -107,6 +107,33 @@ def idle_transfer(driver: Driver, cause: str) -> None:
     driver.fail_over()
 
 
+def long_outage(driver: Driver, outage_ms: int) -> None:
+    """A state transfer fails for many seconds. It must still be retried soon after the network recovers."""
+    warm_up(driver)
+    replace_server(driver, "backup restarts")
+    driver.drop_link(driver.primary, driver.backup)
+    driver.wait(outage_ms)
+    driver.load(1)
+    driver.recover()
+    driver.fail_over()
+
+
+def abandoned_transfer(driver: Driver) -> None:
+    """A new backup crashes before it has the state. The next one also needs the operations since then."""
+    warm_up(driver)
+    replace_server(driver, "backup restarts")
+    backup, number = driver.backup, driver.state.view.number
+    driver.drop_link(driver.primary, backup)
+    driver.wait(300)
+    driver.run.crash(backup)
+    driver.reach_view(after=number)
+    driver.load(2)
+    driver.recover()
+    driver.run.restart(backup)
+    driver.reach("the new backup is acknowledged", lambda: driver.state.can_fail_over())
+    driver.fail_over()
+
+
 def operations_behind_transfer(driver: Driver, cause: str) -> None:
     """The new backup gets the state, but no later operation. Its confirmation arrives after those."""
     warm_up(driver)
@@ -314,6 +341,9 @@ def disturbed_state_transfer(program: Program) -> None:
         with_restarts(program, duplicate_transfer, cause, servers=servers, runs=3)
     for cause, scenario in product(CAUSES, (idle_transfer, operations_behind_transfer)):
         with_restarts(program, scenario, cause, servers=2 if "restarts" in cause else 3, runs=1)
+    for outage_ms in 7_000, 10_000:  # a backoff without a cap may happen to expire soon after one of them
+        with_restarts(program, long_outage, outage_ms, servers=2, runs=1)
+    with_restarts(program, abandoned_transfer, servers=2, runs=2)
 
 
 @checks(
