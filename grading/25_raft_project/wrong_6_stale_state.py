@@ -183,7 +183,10 @@ bug(
                 "log.snapshot.term, log.snapshot)\n",
                 "log.snapshot.term, log.snapshot.sessions, 1, True)\n            self._outbox.append((peer, InstallSnapshot(self._term, self.id, log.base, log.snapshot.term, log.snapshot.machine, 0, False)))\n",
             ),
-            ("        self._machine = StateMachine(self)\n", "        self._machine = StateMachine(self)\n        self._parts = {}\n"),
+            (
+                "        self._machine = StateMachine(self)\n",
+                "        self._machine = StateMachine(self)\n        self._parts = {}\n",
+            ),
             (
                 "                    self._log.compact(message.data)\n",
                 "                    self._parts[message.offset] = message.data\n                    if len(self._parts) < 2 or self._parts[0].index != index:\n                        return\n                    self._log.compact(Snapshot(index, message.last_included_term, self._parts.pop(0), self._parts.pop(1)))\n",
@@ -203,7 +206,73 @@ bug(
             )
         ],
         "ticking": [
-            ("sorted(self._sessions.items())", "sorted(one for one in self._sessions.items() if one[1][1] is not None)")
+            (
+                "sorted(self._sessions.items())",
+                "sorted(one for one in self._sessions.items() if one[1][1] is not None)",
+            )
+        ],
+    },
+)
+bug(
+    "25.1",
+    misconception="a candidate that loses gets its vote back",
+    rejected_by="votes_and_terms",
+    edits={
+        "reference": [
+            (
+                "        self.role, self.leader_id = Role.FOLLOWER, leader_id\n",
+                "        if self.role is Role.CANDIDATE:\n            self.voted_for = None\n        self.role, self.leader_id = Role.FOLLOWER, leader_id\n",
+            )
+        ],
+        "pipelined": [
+            (
+                '        self.role, self.leader = "follower", leader\n',
+                '        if self.role == "candidate":\n            self.voted_for = None\n        self.role, self.leader = "follower", leader\n',
+            )
+        ],
+    },
+)
+bug(
+    "25.2",
+    misconception="only a successful AppendEntries delays the next pre-vote",
+    rejected_by="majorities",
+    edits={
+        "read_index": [
+            (
+                "                self.follow(source)\n                self.send(source, self.append_entries(message))\n",
+                "                self.role = 'follower'\n                reply = self.append_entries(message)\n                if reply.success:\n                    self.follow(source)\n                self.send(source, reply)\n",
+            )
+        ],
+        "role_objects": [
+            (
+                '            self.leader = source\n            self.node.set_timer("role", LEADER_ALIVE_MS)\n            self.node.reset_election_timer()\n',
+                "",
+            ),
+            (
+                "else self.install(message)\n",
+                'else self.install(message)\n            if getattr(reply, "success", True):\n                self.leader = source\n                self.node.set_timer("role", LEADER_ALIVE_MS)\n                self.node.reset_election_timer()\n',
+            ),
+        ],
+    },
+)
+bug(
+    "25.5",
+    misconception="the conflicting entries after a snapshot can stay on disk until they are overwritten",
+    rejected_by="snapshot_recovery",
+    edits={
+        "pipelined": [
+            (
+                "                self.discard(self.last_index, index, snapshot.term)\n",
+                "                self.discard(index, index, snapshot.term)\n                self.log.clear()\n",
+            )
+        ],
+        "read_index": [
+            ("        self.poll = 0\n", "        self.poll, self.leftovers = 0, ()\n"),
+            (
+                "        self.log = self.entries_after(snapshot.index) if matches else ()\n",
+                "        self.leftovers = () if matches else self.entries_after(snapshot.index)\n        self.log = self.entries_after(snapshot.index) if matches else ()\n",
+            ),
+            ("self.storage.save(log=log)", "self.storage.save(log=log + self.leftovers[len(log) :])"),
         ],
     },
 )

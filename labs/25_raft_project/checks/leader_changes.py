@@ -8,7 +8,8 @@ from checks.driver import Driver
 from checks.election_invariants import FROM_LEADER, RAFT_MESSAGES, TO_LEADER
 from checks.faults import Faults
 from checks.limits import TIMEOUT_MS, TIMEOUT_SLACK_MS
-from labkit import expect
+from labkit import NodeId, expect
+from labkit.nodes.trace import TIME
 
 
 def deaf_pre_candidate(driver: Driver) -> None:
@@ -107,6 +108,61 @@ def refused_candidate(driver: Driver) -> None:
         rule.lift()
     driver.set_clock_rate(stale, 1)
     driver.require_progress(driver.others(leader), "after the last fault")
+
+
+def elect_with_normal_timers(driver: Driver, id: NodeId) -> int:
+    """Like `Driver.elect`, but the winner's first CheckQuorum timer is not shortened. Return its term."""
+    monitor, last = driver.monitor, max(driver.monitor.leaders)
+
+    def has_won() -> bool:
+        return max(monitor.leaders) > last
+
+    rivals = driver.drop(driver.others(id), kinds=RequestVote)
+    for _ in range(10):
+        term = monitor.term[id]
+        driver.set_clock_rate(id, 3)
+        driver.until(lambda: monitor.term[id] > term, TIMEOUT_MS[1])  # noqa: B023
+        driver.set_clock_rate(id, 1)
+        if driver.until(has_won, 80):
+            break
+    driver.reach("a chosen server wins an election", has_won)
+    rivals.lift()
+    return max(monitor.leaders)
+
+
+def rejected_heartbeats(driver: Driver) -> None:
+    """All followers lack a new leader's last entry. They keep rejecting its requests, and it hears no reply.
+
+    Their logs are equal, so they would grant each other's pre-votes if their timers expired.
+    """
+    driver.require_progress()
+    run, monitor, old = driver.run, driver.monitor, driver.require_leader()
+    heir, *followers = driver.others(old)
+    shared = monitor.committed
+    driver.connect([old, heir], followers)
+    driver.flood(old, 1)
+    driver.reach("only one follower has the last entry", lambda: monitor.holds[heir] > shared, 100)
+    run.crash(old)
+    driver.wait(12)
+    replies = driver.drop(kinds=TO_LEADER)
+    run.heal()
+    term = elect_with_normal_timers(driver, heir)
+    driver.wait(TIMEOUT_SLACK_MS)  # a server that timed out before the first heartbeat has now said so
+    if max(monitor.term.values()) == term:
+        driver.until(lambda: max(monitor.term.values()) > term, TIMEOUT_MS[1] + 100)
+        for id in followers:
+            heard_term, row = monitor.heard[id]
+            if heard_term == term and (id, term + 1) in monitor.candidates:
+                waited_ms = run.now_ms - run.trace.rows[row][TIME] / 1000
+                expect(
+                    waited_ms >= TIMEOUT_MS[0] - TIMEOUT_SLACK_MS,
+                    f"{id} started an election only {waited_ms:.0f} ms after it heard from {heir}, "
+                    f"the leader of its term; the shortest election timeout is {TIMEOUT_MS[0]} ms",
+                    "whether an AppendEntries that fails the consistency check restarts the election timer",
+                    about=[id, heir],
+                )
+    replies.lift()
+    driver.require_progress([heir, *followers], "after the last fault")
 
 
 def only_the_deposed_can_win(driver: Driver, *, by_reply: bool) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from given import RequestVote, RequestVoteReply
 
 from checks.driver import Driver, drive
@@ -71,6 +73,53 @@ def rival_candidates(driver: Driver) -> None:
     driver.require_leader([first, second, *voters], after="the last fault")
 
 
+def request_after_defeat(driver: Driver) -> None:
+    """A candidate loses, and follows the winner. A third candidate's request for that term then arrives.
+
+    With seven servers, the loser has missed an earlier leader, so it rejects the winner's no-op.
+    """
+    winner, loser, third, *voters = driver.others()
+    candidates, monitor = [winner, loser, third], driver.monitor
+    for id in voters[:3]:
+        driver.set_clock_rate(id, 0.2)
+    if len(voters) > 3:
+        earlier = voters.pop()
+        missed = driver.drop(to=[loser, *voters], kinds=FROM_LEADER)
+        driver.elect(earlier)
+        driver.wait(12)
+        driver.run.crash(earlier)
+        driver.wait(12)
+        missed.lift()
+    term = max(monitor.leaders, default=0) + 1
+
+    def is_late(source: NodeId, to: NodeId, message: Any) -> bool:
+        return (source, to) == (third, loser) and isinstance(message, RequestVote) and message.term == term
+
+    late = driver.hold(where=is_late, what=f"{third}'s RequestVote of term {term} to {loser}")
+    requests = driver.hold(winner, voters, kinds=RequestVote)
+    lost = [driver.drop([loser, third], voters, kinds=RequestVote), driver.drop(loser, kinds=TO_LEADER)]
+    apart = driver.drop(candidates, candidates, where=lambda *sent: not is_late(*sent))
+    driver.wait(1)
+    for id in winner, loser:
+        driver.set_clock_rate(id, 0.5)  # the one that campaigns first stays in that term for longer
+    driver.reach(
+        "three servers are candidates in the same term",
+        lambda: all((id, term) in monitor.candidates for id in candidates),
+    )
+    driver.wait(12)
+    driver.run.crash(third)
+    apart.lift()
+    requests.release()
+    driver.until(lambda: monitor.heard[loser][0] >= term, 200)
+    late.release()
+    driver.wait(100)
+    for rule in lost:
+        rule.lift()
+    for id in driver.servers:
+        driver.set_clock_rate(id, 1)
+    driver.require_leader([winner, loser, *voters], after="the last fault")
+
+
 def outdated_requests(driver: Driver) -> None:
     """A voter gets a candidate's requests late, while a server with a fast clock keeps raising its term."""
     candidate, voter, hasty = driver.others()
@@ -128,6 +177,7 @@ def votes_and_terms(program: Program) -> None:
     drive(program, 1, rival_candidates, servers=(3, 5), runs=6)
     drive(program, 1, outdated_requests, runs=6)
     drive(program, 1, term_in_replies_only, runs=2)
+    drive(program, 1, request_after_defeat, servers=(5, 7), runs=3)
 
 
 @checks(

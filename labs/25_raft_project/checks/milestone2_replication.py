@@ -10,7 +10,7 @@ from given import AppendEntries, AppendEntriesReply
 
 from checks.driver import Driver, drive
 from checks.election_invariants import TO_LEADER
-from checks.leader_changes import only_the_deposed_can_win, refused_candidate
+from checks.leader_changes import only_the_deposed_can_win, refused_candidate, rejected_heartbeats
 from checks.limits import (
     BACKTRACKING_STEPS,
     COPIES_PER_FOLLOWER,
@@ -131,6 +131,7 @@ def majorities(program: Program) -> None:
     for by_reply in True, False:
         drive(program, 2, partial(only_the_deposed_can_win, by_reply=by_reply), clients="c1 o1", runs=2)
     drive(program, 2, refused_candidate, servers=(5,), clients="c1 o1", runs=2)
+    drive(program, 2, rejected_heartbeats, servers=(5,), clients="c1 o1", runs=2)
 
 
 def repair_steps(

@@ -130,6 +130,31 @@ def crash_while_replacing_a_log(driver: Driver, *, saves: int, acknowledges: boo
     driver.require_progress(when=f"after {behind} restarted")
 
 
+def vote_after_replacing_a_log(driver: Driver) -> None:
+    """A snapshot replaces a long conflicting log. That server then helps to commit an entry, and restarts.
+
+    The leader fails, so only that server's vote protects the entry. Pre-Vote cannot hide what its log holds.
+    """
+    set_threshold(driver, 2)
+    driver.require_progress()
+    behind = driver.require_leader()
+    driver.connect(driver.others(behind))
+    driver.flood(behind, 30)
+    outgrow_log(driver, 2)
+    set_threshold(driver, 100)  # no later snapshot repairs a mistake
+    driver.run.heal()
+    driver.require_progress(when=f"after {behind} returned")
+    leader = driver.require_leader()
+    driver.reach("a server that has installed a snapshot is a follower", lambda: leader != behind, 0)
+    driver.connect([leader, behind])
+    driver.call("append")
+    driver.run.crash(leader)
+    driver.reboot(behind)
+    driver.run.heal()
+    driver.require_progress(driver.others(leader), f"after {leader} failed and {behind} restarted")
+    driver.call("get")
+
+
 @checks(
     "25.5",
     "data and sessions survive in snapshots, wherever a server crashes",
@@ -149,6 +174,7 @@ def snapshot_recovery(program: Program) -> None:
         drive(program, 5, scenario, clients="c1 o1", runs=2 if saves == 1 else 1)
     scenario = partial(retry_after_snapshot, installed=False, restarted=True, f="put")  # its result is None
     drive(program, 5, scenario, clients="c1 c2")
+    drive(program, 5, vote_after_replacing_a_log, clients="c1 o1", runs=2)
 
 
 def faults_with_snapshots(driver: Driver, rounds: int = 8) -> None:
