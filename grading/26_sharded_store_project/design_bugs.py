@@ -111,3 +111,59 @@ bug(
         ]
     },
 )
+bug(
+    "26.3",
+    misconception="a group that first learns of a configuration from a shard never creates its own shards",
+    rejected_by="missed_configurations",
+    edits={
+        "linear_commit": [
+            (
+                "            self.config = config\n",
+                "            self.config, self.founded = config, True\n",
+            ),
+        ],
+    },
+)
+bug(
+    "26.2",
+    misconception="the leader confirms a get with its backups, and accepts an answer to an earlier round",
+    rejected_by="stale_server",
+    edits={
+        "reference": [
+            (
+                "class ShardServer(Node):\n",
+                "@message\n"
+                "class Confirm:\n"
+                "    view: int\n"
+                "    is_answer: bool = False\n"
+                "\n"
+                "\n"
+                "class ShardServer(Node):\n",
+            ),
+            (
+                "class ShardServer(Node):\n",
+                "class ShardServer(Node):\n    reads = ()\n\n",
+            ),
+            (
+                "        if not isinstance(message, ClientRequest):\n",
+                "        if isinstance(message, Confirm):\n"
+                "            if message.view == self.log.view and not message.is_answer:\n"
+                "                self.send(source, Confirm(message.view, True))\n"
+                "            elif message.view == self.log.view:\n"
+                "                for get in self.reads:\n"
+                "                    value = self.store.read(get.key)\n"
+                "                    self.answer(get.client, ClientReply(get.sequence, value))\n"
+                "                self.reads = ()\n"
+                "            return\n"
+                '        if getattr(getattr(message, "command", None), "f", "") == "get":\n'
+                "            backups = [id for id in replicas_of(self, self.group) if id != self.id]\n"
+                "            if backups and self.log.is_leader and self.is_free(message.command.keys):\n"
+                "                self.reads += (message.command,)\n"
+                "                for backup in backups:\n"
+                "                    self.send(backup, Confirm(self.log.view))\n"
+                "                return\n"
+                "        if not isinstance(message, ClientRequest):\n",
+            ),
+        ],
+    },
+)

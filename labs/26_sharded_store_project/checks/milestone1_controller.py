@@ -10,6 +10,7 @@ from functools import partial
 
 from given import CONTROLLER, SHARDS, Config
 
+from checks.deposed_leaders import LEASE_SCHEDULES, Schedule
 from checks.driver import ADMIN, Driver, drive
 from checks.faults import random_faults
 from checks.limits import PROGRESS_MS
@@ -165,15 +166,23 @@ def deposed_controller(driver: Driver) -> None:
     query_all(driver)
 
 
+def query_under_lease(driver: Driver, *, schedule: Schedule) -> None:
+    driver.join("g1")
+    schedule(driver, CONTROLLER, ("move", 0, "g1"), ("query", None, None))
+
+
 @checks(
     "26.1",
     "a deposed leader gives no stale answer",
     points=1,
     source="26.1.5",
-    look_at="answers that bypass the log: is_leader does not prove that a replica is up to date",
+    look_at="answers that bypass the log: neither is_leader nor a lease proves that a replica is up to date",
 )
 def stale_controller(program: Program) -> None:
     drive(program, deposed_controller, groups=(), controller=3, clients="c1 c2 c3")
+    for schedule in LEASE_SCHEDULES:
+        scenario = partial(query_under_lease, schedule=schedule)
+        drive(program, scenario, groups=(), controller=3, clients="c1 c2 c3")
 
 
 def commands_under_faults(driver: Driver, *, rounds: int) -> None:

@@ -6,6 +6,7 @@ from functools import partial
 
 from given import CONTROLLER, SHARDS, GroupId
 
+from checks.deposed_leaders import LEASE_SCHEDULES, Schedule
 from checks.driver import ADMIN, Driver, drive
 from checks.faults import expect_fast, expect_idle, queue_operations, random_faults
 from checks.limits import ATTRIBUTE_GROWTH_BYTES, IDLE_MS, PROGRESS_MS, STORAGE_GROWTH_BYTES, text_of
@@ -90,15 +91,23 @@ def deposed_server(driver: Driver) -> None:
     driver.read_back()
 
 
+def get_under_lease(driver: Driver, *, schedule: Schedule) -> None:
+    driver.join("g1")
+    schedule(driver, "g1", ("append", "x1", None), ("get", "x1", None))
+    driver.read_back()
+
+
 @checks(
     "26.2",
     "a deposed leader completes no operation",
     points=1,
     source="26.2.1",
-    look_at="answers that bypass the log: is_leader does not prove that a replica is up to date",
+    look_at="answers that bypass the log: neither is_leader nor a lease proves that a replica is up to date",
 )
 def stale_server(program: Program) -> None:
     drive(program, deposed_server, groups=(3,), clients="c1 c2 c3")
+    for schedule in LEASE_SCHEDULES:
+        drive(program, partial(get_under_lease, schedule=schedule), groups=(3,), clients="c1 c2 c3")
 
 
 def late_configuration(driver: Driver, *, obstacle: str) -> None:

@@ -19,7 +19,7 @@ from checks.milestone3_handover import (
     write_at_owner,
     write_every_shard,
 )
-from checks.milestone3_lagging import DETOURS, backlog, detour
+from checks.milestone3_lagging import DETOURS, ROUND_MS, backlog, detour
 from labkit import checks
 from labkit.nodes.program import Program
 
@@ -34,6 +34,14 @@ PARTIAL_MIGRATIONS: list[tuple[Sequence[GroupId], Change, Sequence[GroupId]]] = 
     (("g1", "g2", "g3"), ("leave", ("g1", "g2")), ("g1", "g2")),
 ]
 """The members, a change, and the groups that are down in turn, so that no order of moves avoids them."""
+
+LATE_STARTS: list[tuple[GroupId, Sequence[Change]]] = [
+    ("g2", [("move", ("g1", "g2"))]),
+    ("g2", [("move", ("g2", "g1"))]),
+    ("g2", [("move", ("g1", "g2")), ("leave", ("g2",))]),
+    ("g3", [("join", ("g3",))]),
+]
+"""A group that has never heard from the controller, and the changes that follow the Join of g1 and g2."""
 
 
 def request(driver: Driver, change: Change) -> None:
@@ -223,6 +231,28 @@ def one_group_is_late(driver: Driver, members: Sequence[GroupId], change: Change
     read_at_owners(driver, when=when)
 
 
+def late_start(driver: Driver, absent: GroupId, changes: Sequence[Change]) -> None:
+    """A group cannot reach the controller from the start, so its first news comes from another group.
+
+    It must still create the shards that it owns in configuration 1, and no others.
+    """
+    driver.partition(absent, CONTROLLER)
+    driver.join("g1", "g2")
+    key = driver.key_of("g1")
+    driver.wait(ROUND_MS)
+    probe(driver, key, driver.leader("g1"))
+    for change in changes:
+        request(driver, change)
+        driver.wait(2 * ROUND_MS)
+    probe(driver, key, driver.leader(absent))
+    driver.repair()
+    when = f"after {absent} first reached the controller, in configuration {driver.config.number}"
+    require_arrival(driver, when)
+    driver.finish(when=when)
+    write_every_shard(driver, when)
+    driver.call("get", key, when=when)
+
+
 def burst_of_changes(driver: Driver, changes: int = 18) -> None:
     """Configurations follow each other much faster than shards can move."""
     driver.join(*driver.groups)
@@ -255,6 +285,8 @@ def missed_configurations(program: Program) -> None:
         drive(program, partial(detour, cut=cut, route=route), groups=(1, 1, 1), clients=CLIENTS)
     for route in ("g2", "g3", "g2", "g1"), ("g2", "g1", "g3", "g1", "g2"):
         drive(program, partial(backlog, route=route, retired="g3"), groups=(1, 1, 1))
+    for absent, changes in LATE_STARTS:
+        drive(program, partial(late_start, absent=absent, changes=changes), groups=(1, 1, 1), clients=CLIENTS)
 
 
 def bare_majorities(driver: Driver, letters: str = "abc") -> None:

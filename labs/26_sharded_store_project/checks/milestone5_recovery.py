@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from functools import partial
+from itertools import product
 
 from given import GroupId
 
+from checks.deposed_leaders import LEASE_SCHEDULES, Schedule
 from checks.driver import Driver, drive
 from checks.limits import PROGRESS_MS
 from checks.milestone5_messages import old_read
@@ -198,6 +200,13 @@ def read_at_deposed_leader(driver: Driver) -> None:
         driver.repair()
 
 
+def transaction_under_lease(driver: Driver, *, schedule: Schedule, size: int) -> None:
+    """The read is a transaction in `size` groups, of which g1 changes its leader."""
+    keys = start(driver)[:size]
+    schedule(driver, "g1", ("append", keys[0], None), ("txn", None, each("get", keys)))
+    audit(driver, keys)
+
+
 def messages_await_successor(driver: Driver, *, group: GroupId) -> None:
     """After each log entry of a transaction, a leader crashes and its uncommitted entries are lost.
 
@@ -268,3 +277,6 @@ def commit_failover(program: Program) -> None:
     for scenario in messages_await_successor, former_leader_resumes:
         for group, sizes in ("g1", (3, 1)), ("g2", (1, 3)):
             drive(program, partial(scenario, group=group), groups=sizes)
+    for schedule, size in product(LEASE_SCHEDULES, (1, 2)):
+        reading = partial(transaction_under_lease, schedule=schedule, size=size)
+        drive(program, reading, groups=(3, 1), clients="c1 c2 c3")

@@ -14,6 +14,7 @@ from checks.milestone5_steps import (
     audit,
     complete,
     each,
+    keys_of,
     move_and_audit,
     rotated,
     run_entries,
@@ -103,6 +104,23 @@ def old_configuration(driver: Driver) -> None:
     driver.wait(2 * HOP_MS)
     for first in range(len(keys)):
         audit(driver, rotated(keys, first), "after duplicates of the controller's old messages arrived")
+
+
+def transaction_before_configuration(driver: Driver, *, first: int) -> None:
+    """g2 cannot reach the controller from the start, so its first news is a transaction on one of its keys.
+
+    The transaction's `first` key is in g1 or g2. It runs in configuration 2, after a move from g3 to g1.
+    """
+    driver.partition("g2", CONTROLLER)
+    driver.join(*driver.groups)
+    driver.move(driver.shards_of("g3")[0], "g1")
+    driver.wait(2 * QUIET_MS)
+    transact(driver, "c1", each("append", rotated(keys_of(driver)[:2], first)))
+    driver.wait(2 * QUIET_MS)
+    driver.repair()
+    when = "after a group that had never reached the controller was asked to take part in a transaction"
+    complete(driver, when=when)
+    audit(driver, keys_of(driver), when)
 
 
 def move_during_first_steps(driver: Driver, *, news_is_late: bool = False) -> None:

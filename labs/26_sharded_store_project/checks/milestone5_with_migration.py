@@ -17,6 +17,7 @@ from checks.milestone5_stale_routes import (
     move_during_first_steps,
     old_configuration,
     rejoin_with_old_configuration,
+    transaction_before_configuration,
 )
 from checks.milestone5_steps import (
     HOP_MS,
@@ -195,6 +196,8 @@ def transactions_across_moves(program: Program) -> None:
         drive(program, partial(simultaneous_configuration, moved=moved, is_slow=True), groups=sizes)
     drive(program, old_configuration, groups=groups)
     drive(program, partial(move_during_first_steps, news_is_late=True), groups=groups)
+    for first in 0, 1:
+        drive(program, partial(transaction_before_configuration, first=first), groups=groups)
 
 
 def leave_at_each_message(driver: Driver, *, group: GroupId) -> None:
