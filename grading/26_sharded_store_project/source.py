@@ -438,7 +438,8 @@ check("26.3")
 # 2. **Moves are independent.** In the first configuration after a settled one, a move needs only the old owner, the new owner and the controller. If those are available, operations on that shard complete
 #    within the settling time, even if other moves of that configuration are stuck. Later configurations may wait for the stuck moves.
 # 3. **Moved shards are deleted.** Once a configuration is settled, no server has the values of a shard that its group does not own: not in its store, its other attributes or its storage. This includes the controller's servers, and holds even if messages were
-#    lost or servers crashed during the migration. A replica that is down or cut off has the settling time from its return. A server may still remember the last command and result that it knows of for each client, whatever the key.
+#    lost or servers crashed during the migration. A replica that is down or cut off has the settling time from its return. Sessions are exempt: for each client, or for each client and shard, a server may still remember
+#    the last command that it knows of and its result, even if that shard has moved away.
 
 # %% check=26.4
 check("26.4")
@@ -471,11 +472,12 @@ check("26.4")
 # 6. **Independence.** In a settled configuration, a transaction needs only the groups that own its keys. If they are available and its client knows the configuration, it makes progress even while other groups or the controller are unavailable:
 #    it completes within 5 s if no other operation is pending, and under contention some pending operation completes at least every 10 s.
 #
-#    The one exception is that a transaction may wait for a *blocked* shard. Two kinds of transaction may block all the shards that they use, even those in available groups:
+#    The one exception is that any operation may wait for a *blocked* shard, whichever of its keys it uses. That includes a single-key command, despite the 5 s of 26.2.4 and 26.3.4.
+#    Two kinds of transaction may block all the shards that they use, even those in available groups:
 #    - A transaction that involves an unavailable group. It may do so even if its client already has the result, unless the system was healthy for at least 5 s between its completion and the fault.
 #    - A transaction that is itself waiting for a blocked shard.
 #
-#    For example, g3 fails during a transaction on shards 1 (in g1) and 3 (in g3). A second transaction, on shards 1 and 2, may wait for it, and may block shard 2 meanwhile. A third one, on other shards of g1 and g2, must still complete.
+#    For example, g3 fails during a transaction on shards 1 (in g1) and 3 (in g3). A second transaction, on shards 1 and 2, may wait for it, and may block shard 2 meanwhile. A get in either shard may then wait too. A third transaction, on other shards of g1 and g2, must still complete.
 #
 # In runs with transactions, these earlier requirements do not apply:
 #
