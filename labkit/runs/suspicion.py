@@ -31,6 +31,7 @@ LAST_CHANGE = 1.5  # no later step changes the same attribute
 LAST_SAVE = 2.5  # a restart reads what it saves
 LAST_RECEIPT = 1.0  # no later step of the node receives the same class of message
 UNTIMELY = 2.0  # it acts on a duplicated or late message
+NOT_IDEMPOTENT = 3.0  # a duplicate changes the state again
 INTERRUPTED = 1.0  # it is a restart, or a crash cuts it short
 RECENT = 3.0  # in full for the last step, and not at all for the first
 # These are subtracted for each step that is already chosen and has the same form, changes or trigger.
@@ -135,6 +136,7 @@ class Suspicion:
             + LAST_SAVE * (step in self._last_saves)
             + LAST_RECEIPT * (step in self._last_receipts)
             + UNTIMELY * (self._is_untimely(step) and bool(form.changed or form.effects))
+            + NOT_IDEMPOTENT * (step.is_duplicate and bool(form.changed))
             + INTERRUPTED * (step.cut is not None or step.is_restart)
             + RECENT * self._recency[step]
             - math.log(self._counts[form])
