@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
+from itertools import count
 
 from grading.questions import (
     clocks,
@@ -20,28 +19,9 @@ from grading.questions import (
     storage,
     streams,
 )
-from grading.questions.drafting import Draft, Draw
+from grading.questions.drafting import Draw
+from grading.questions.kind import Kind
 from labkit.notebook.study.question_format import Question
-
-
-@dataclass(frozen=True)
-class Kind:
-    """A question template, whose instances all have the same subquestions and points.
-
-    `sample` generates a random instance. It may reject the instance by returning None, and is then called
-    again. `minutes` is the estimated time needed to answer one instance.
-    """
-
-    lab: str
-    sample: Callable[[Draw], Draft | None]
-    title: str
-    minutes: int
-    points: int
-
-    @property
-    def name(self) -> str:
-        return self.sample.__name__
-
 
 KINDS = {
     kind.name: kind
@@ -77,13 +57,26 @@ def kinds_of(lab: str) -> list[Kind]:
     return [kind for kind in KINDS.values() if kind.lab == lab]
 
 
-def generate(kind: str, seed: int | str) -> Question:
-    """Generate a question from `kind` and `seed`, identically on every platform and Python version."""
+def generate(kind: str, seed: int | str, case: str = "") -> Question:
+    """Generate a question from `kind` and `seed`, identically on every platform and Python version.
+
+    `case` is the name of one of the kind's cases. Without it, the generator is free to produce any instance.
+    """
     if kind not in KINDS:
         raise ValueError(f"There is no kind of question named {kind!r}. The kinds are: {', '.join(KINDS)}.")
-    found, draw = KINDS[kind], Draw(f"{kind} {seed}")
-    while (draft := found.sample(draw)) is None:
+    found = KINDS[kind]
+    if not case:
+        return _instance(found, Draw(f"{kind} {seed}"))
+    cases = {one.name: one for one in found.cases}
+    if case not in cases:
+        raise ValueError(f"{kind} has no case named {case!r}. Its cases are: {'; '.join(cases)}.")
+    candidates = (_instance(found, Draw(f"{kind} {seed} {attempt}", case)) for attempt in count())
+    return next(q for q in candidates if cases[case].fits(q) and found.losses(q) == cases[case].losses)
+
+
+def _instance(kind: Kind, draw: Draw) -> Question:
+    while (draft := kind.sample(draw)) is None:
         pass
     body, parts = tuple(draft.body), tuple(draft.parts)
-    instance = instances.digest(kind, draft.data)
-    return Question(kind, found.lab, found.title, found.minutes, body, parts, draft.data, instance)
+    instance = instances.digest(kind.name, draft.data)
+    return Question(kind.name, kind.lab, kind.title, kind.minutes, body, parts, draft.data, instance)

@@ -7,7 +7,7 @@ import random
 from collections.abc import Container, Iterable
 from typing import Any, NamedTuple, TypeVar
 
-from labkit.notebook.study.question_format import Figure, Part, Table
+from labkit.notebook.study.question_format import Block, Part, Table
 
 T = TypeVar("T")
 
@@ -17,9 +17,11 @@ class Draw:
 
     `case` is a random number drawn once per question. A generator uses it to choose the type of answer first,
     and then samples until an instance fits. Otherwise, rejection sampling would favour common answers.
+    `case_name` is the named case that an exam has asked for, or "" if any case will do.
     """
 
-    def __init__(self, seed: str) -> None:
+    def __init__(self, seed: str, case_name: str = "") -> None:
+        self.case_name = case_name
         self._random = random.Random(int.from_bytes(hashlib.sha256(seed.encode()).digest())).random
         self.case = self.between(0, 3599)
 
@@ -46,9 +48,29 @@ class Draw:
 class Draft(NamedTuple):
     """A generated question's content. To reject a sampled instance, a generator returns None instead."""
 
-    body: list[str | Table | Figure]
+    body: list[Block]
     parts: list[Part]
     data: dict[str, Any]
+
+
+class Rule(str):
+    """A paragraph that states a rule which students should know. An exam can omit it.
+
+    The question must remain unambiguous without it, so conventions and assumptions are ordinary paragraphs.
+    """
+
+    __slots__ = ()
+
+
+def free_text(
+    prompt: str, answer: str, criteria: Iterable[tuple[float, str]], steps: Iterable[str] = ()
+) -> Part:
+    """Return a part that a person marks. It is worth the sum of its criteria, which must be an integer."""
+    listed = tuple(criteria)
+    points = sum(points for points, _ in listed)
+    if points != int(points):
+        raise ValueError(f"The criteria of {prompt!r} add up to {points} points, which is not an integer.")
+    return Part(prompt, "text", answer, "\n".join(steps), points=int(points), criteria=listed)
 
 
 def integer(prompt: str, answer: int, steps: Iterable[str], points: int = 1) -> Part:

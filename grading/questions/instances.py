@@ -112,5 +112,9 @@ FORMS: dict[str, Callable[[Data], object]] = {
 
 
 def digest(kind: str, data: Data) -> str:
-    """Hash a question's canonical form. The same scenario has the same hash in every kind of question."""
-    return hashlib.sha256(json.dumps(FORMS[kind](data), sort_keys=True).encode()).hexdigest()[:16]
+    """Hash a question's canonical form. The same scenario has the same hash in every kind of question.
+
+    A kind without an entry in `FORMS` is identified by all of its data, including the names.
+    """
+    form = FORMS[kind](data) if kind in FORMS else [kind, data]
+    return hashlib.sha256(json.dumps(form, sort_keys=True).encode()).hexdigest()[:16]

@@ -8,7 +8,7 @@ from string import ascii_lowercase
 from typing import Any, NamedTuple, Protocol
 
 from labkit.notebook.course.lab import Lab
-from labkit.notebook.study.question_format import Figure, Question, Table
+from labkit.notebook.study.question_format import Block, Figure, Listing, Question
 
 WRAPPED = "white-space: pre-wrap; overflow-wrap: anywhere; margin: 0.6em 0"
 
@@ -106,11 +106,13 @@ def _paragraphs(shown: Shown) -> Iterator[str]:
     yield f"{_summary(shown)} {step}".strip()
 
 
-def _block_text(block: str | Table | Figure) -> str:
+def _block_text(block: Block) -> str:
     if isinstance(block, str):
         return block
     if isinstance(block, Figure):
         return f"[Figure: {block.description}]"
+    if isinstance(block, Listing):
+        return "\n".join(block.lines())
     rows = [block.header, *block.rows]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)

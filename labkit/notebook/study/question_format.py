@@ -57,15 +57,40 @@ class Figure:
 
 
 @dataclass(frozen=True)
+class Listing:
+    """Source code with line numbers. The lines in `marked`, counted from 1, are highlighted."""
+
+    code: str
+    marked: tuple[int, ...] = ()
+
+    def lines(self) -> list[str]:
+        """Return the numbered lines as plain text, with ">" in front of each marked line."""
+        numbered = enumerate(self.code.splitlines(), 1)
+        return [f"{'>' if number in self.marked else ' '}{number:3}  {line}" for number, line in numbered]
+
+    def html(self) -> str:
+        lines = (f"<b>{escape(line)}</b>" if line[0] == ">" else escape(line) for line in self.lines())
+        return "<pre>" + "\n".join(lines) + "</pre>"
+
+
+Block = str | Table | Figure | Listing
+
+
+@dataclass(frozen=True)
 class Part:
-    """One part of a question. Newlines separate the steps of its explanation."""
+    """One part of a question. Newlines separate the steps of its explanation.
+
+    A part of type "text" is marked by a person. Its `answer` is a model answer, and each of its `criteria`
+    is a pair: a number of points, and what an answer needs to earn them.
+    """
 
     prompt: str
-    type: Literal["choice", "subset", "integer", "vector"]
+    type: Literal["choice", "subset", "integer", "vector", "text"]
     answer: Answer
     explanation: str
     options: tuple[str, ...] = ()
     points: int = 1
+    criteria: tuple[tuple[float, str], ...] = ()
 
     @property
     def answer_text(self) -> str:
@@ -80,6 +105,8 @@ class Part:
         """A sentence that tells the student which answer format is expected."""
         if self.type == "vector" and isinstance(self.answer, tuple):
             return f"Give {len(self.answer)} whole numbers, in order."
+        if self.type == "text":
+            return ""
         if self.type == "integer":
             return "Give an integer."
         return "Choose one." if self.type == "choice" else "Choose all that apply, or none."
@@ -97,7 +124,7 @@ class Question:
     lab: str
     title: str
     minutes: int
-    body: tuple[str | Table | Figure, ...]
+    body: tuple[Block, ...]
     parts: tuple[Part, ...]
     data: dict[str, Any] = field(default_factory=dict, compare=False)
     instance: str = ""
@@ -172,12 +199,17 @@ def _stored_body(question: Question) -> list[Any]:
     return [item if isinstance(item, str) else asdict(item) for item in question.body]
 
 
+def _stored_part(part: Part) -> dict[str, Any]:
+    """Omit empty criteria, so that a kit that does not know this field can still read the file."""
+    return {name: value for name, value in asdict(part).items() if name != "criteria" or value}
+
+
 def practice_text(lab: str, questions: Iterable[Question]) -> str:
     """Serialize questions for a practice file. Compression saves space and prevents accidental spoilers."""
     stored = [
         {"kind": question.kind, "title": question.title, "minutes": question.minutes}
         | {"instance": question.instance}
-        | {"body": _stored_body(question), "parts": [asdict(part) for part in question.parts]}
+        | {"body": _stored_body(question), "parts": list(map(_stored_part, question.parts))}
         for question in questions
     ]
     packed = base64.b64encode(zlib.compress(json.dumps(stored).encode(), 9)).decode()
@@ -203,11 +235,13 @@ def _question(lab: str, body: list[Any], parts: list[dict[str, Any]], **fields: 
     return Question(lab=lab, body=tuple(map(_block, body)), parts=tuple(map(_part, parts)), **fields)
 
 
-def _block(stored: Any) -> str | Table | Figure:
+def _block(stored: Any) -> Block:
     if isinstance(stored, str):
         return stored
     if "svg" in stored:
         return Figure(**stored)
+    if "code" in stored:
+        return Listing(stored["code"], tuple(stored["marked"]))
     return Table(tuple(stored["header"]), tuple(map(tuple, stored["rows"])))
 
 
@@ -215,4 +249,5 @@ def _part(stored: dict[str, Any]) -> Part:
     fields: dict[str, Any] = {
         name: tuple(value) if isinstance(value, list) else value for name, value in stored.items()
     }
+    fields["criteria"] = tuple(map(tuple, stored.get("criteria", ())))
     return Part(**fields)

@@ -5,7 +5,11 @@ that apply" subquestion. Solvers work from the definitions, by brute force where
 with the question generators. Their assertions reject a question that is impossible or ambiguous.
 """
 
+from grading.questions import catalog
 from tests.grading.questions import consensus_oracles, data_oracles, replication_oracles, storage_oracles
+
+KINDS = {name: kind for name, kind in catalog.KINDS.items() if not kind.reasoning}
+"""The kinds with short answers. The keys of the other kinds come from the model checker."""
 
 
 def oracle_for(kind):

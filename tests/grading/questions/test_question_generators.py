@@ -11,9 +11,10 @@ from xml.etree import ElementTree
 
 import pytest
 
-from grading.questions.catalog import KINDS, generate, kinds_of
+from grading.questions.catalog import generate, kinds_of
 from grading.questions.practice_files import QUESTIONS_PER_KIND, practice_fingerprints, practice_questions
 from labkit.notebook.study.question_format import PRACTICE_FILE, Figure, Table, is_correct, read_practice
+from tests.grading.questions.question_oracles import KINDS
 
 ROOT = Path(__file__).resolve().parents[3]
 CORE_LABS = [f"{number:02}" for number in (*range(1, 14), 27)]
@@ -118,7 +119,8 @@ def test_a_common_misconception_is_often_wrong(kind, part, shortcut):
 @pytest.mark.slow
 def test_the_hash_seed_changes_no_question():
     program = (
-        "from grading.questions.catalog import *; print([generate(k, s) for k in KINDS for s in (0, 1)])"
+        "from grading.questions.catalog import generate\n"
+        f"print([generate(kind, seed) for kind in {list(KINDS)} for seed in (0, 1)])"
     )
     expected = str([generate(kind, seed) for kind in KINDS for seed in (0, 1)])
     for hash_seed in ("1", "2"):
@@ -139,7 +141,7 @@ def test_the_shipped_practice_file_is_current(lab):
     assert shipped == practice_questions(lab), "run python -m grading.questions.practice_files"
     assert path.stat().st_size < 60_000
     assert kinds_of(lab)
-    for kind in kinds_of(lab):
+    for kind in filter(lambda kind: not kind.reasoning, kinds_of(lab)):
         fingerprints = {question.fingerprint for question in shipped if question.kind == kind.name}
         assert fingerprints == practice_fingerprints(kind.name)
         assert len(fingerprints) == QUESTIONS_PER_KIND

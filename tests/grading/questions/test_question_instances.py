@@ -5,8 +5,9 @@ import re
 
 import pytest
 
-from grading.questions.catalog import KINDS, generate
+from grading.questions.catalog import generate
 from grading.questions.instances import digest
+from tests.grading.questions.question_oracles import KINDS
 
 SWAPS = {
     "vector_clocks": "P1 P3 a k",

@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from grading.questions.catalog import KINDS, generate
+from grading.questions.catalog import generate
 from tests.grading.questions.printed_page import Page
-from tests.grading.questions.question_oracles import oracle_for
+from tests.grading.questions.question_oracles import KINDS, oracle_for
 
 
 def wrong_parts(question):

@@ -1,0 +1,89 @@
+"""The definition of a kind of question: its generator, its named cases and its misconceptions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from grading.questions.drafting import Draft, Draw
+from labkit.notebook.study.question_format import Part, Question
+
+MIN_OPTIONS_FOR_PARTIAL_CREDIT = 4
+"""With fewer options, at least half of all guesses would be within one mistake of the answer."""
+
+WrongSolver = Callable[[Question], Mapping[str, Any]]
+"""Answers a question as a student with one misconception would, as {letter of a part: answer}.
+
+The parts that it omits are answered correctly.
+"""
+
+
+@dataclass(frozen=True)
+class Case:
+    """A named situation that a question can present. All versions of an exam use the same one.
+
+    An instance belongs to the case if `fits` accepts it, and the kind's misconceptions lose exactly the
+    points in `losses`, in order. A kind's first question in an exam uses a `hard` case.
+    """
+
+    name: str
+    losses: tuple[float, ...] = ()
+    fits: Callable[[Question], bool] = lambda _: True
+    hard: bool = False
+
+
+@dataclass(frozen=True)
+class Kind:
+    """A question template, whose instances all have the same subquestions and points.
+
+    `sample` generates a random instance. It may reject the instance by returning None, and is then called
+    again. `minutes` is the estimated time needed to answer one instance.
+    """
+
+    lab: str
+    sample: Callable[[Draw], Draft | None]
+    title: str
+    minutes: int
+    points: int
+    cases: tuple[Case, ...] = ()
+    misconceptions: Mapping[str, WrongSolver] = field(default_factory=dict, compare=False)
+    also_for: tuple[str, ...] = ()
+    """The other labs and projects that teach this topic."""
+    weight: int = 2
+    """The topic's importance in the course: 1 for a side topic, 2 for most, 3 for a central one."""
+    reasoning: bool = False
+    """Whether students must argue about a changed protocol, and not just apply its rules."""
+    label: str = ""
+    """The kind's name, if that is not the name of `sample`."""
+
+    @property
+    def name(self) -> str:
+        return self.label or self.sample.__name__
+
+    def losses(self, question: Question) -> tuple[float, ...]:
+        """Return the points that each misconception loses on an instance."""
+        return tuple(points_lost(question, solve(question)) for solve in self.misconceptions.values())
+
+
+def points_lost(question: Question, answers: Mapping[str, Any]) -> float:
+    """Mark the answers of a wrong solver by the rules of the answer key."""
+    parts = ((question.parts[ord(letter) - ord("a")], answer) for letter, answer in answers.items())
+    return sum(part.points * (1 - _credit(part, answer)) for part, answer in parts)
+
+
+def has_half_credit(part: Part) -> bool:
+    """Whether a selection or a vector with exactly one mistake earns half of the part's points."""
+    if part.type == "subset":
+        return len(part.options) >= MIN_OPTIONS_FOR_PARTIAL_CREDIT
+    return isinstance(part.answer, tuple) and len(part.answer) > 2
+
+
+def _credit(part: Part, answer: Any) -> float:
+    if not isinstance(part.answer, tuple):
+        return float(answer == part.answer)
+    if part.type == "subset":
+        mistakes = len(set(part.options).intersection(map(str, answer)).symmetric_difference(part.answer))
+    else:
+        mistakes = sum(given != right for given, right in zip(answer, part.answer, strict=True))
+    return {0: 1, 1: 0.5 * has_half_credit(part)}.get(mistakes, 0)
