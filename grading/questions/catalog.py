@@ -7,6 +7,7 @@ from itertools import count
 from grading.questions import (
     clocks,
     crdts,
+    failing_schedules,
     histories,
     instances,
     isolation,
@@ -48,6 +49,7 @@ KINDS = {
         Kind("27", storage.fencing_tokens, "Locks and fencing tokens", 4, 3),
         Kind("27", storage.cache_leases, "Cache leases", 5, 3),
         Kind("27", storage.record_append, "Record append in GFS", 5, 3),
+        *failing_schedules.KINDS,
     )
 }
 

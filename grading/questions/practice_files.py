@@ -6,7 +6,7 @@ from functools import cache
 from itertools import count
 from pathlib import Path
 
-from grading.questions.catalog import generate, kinds_of
+from grading.questions.catalog import KINDS, generate, kinds_of
 from labkit.notebook.study.question_format import PRACTICE_FILE, Question, practice_text
 
 QUESTIONS_PER_KIND = 20
@@ -14,6 +14,8 @@ QUESTIONS_PER_KIND = 20
 
 @cache
 def _practice_set(kind: str) -> tuple[Question, ...]:
+    if KINDS[kind].reasoning:  # these are practised on other changes, in a file of their own
+        return ()
     found: dict[str, Question] = {}
     seeds = count()
     while len(found) < QUESTIONS_PER_KIND:
@@ -29,7 +31,7 @@ def practice_fingerprints(kind: str) -> frozenset[str]:
 
 def practice_questions(lab: str) -> list[Question]:
     """Return a lab's practice questions, cycling through the lab's question kinds."""
-    rounds = zip(*(_practice_set(kind.name) for kind in kinds_of(lab)), strict=True)
+    rounds = zip(*(_practice_set(kind.name) for kind in kinds_of(lab) if not kind.reasoning), strict=True)
     return [question for questions in rounds for question in questions]
 
 

@@ -51,7 +51,8 @@ NOTEBOOK_PACKAGES = ("course", "display", "program", "study", "checking")
 
 GRADER_PACKAGES = {
     "content": (),
-    "questions": (),
+    "schedules": (),
+    "questions": ("schedules",),
     "untrusted": ("content",),
     "authoring": ("untrusted", "content"),
     "classroom": ("untrusted", "content"),

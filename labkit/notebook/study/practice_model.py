@@ -1,0 +1,184 @@
+"""Run the small protocol models of "find the failing schedule" questions, exactly as they are printed.
+
+A model's code is a list of handlers, such as ``server on Ping(n) if n > last:``, whose bodies are Python
+statements on the node's variables. ``Model.conventions`` defines the notation for students. This module
+contains no protocol.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Container, Mapping
+from dataclasses import dataclass
+from functools import cached_property, partial
+from textwrap import dedent
+from types import CodeType, SimpleNamespace
+from typing import Any, ClassVar, NamedTuple
+
+from labkit.debugger.values import text
+from labkit.nodes.message import NodeId, message
+from labkit.nodes.node import Node
+from labkit.nodes.program import LocalProgram
+from labkit.nodes.system import System
+from labkit.notebook.study.question_format import Block, Listing, Table
+from labkit.runs.explorer import Experiment
+
+RESTART = "restart"
+"""The local event that stands for a crash and the restart after it. Its handler says what is lost."""
+
+_HANDLER = re.compile(r"^(\w+) on (\w+)(?:\((.*?)\))?(?: if (.+))?:\n((?: .*\n)+)", re.MULTILINE)
+
+
+@message
+class Packet:
+    """A message of a model, such as ``Ping(3)``."""
+
+    name: str
+    values: tuple[Any, ...]
+
+    def __str__(self) -> str:
+        return f"{self.name}({', '.join(map(text, self.values))})"
+
+
+class Handler(NamedTuple):
+    """A compiled handler. `parameters` is None for a local event, which needs no message."""
+
+    parameters: list[str] | None
+    guard: CodeType
+    body: CodeType
+
+
+@dataclass(frozen=True)
+class Model:
+    """A protocol after one change. `original` is the code before it, and has the same number of lines.
+
+    A row of `nodes` has a role, node ids and their initial assignments. A row of `properties` has a name, a
+    sentence, and the same invariant as a Python expression on the nodes.
+    """
+
+    summary: str
+    nodes: list[list[str]]
+    original: str
+    code: str
+    properties: list[list[str]]
+
+    @cached_property
+    def roles(self) -> dict[NodeId, str]:
+        return {id: role for role, ids, _ in self.nodes for id in ids.split(", ")}
+
+    @cached_property
+    def groups(self) -> dict[str, list[NodeId]]:
+        """The nodes of each role, under a name such as "servers"."""
+        roles = self.roles
+        return {f"{role}s": [id for id in roles if roles[id] == role] for role in roles.values()}
+
+    @cached_property
+    def handlers(self) -> dict[tuple[str, str], Handler]:
+        """The handlers by role and event."""
+        if unparsed := _HANDLER.sub("", self.code):
+            raise ValueError(f"This code is not part of a handler: {unparsed!r}")
+        return {
+            (match[1], match[2]): Handler(
+                None if match[3] is None else re.findall(r"\w+", match[3]),
+                compile(match[4] or "True", "<model>", "eval"),
+                compile(dedent(match[5]), "<model>", "exec"),
+            )
+            for match in _HANDLER.finditer(self.code)
+        }
+
+    @cached_property
+    def _invariants(self) -> dict[str, CodeType]:
+        return {name: compile(expression, "<model>", "eval") for name, _, expression in self.properties}
+
+    def violated(self, states: Mapping[NodeId, Mapping[str, Any]]) -> list[str]:
+        """Return the names of the properties that are false if the nodes have these variables."""
+        nodes = {id: SimpleNamespace(me=id, **state) for id, state in states.items()}
+        scope = nodes | {name: [nodes[id] for id in ids] for name, ids in self.groups.items()}
+        return [name for name, invariant in self._invariants.items() if not eval(invariant, scope)]
+
+    def experiment(self) -> Experiment:
+        """Return the model as a system that the model checker and the debugger can run."""
+        classes = dict.fromkeys(self.roles.values(), type("ModelNode", (ModelNode,), {"model": self}))
+        return Experiment(LocalProgram(classes | {"Packet": Packet}), System.of(self.roles))
+
+    def statement(self) -> list[Block]:
+        """Return everything that a student needs to know to run the model by hand."""
+        pairs = enumerate(zip(self.original.splitlines(), self.code.splitlines(), strict=True), 1)
+        before = {number: old.strip() for number, (old, new) in pairs if old != new}
+        changes = " ".join(f"Line {number} was “{old}”." for number, old in before.items())
+        return [
+            self.summary,
+            Table(("Role", "Nodes", "Initial variables"), tuple(map(tuple, self.nodes))),
+            Listing(self.code, tuple(before)),
+            f"The protocol was safe before the change marked with “>”. {changes}",
+            self.conventions(),
+            Table(("Property", "Must hold after every step"), tuple((p[0], p[1]) for p in self.properties)),
+        ]
+
+    def conventions(self) -> str:
+        """Explain the notation and the faults, omitting the names that the code does not use."""
+        names = {"me": "the node itself", "sender": "the message's sender"}
+        names |= {"others": "the other nodes of the same role"}
+        names |= {group: f"[{', '.join(ids)}]" for group, ids in self.groups.items()}
+        used = [f"“{name}” is {what}" for name, what in names.items() if re.search(rf"\b{name}\b", self.code)]
+        restarting = " or ".join(role for role, event in self.handlers if event == RESTART)
+        return (
+            "In each step, one node runs one handler to its end, on its own variables. A handler runs only "
+            "if its condition holds. A capitalized event is the delivery of a message; any other event can "
+            f"happen at any time, and repeatedly. In the code, {'; '.join(used)}. Sending to several nodes "
+            "sends a separate message to each. The network may lose, delay, reorder and duplicate messages, "
+            f"but never alters or invents one. The event “restart” is a crash and restart of any "
+            f"{restarting}: all variables survive, except as its handler says. There are no other faults."
+        )
+
+
+class ModelNode(Node):
+    """A node whose attributes are a model's variables. Each enabled local event is a pending timer."""
+
+    model: ClassVar[Model]
+
+    def on_start(self) -> None:
+        for _, ids, assignments in self.model.nodes:
+            if self.id in ids.split(", "):
+                exec(assignments, self._scope(), vars(self))
+        self._set_timers()
+
+    def on_message(self, source: NodeId, message: Packet) -> None:
+        handler = self.model.handlers[self.model.roles[self.id], message.name]
+        arguments = dict(zip(handler.parameters or (), message.values, strict=True))
+        self._run(handler, self._scope() | arguments | {"sender": source})
+
+    def on_timer(self, name: str) -> None:
+        self._run(self.model.handlers[self.model.roles[self.id], name], self._scope())
+
+    def _run(self, handler: Handler, scope: dict[str, Any]) -> None:
+        if eval(handler.guard, scope):
+            exec(handler.body, scope)
+            vars(self).update({name: scope[name] for name in vars(self)})
+            self._set_timers()
+
+    def _set_timers(self) -> None:
+        scope = self._scope()
+        for (role, event), handler in self.model.handlers.items():
+            if role == self.model.roles[self.id] and handler.parameters is None:
+                if eval(handler.guard, scope):
+                    self.set_timer(event, 0)
+                else:
+                    self.cancel_timer(event)
+
+    def _scope(self) -> dict[str, Any]:
+        """Return the names that a handler can use."""
+        model = self.model
+        others = [id for id in self.peers if model.roles[id] == model.roles[self.id]]
+        messages = {event: partial(_packet, event) for _, event in model.handlers if event[0].isupper()}
+        own = {"me": self.id, "others": others, "send": self._send_to}
+        return {id: id for id in model.roles} | model.groups | messages | own | vars(self)
+
+    def _send_to(self, to: NodeId | Container[NodeId], packet: Packet) -> None:
+        for id in self.model.roles:
+            if id in ([to] if isinstance(to, str) else to):
+                self.send(id, packet)
+
+
+def _packet(name: str, *values: Any) -> Packet:
+    return Packet(name, values)

@@ -1,0 +1,105 @@
+"""Build a schedule of a protocol model step by step, as a branch in the debugger."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from labkit.debugger.branching import Action
+from labkit.debugger.recording import record
+from labkit.debugger.session import Session
+from labkit.debugger.steps import Step
+from labkit.debugger.values import text
+from labkit.nodes.message import NodeId
+from labkit.nodes.trace import Event
+from labkit.notebook.study.practice_model import RESTART, Model
+
+Move = tuple[Any, ...]
+"""One step: ("fire", node, event), ("deliver", message number) or ("drop", message number)."""
+
+
+class Schedule:
+    """The steps taken so far, from the model's initial state. It ends when a property is violated."""
+
+    def __init__(self, model: Model) -> None:
+        self.model = model
+        self.moves: list[Move] = []
+        self._session = Session(record(model.experiment().world()))
+        self._start = self._session.position
+
+    def take(self, method: str, *arguments: Any) -> None:
+        """Take one step. If it is not possible, raise ValueError and change nothing."""
+        move = (method, *arguments)
+        if self.violated:
+            raise ValueError("the schedule has already violated a property; undo a step to try another")
+        if move not in self.options():
+            raise ValueError("that step is not possible now; print the question to see the possible steps")
+        self._session.act(Action(method, arguments))
+        self.moves.append(move)
+
+    def undo(self) -> None:
+        """Take back the latest step."""
+        if not self.moves:
+            raise ValueError("there is no step to undo")
+        self.moves.pop()
+        self._session.position -= 1
+
+    @property
+    def states(self) -> dict[NodeId, dict[str, Any]]:
+        """Each node's variables."""
+        return {id: self._session.state(id) for id in self.model.roles}
+
+    @property
+    def violated(self) -> list[str]:
+        """The names of the properties that are false now."""
+        return self.model.violated(self.states)
+
+    @property
+    def messages(self) -> list[Event]:
+        """The ``send`` event of every message so far."""
+        return [sent for step in self._steps() for sent in step.sent]
+
+    def options(self) -> dict[Move, str]:
+        """Return the possible steps, each with the event or message that it concerns.
+
+        A delivered message can be delivered again, as a duplicate. A dropped one is gone.
+        """
+        if self.violated:
+            return {}
+        found: dict[Move, str] = {}
+        for action in self._session.options():
+            if action.method == "fire":
+                found[("fire", *action.arguments)] = action.arguments[0]
+        for sent in self.messages:
+            subject = f"#{sent.id} {sent.node} → {sent.peer}: {sent.data}"
+            if ("drop", sent.id) not in self.moves:
+                found["deliver", sent.id] = subject
+                if ("deliver", sent.id) not in self.moves:
+                    found["drop", sent.id] = subject
+        return found
+
+    def lines(self) -> list[str]:
+        """Describe each step and its effects in a numbered line."""
+        return [
+            f"{index + 1}. {_describe(step, is_repeated=self.moves[index] in self.moves[:index])}"
+            for index, step in enumerate(self._steps())
+        ]
+
+    def _steps(self) -> list[Step]:
+        return self._session.timeline.steps[self._start + 1 : self._session.position + 1]
+
+
+def _describe(step: Step, *, is_repeated: bool) -> str:
+    event = step.event
+    if event.kind == "drop":
+        return f"{event.data} from {event.peer} to {event.node} is lost."
+    if event.kind == "deliver":
+        title = f"{event.node} receives {event.data} from {event.peer}{' again' * is_repeated}"
+    else:
+        title = f"{event.node} " + ("crashes and restarts" if event.data == RESTART else f"runs {event.data}")
+    before, after = step.before.attributes or {}, step.after.attributes or {}
+    effects = [f"{name} = {text(value)}" for name, value in after.items() if value != before[name]]
+    receivers: dict[str, list[str]] = {}
+    for sent in step.sent:
+        receivers.setdefault(str(sent.data), []).append(sent.peer or "")
+    effects += [f"sends {packet} to {', '.join(ids)}" for packet, ids in receivers.items()]
+    return f"{title}: {'; '.join(effects) or 'no effect'}."
