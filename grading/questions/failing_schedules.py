@@ -21,9 +21,9 @@ JUSTIFICATION = (
 
 
 def failing_schedule(protocol: str, draw: Draw) -> Draft:
-    name = draw.case_name or draw.pick(bank.load(protocol).exam)
+    name = draw.case_name or draw.pick(bank.load(protocol).changes)
     renaming = _renaming(protocol, draw)
-    change = bank.load(protocol, renaming).exam[name]
+    change = bank.load(protocol, renaming).changes[name]
     schedules = {}
     for violated, moves in solutions(protocol, name).items():
         schedules[violated] = Schedule(change.model)
@@ -77,19 +77,19 @@ def _counterexample(change: bank.Change, schedules: dict[str, Schedule]) -> Part
 
 
 def _kind(name: str) -> Kind:
-    protocol = bank.load(name)
+    protocol, topic = bank.load(name), name.removeprefix("exam/")
     return Kind(
         lab=protocol.labs[0],
         sample=partial(failing_schedule, name),
         title=f"{protocol.title} with one change",
         minutes=12,
         points=8,
-        cases=tuple(Case(change, hard=True) for change in protocol.exam),
+        cases=tuple(Case(title, hard=not change.is_easy) for title, change in protocol.changes.items()),
         also_for=tuple(protocol.labs[1:]),
-        weight=3 if name in ("paxos", "raft") else 2,
+        weight=3 if topic in ("paxos", "raft") else 2,
         reasoning=True,
-        label=f"{name}_schedule",
+        label=f"{topic}_schedule",
     )
 
 
-KINDS = tuple(map(_kind, bank.protocol_names()))
+KINDS = tuple(map(_kind, bank.protocol_names("exam")))

@@ -7,6 +7,9 @@ from itertools import count
 from pathlib import Path
 
 from grading.questions.catalog import KINDS, generate, kinds_of
+from grading.schedules import bank
+from grading.schedules.checking import solutions
+from labkit.notebook.study.practice_puzzles import PUZZLE_FILE, Puzzle, puzzle_text
 from labkit.notebook.study.question_format import PRACTICE_FILE, Question, practice_text
 
 QUESTIONS_PER_KIND = 20
@@ -14,7 +17,7 @@ QUESTIONS_PER_KIND = 20
 
 @cache
 def _practice_set(kind: str) -> tuple[Question, ...]:
-    if KINDS[kind].reasoning:  # these are practised on other changes, in a file of their own
+    if KINDS[kind].reasoning:  # students practise these on other models: see practice_puzzles
         return ()
     found: dict[str, Question] = {}
     seeds = count()
@@ -35,12 +38,26 @@ def practice_questions(lab: str) -> list[Question]:
     return [question for questions in rounds for question in questions]
 
 
+def practice_puzzles(lab: str) -> list[Puzzle]:
+    """Return a lab's "find the failing schedule" questions, in an order that hides the verdicts."""
+    protocols = {name: bank.load(name) for name in bank.protocol_names("practice")}
+    puzzles = []
+    for name, protocol in protocols.items():
+        for title, change in protocol.changes.items() if lab in protocol.labs else ():
+            shortest = min(solutions(name, title).values(), key=len, default=[])
+            explanation = f"{change.idea} {change.proof}".strip()
+            puzzles.append(Puzzle(protocol.title, change.model, explanation, list(map(list, shortest))))
+    return sorted(puzzles, key=lambda puzzle: puzzle.fingerprint)
+
+
 def write_practice_files(labs: Path) -> None:
     """Write a practice file for each lab that has questions. `labs` is the parent of the lab folders."""
     for folder in sorted(labs.glob("[0-9][0-9]_*/")):
         if questions := practice_questions(folder.name[:2]):
             text = practice_text(folder.name[:2], questions)
             (folder / PRACTICE_FILE).write_text(text, encoding="utf-8", newline="\n")
+        if puzzles := practice_puzzles(folder.name[:2]):
+            (folder / PUZZLE_FILE).write_text(puzzle_text(puzzles), encoding="utf-8", newline="\n")
 
 
 if __name__ == "__main__":

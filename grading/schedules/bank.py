@@ -1,11 +1,13 @@
-"""Read the protocols in ``protocols/*.toml``, each of which is one model with its changes.
+"""Read the protocols in ``exam/`` and ``practice/``. Each TOML file has one model and its changes.
 
 A change replaces the text `old` in the model's code by `new`. Its `idea` is the observation that an answer
-needs. A harmless change also has a `proof`, which completes the argument. Changes are listed under ``exam``
-or ``practice``, and only the latter are given to students.
+needs. A harmless change also has a `proof`, which completes the argument.
 
-The versions of a question differ in the words that `RENAMED` matches: node ids, the values "tea" and "jam",
-and numbers from 100 to 299. A model may rely on their order, and on differences within one hundred.
+The exam models follow the labs' protocols so closely that they would give exercises away. Students receive
+only the practice models, which must be designs that no lab asks them to write.
+
+The versions of an exam question differ in the words that `RENAMED` matches: node ids, the values "tea" and
+"jam", and numbers from 100 to 299. A model may rely on their order, and on differences within one hundred.
 """
 
 from __future__ import annotations
@@ -20,17 +22,18 @@ from typing import Any
 
 from labkit.notebook.study.practice_model import Model
 
-FOLDER = Path(__file__).with_name("protocols")
+FOLDER = Path(__file__).parent
 RENAMED = re.compile(r"\b(?:[A-Z]\d|tea|jam|[12]\d\d)\b")
 
 
 @dataclass(frozen=True)
 class Change:
-    """A changed protocol, with the explanation of its verdict."""
+    """A changed protocol, with the explanation of its verdict. Exams prefer changes that are not easy."""
 
     model: Model
     idea: str
-    proof: str
+    proof: str = ""
+    is_easy: bool = False
 
     @property
     def is_harmless(self) -> bool:
@@ -43,16 +46,12 @@ class Protocol:
 
     title: str
     labs: list[str]
-    exam: dict[str, Change]
-    practice: dict[str, Change]
-
-    @property
-    def changes(self) -> dict[str, Change]:
-        return self.exam | self.practice
+    changes: dict[str, Change]
 
 
-def protocol_names() -> list[str]:
-    return sorted(path.stem for path in FOLDER.glob("*.toml"))
+def protocol_names(use: str) -> list[str]:
+    """Return names such as "exam/paxos". `use` is "exam" or "practice"."""
+    return sorted(f"{use}/{path.stem}" for path in (FOLDER / use).glob("*.toml"))
 
 
 @cache
@@ -64,16 +63,13 @@ def source(name: str) -> str:
 def load(name: str, renaming: Mapping[str, str] | None = None) -> Protocol:
     """Read a protocol. If `renaming` is given, it has a replacement for each word that `RENAMED` matches."""
     stored = tomllib.loads(RENAMED.sub(lambda word: renaming[word[0]] if renaming else word[0], source(name)))
-    exam, practice = (
-        {title: _change(stored, **edit) for title, edit in stored[use].items()}
-        for use in ("exam", "practice")
-    )
-    return Protocol(stored["title"], stored["labs"], exam, practice)
+    changes = {title: _change(stored, **edit) for title, edit in stored["changes"].items()}
+    return Protocol(stored["title"], stored["labs"], changes)
 
 
-def _change(stored: dict[str, Any], old: str, new: str, idea: str, proof: str = "") -> Change:
+def _change(stored: dict[str, Any], old: str, new: str, **explanation: Any) -> Change:
     code = stored["code"]
     if code.count(old) != 1:
         raise ValueError(f"{stored['title']}: {old!r} must occur exactly once in the code.")
     model = Model(stored["summary"], stored["nodes"], code, code.replace(old, new), stored["properties"])
-    return Change(model, idea, proof)
+    return Change(model, **explanation)

@@ -1,4 +1,4 @@
-// A practice question as a form. The kernel grades the answers and chooses the next question.
+// A practice question as a form, or as a schedule to build. The kernel grades it and chooses the next one.
 
 /** Add the inputs for one sub-question to `group`. Returns a function that reads the answer as text. */
 function answerField(group, part) {
@@ -23,13 +23,18 @@ function answerField(group, part) {
   return () => boxes.filter((box) => box.checked).map((box) => box.value).join(", ");
 }
 
-/** Replace the content of `root` with an empty form. Returns a function that shows feedback in it. */
-function questionForm(root, { number, heading, notice, body, parts }, send) {
+/** Replace the content of `root` with the statement of a question. */
+function statement(root, { heading, notice, body }) {
   const hadFocus = root.contains(document.activeElement);
   root.replaceChildren();
   if (notice) element("p", {}, root, notice);
   const title = element("div", { class: "lk-title", tabindex: -1 }, root, heading);
   element("div", { class: "lk-practice-body" }, root).innerHTML = body; // the kernel has escaped its text
+  if (hadFocus) title.focus();
+}
+
+/** Add an empty form to `root`. Returns a function that shows feedback in it. */
+function questionForm(root, { number, heading, parts, footer }, send) {
   const form = element("form", { "aria-label": heading }, root);
   const fields = parts.map((part) => {
     const group = element("fieldset", {}, form);
@@ -44,7 +49,7 @@ function questionForm(root, { number, heading, notice, body, parts }, send) {
     event.preventDefault();
     send({ number, answers: fields.map((field) => field.read()) });
   });
-  if (hadFocus) title.focus();
+  if (footer) element("p", {}, root, footer);
   return (state) => {
     if (state.marked && form.contains(document.activeElement)) next.focus({ preventScroll: true });
     fields.forEach((field, index) => {
@@ -56,6 +61,26 @@ function questionForm(root, { number, heading, notice, body, parts }, send) {
   };
 }
 
+/** Add a schedule's steps, variables and buttons to `root`. Returns a function that redraws them. */
+function scheduleBoard(root, _state, send) {
+  const board = element("div", { class: "lk-schedule", tabindex: -1 }, root);
+  const feedback = element("p", { class: "lk-feedback", role: "status" }, root);
+  return ({ serial, progress, rows, summary }) => {
+    const hadFocus = board.contains(document.activeElement);
+    board.replaceChildren();
+    element("div", { class: "lk-practice-body" }, board).innerHTML = progress; // escaped by the kernel
+    for (const [subject, actions] of rows) {
+      const bar = element("div", { class: "lk-bar" }, board);
+      if (subject) element("span", {}, bar, subject);
+      for (const [face, call] of actions) {
+        button(bar, face, subject ? `${face}: ${subject}` : face, () => send({ serial, call }));
+      }
+    }
+    feedback.textContent = summary;
+    if (hadFocus) board.focus({ preventScroll: true });
+  };
+}
+
 /** Draw the question of `model` into `el`. Returns a cleanup function. */
 function render({ model, el }) {
   const root = element("div", { class: "lk lk-practice tex2jax_ignore mathjax_ignore" }, el);
@@ -64,8 +89,9 @@ function render({ model, el }) {
   let showFeedback;
   const draw = () => {
     const state = model.get("state");
-    if (isNew(drawn, "number", state.number)) {
-      showFeedback = questionForm(root, state, (command) => model.send(command));
+    if (isNew(drawn, "question", [state.number, state.notice])) {
+      statement(root, state);
+      showFeedback = (state.rows ? scheduleBoard : questionForm)(root, state, (command) => model.send(command));
     }
     showFeedback(state);
   };

@@ -1,19 +1,18 @@
 """Show a student new practice questions, check the answers, and explain the solutions.
 
-The questions are precomputed and stored in each core lab's ``practice.json``. The student's history
-identifies questions by fingerprint, so it stays valid when a course update changes ``practice.json``.
+The questions are precomputed and stored in each core lab's ``practice.json``.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from string import ascii_lowercase
 from typing import Any
 
 from labkit.notebook.course.lab import CourseError, Lab, is_strict, load_lab
-from labkit.notebook.program import answers
 from labkit.notebook.study.practice_display import Mark, as_html, as_text, widget_state
+from labkit.notebook.study.practice_history import QuestionSequence
+from labkit.notebook.study.practice_puzzles import SchedulePractice, has_puzzles
 from labkit.notebook.study.question_format import (
     PRACTICE_FILE,
     Part,
@@ -24,21 +23,28 @@ from labkit.notebook.study.question_format import (
 )
 
 
-def practice(lab: str | int, number: int | None = None, *, answer: Any = None) -> Any:
+def practice(
+    lab: str | int, number: int | None = None, *, answer: Any = None, schedules: bool = False
+) -> Any:
     """Show a new exam-style question about a core lab. Practice does not count toward your grade.
 
     Enter your answers in the form. If widgets are not available, pass the question's `number` and one answer
     for each part: ``practice("09", 3, answer=["S1, S2", 4])``. Without `number`, the answers apply to the
     most recently shown question. Pass only `number` to show a question again.
+
+    With ``schedules=True``, the question shows a protocol with one change. You deliver and drop messages and
+    crash nodes until a property is violated, or decide that the change is harmless.
     """
-    session = Practice(load_lab(lab))
+    session = (SchedulePractice if schedules else Practice)(load_lab(lab))
     count = len(session.questions)
     if number is not None and (type(number) is not int or not 1 <= number <= count):
         raise ValueError(
-            f"lab {session.lab.id} has practice questions 1 to {count}, but got {number!r}; "
-            "to answer a question, use answer=[...]"
+            f"lab {session.lab.id} has practice questions 1 to {count}, but got {number!r}"
+            + "; to answer a question, use answer=[...]" * (not schedules)
         )
     if answer is not None:
+        if not isinstance(session, Practice):
+            raise ValueError("a schedule question takes no answer=...; show it to see the possible steps")
         session.number = number or session.last_shown()
         session.submit(_typed_answers(answer, session.question.parts))
     elif number is not None:
@@ -48,48 +54,24 @@ def practice(lab: str | int, number: int | None = None, *, answer: Any = None) -
     return session
 
 
-@dataclass(frozen=True, order=True, slots=True)
-class _Seen:
-    """A student's history with one question.
-
-    The sort order puts unseen questions first, then skipped ones, then answered ones. Within each group, the
-    least recently seen comes first.
-    """
-
-    answered: bool = False
-    turn: int = 0
-    """A sequence number for the last time that the question was shown or answered; 0 means never."""
-
-
-class Practice:
+class Practice(QuestionSequence):
     """The state of a practice cell: its current question and the result of the latest attempt."""
 
     def __init__(self, lab: Lab) -> None:
-        self.lab, self.questions = lab, _questions(lab)
-        self.number, self.notice = 1, ""
+        self.questions = _questions(lab)
+        super().__init__(lab, [question.fingerprint for question in self.questions])
+        self.has_schedules = has_puzzles(lab)
         self.marks: list[Mark] = []
         self.problems: dict[int, str] = {}
         """Maps the index of each unparsable answer to its error message."""
-        self._keys = [question.fingerprint for question in self.questions]
-        self._seen = dict.fromkeys(self._keys, _Seen())
 
     @property
     def question(self) -> Question:
         return self.questions[self.number - 1]
 
     def show(self, number: int, notice: str = "") -> None:
-        """Switch to a question, and record that the student has seen it."""
-        self.number, self.notice, self.marks, self.problems = number, notice, [], {}
-        self._record(answered=False)
-
-    def show_next(self) -> None:
-        """Switch to the first unseen question. If all have been seen, repeat a question with a notice."""
-        history = self._history()
-        chosen, notice = min(history), ""
-        if chosen.turn:
-            repeated = "one that you have answered before" if chosen.answered else "one that you skipped"
-            notice = f"You have seen all {len(history)} questions for lab {self.lab.id}. Here is {repeated}."
-        self.show(history.index(chosen) + 1, notice)
+        super().show(number, notice)
+        self.marks, self.problems = [], {}
 
     def last_shown(self) -> int:
         """The number of the question that was shown last, in any notebook."""
@@ -125,22 +107,6 @@ class Practice:
     def look(self) -> dict[str, Any]:
         """The state that the widget draws."""
         return widget_state(self)
-
-    def _history(self) -> list[_Seen]:
-        """Return each question's history. Automated runs ignore the saved history, to be reproducible."""
-        saved = {} if is_strict() else answers.kept(self.lab).get("practice", {})
-        for key in self._keys:
-            match saved.get(key):
-                case {"answered": bool(answered), "turn": int(turn)} if turn > self._seen[key].turn:
-                    self._seen[key] = _Seen(answered, turn)
-        return [self._seen[key] for key in self._keys]
-
-    def _record(self, *, answered: bool) -> None:
-        history, key = self._history(), self._keys[self.number - 1]
-        answered, turn = answered or self._seen[key].answered, max(seen.turn for seen in history) + 1
-        self._seen[key] = _Seen(answered, turn)
-        if not is_strict():
-            answers.remember(self.lab, "practice", key, {"answered": answered, "turn": turn})
 
     def __repr__(self) -> str:
         return as_text(self)

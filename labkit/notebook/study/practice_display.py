@@ -27,6 +27,7 @@ class Shown(Protocol):
     questions: list[Question]
     number: int
     notice: str
+    has_schedules: bool
     marks: list[Mark]
     problems: dict[int, str]
 
@@ -36,7 +37,7 @@ class Shown(Protocol):
 
 def as_text(shown: Shown) -> str:
     """Render the question as plain text. Each figure is replaced by its description."""
-    body = map(_block_text, shown.question.body)
+    body = map(block_text, shown.question.body)
     return "\n\n".join(filter(None, [shown.notice, _heading(shown), *body, *_paragraphs(shown)]))
 
 
@@ -63,6 +64,7 @@ def widget_state(shown: Shown) -> dict[str, Any]:
         "feedback": [_feedback(shown, index) for index in range(len(parts))],
         "summary": _summary(shown),
         "marked": bool(shown.marks),
+        "footer": _footer(shown),
     }
 
 
@@ -93,6 +95,11 @@ def _summary(shown: Shown) -> str:
     return ""
 
 
+def _footer(shown: Shown) -> str:
+    call = f'practice("{shown.lab.id}", schedules=True)'
+    return f"To look for failing schedules in a changed protocol, run {call}." * shown.has_schedules
+
+
 def _paragraphs(shown: Shown) -> Iterator[str]:
     """Yield a paragraph for each question part and its feedback, then the command to run next."""
     for index, part in enumerate(shown.question.parts):
@@ -103,10 +110,11 @@ def _paragraphs(shown: Shown) -> Iterator[str]:
     else:
         blanks = ", ".join('"..."' for _ in shown.question.parts)
         step = f'To answer, run practice("{shown.lab.id}", {shown.number}, answer=[{blanks}]).'
-    yield f"{_summary(shown)} {step}".strip()
+    yield f"{_summary(shown)} {step} {_footer(shown)}".strip()
 
 
-def _block_text(block: Block) -> str:
+def block_text(block: Block) -> str:
+    """Render one block of a question's body as plain text."""
     if isinstance(block, str):
         return block
     if isinstance(block, Figure):

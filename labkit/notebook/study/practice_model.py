@@ -101,18 +101,26 @@ class Model:
         classes = dict.fromkeys(self.roles.values(), type("ModelNode", (ModelNode,), {"model": self}))
         return Experiment(LocalProgram(classes | {"Packet": Packet}), System.of(self.roles))
 
+    def listing(self) -> Listing:
+        """Return the code, with its changed lines marked."""
+        pairs = enumerate(zip(self.original.splitlines(), self.code.splitlines(), strict=True), 1)
+        return Listing(self.code, tuple(number for number, (old, new) in pairs if old != new))
+
+    def property_table(self) -> Table:
+        rows = tuple((name, sentence) for name, sentence, _ in self.properties)
+        return Table(("Property", "Must hold after every step"), rows)
+
     def statement(self) -> list[Block]:
         """Return everything that a student needs to know to run the model by hand."""
-        pairs = enumerate(zip(self.original.splitlines(), self.code.splitlines(), strict=True), 1)
-        before = {number: old.strip() for number, (old, new) in pairs if old != new}
-        changes = " ".join(f"Line {number} was “{old}”." for number, old in before.items())
+        listing, before = self.listing(), self.original.splitlines()
+        changes = " ".join(f"Line {number} was “{before[number - 1].strip()}”." for number in listing.marked)
         return [
             self.summary,
             Table(("Role", "Nodes", "Initial variables"), tuple(map(tuple, self.nodes))),
-            Listing(self.code, tuple(before)),
+            listing,
             f"The protocol was safe before the change marked with “>”. {changes}",
             self.conventions(),
-            Table(("Property", "Must hold after every step"), tuple((p[0], p[1]) for p in self.properties)),
+            self.property_table(),
         ]
 
     def conventions(self) -> str:
@@ -121,14 +129,19 @@ class Model:
         names |= {"others": "the other nodes of the same role"}
         names |= {group: f"[{', '.join(ids)}]" for group, ids in self.groups.items()}
         used = [f"“{name}” is {what}" for name, what in names.items() if re.search(rf"\b{name}\b", self.code)]
-        restarting = " or ".join(role for role, event in self.handlers if event == RESTART)
+        crashes = "".join(
+            f"The event “restart” is a crash and restart of a node with the role “{role}”: its variables "
+            "survive, except as that handler says. "
+            for role, event in self.handlers
+            if event == RESTART
+        )
+        legend = f"In the code, {'; '.join(used)}. " if used else ""
         return (
             "In each step, one node runs one handler to its end, on its own variables. A handler runs only "
             "if its condition holds. A capitalized event is the delivery of a message; any other event can "
-            f"happen at any time, and repeatedly. In the code, {'; '.join(used)}. Sending to several nodes "
+            f"happen at any time, and repeatedly. {legend}Sending to several nodes "
             "sends a separate message to each. The network may lose, delay, reorder and duplicate messages, "
-            f"but never alters or invents one. The event “restart” is a crash and restart of any "
-            f"{restarting}: all variables survive, except as its handler says. There are no other faults."
+            f"but never alters or invents one. {crashes}There are no other faults."
         )
 
 

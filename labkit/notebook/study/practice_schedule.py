@@ -31,7 +31,7 @@ class Schedule:
         move = (method, *arguments)
         if self.violated:
             raise ValueError("the schedule has already violated a property; undo a step to try another")
-        if move not in self.options():
+        if move not in list(self.options()):  # a list, since a mistaken argument may be unhashable
             raise ValueError("that step is not possible now; print the question to see the possible steps")
         self._session.act(Action(method, arguments))
         self.moves.append(move)

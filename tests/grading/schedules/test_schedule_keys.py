@@ -11,25 +11,30 @@ from grading.schedules.checking import shortest_violations, solutions
 from labkit.notebook.study.question_format import Listing
 from tests.grading.schedules.printed_model import PrintedModel
 
-PROTOCOLS = {name: bank.load(name) for name in bank.protocol_names()}
+TOPICS = [name.removeprefix("exam/") for name in bank.protocol_names("exam")]
+PROTOCOLS = {name: bank.load(name) for use in ("exam", "practice") for name in bank.protocol_names(use)}
 CHANGES = {(name, title): c for name, one in PROTOCOLS.items() for title, c in one.changes.items()}
-EXAM = [(name, title) for name, protocol in PROTOCOLS.items() for title in protocol.exam]
+EXAM = [key for key in CHANGES if key[0].startswith("exam/")]
 HARMLESS = [key for key, change in CHANGES.items() if change.is_harmless]
 
 
 def slow_if_large(keys):
-    return [pytest.param(*key, marks=[pytest.mark.slow] * (key[0] in ("paxos", "raft"))) for key in keys]
+    return [pytest.param(*key, marks=[pytest.mark.slow] * key[0].endswith(("paxos", "raft"))) for key in keys]
+
+
+def exam_question(name, title, seed):
+    return generate(f"{name.removeprefix('exam/')}_schedule", seed, title)
 
 
 def test_the_bank_covers_eight_protocols_and_about_a_third_of_its_changes_are_harmless():
-    assert len(PROTOCOLS) == 8
+    assert len(TOPICS) == 8
+    assert [f"practice/{topic}" for topic in TOPICS] == bank.protocol_names("practice")
     assert len(EXAM) >= 40
     assert 0.3 <= len(HARMLESS) / len(CHANGES) <= 0.4
     for protocol in PROTOCOLS.values():
-        for changes in (protocol.exam, protocol.practice):
-            assert 0.25 <= sum(change.is_harmless for change in changes.values()) / len(changes) <= 0.4
-        codes = {change.model.code for change in protocol.changes.values()}
-        assert len(codes) == len(protocol.exam) + len(protocol.practice)
+        preferred = [change for change in protocol.changes.values() if not change.is_easy]
+        assert 0.3 <= sum(change.is_harmless for change in preferred) / len(preferred) <= 0.4
+    assert len({change.model.code for change in CHANGES.values()}) == len(CHANGES)
 
 
 @pytest.mark.parametrize(("name", "title"), CHANGES)
@@ -44,7 +49,7 @@ def test_a_change_edits_one_or_two_of_at_most_twenty_lines(name, title):
 
 @pytest.mark.parametrize("name", PROTOCOLS)
 def test_the_original_protocol_is_safe(name):
-    model = next(iter(PROTOCOLS[name].exam.values())).model
+    model = next(iter(PROTOCOLS[name].changes.values())).model
     assert shortest_violations(replace(model, code=model.original)) == {}
 
 
@@ -53,18 +58,45 @@ def test_the_model_checker_confirms_the_verdict(name, title):
     assert bool(solutions(name, title)) != CHANGES[name, title].is_harmless
 
 
+THIRD_CLIENT = """["client", "C3", 'item = "pie"; token = None; sent = False'],"""
+THIRD_PROPOSER = """["proposer", "P3", 'ballot = 300; value = "pie"; highest = 0; heard = set()'],"""
+LARGER = {
+    "exam/lock": [("nodes = [", f"nodes = [{THIRD_CLIENT}")],
+    "exam/paxos": [("nodes = [", f"nodes = [{THIRD_PROPOSER}")],
+    "exam/primary_backup": [("n < 3", "n < 5"), ('3: "read"', '3: "read", 4: "read", 5: "read"')],
+    "exam/quorum": [("version < 2", "version < 3"), ('2: "jam"', '2: "jam", 3: "pie"')],
+    "exam/raft": [("term < 202", "term < 203")],
+    "exam/rpc": [("n < 2", "n < 3")],
+    "exam/shard_migration": [("config < 3", "config < 6"), ("3: G2}", "3: G2, 4: G1, 5: G2, 6: G1}")],
+    "exam/two_phase_commit": [('"P1, P2"', '"P1, P2, P3"'), ("len(votes) == 2", "len(votes) == 3")],
+}
+"""Edits that give each exam model more nodes, requests, ballots, terms or configurations."""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "title"), [key for key in EXAM if key in HARMLESS])
+def test_a_harmless_change_is_also_harmless_in_a_larger_setup(name, title, monkeypatch):
+    source = bank.source(name)
+    for old, new in LARGER[name]:
+        assert old in source
+        source = source.replace(old, new)
+    monkeypatch.setattr(bank, "source", lambda _: source)
+    monkeypatch.setattr(checking, "STATES_MAX", 1_000_000)
+    assert shortest_violations(bank.load(name).changes[title].model) == {}
+
+
 def test_an_incomplete_search_does_not_count_as_safe(monkeypatch):
     monkeypatch.setattr(checking, "STATES_MAX", 50)
     with pytest.raises(ValueError, match="more than 50 states"):
-        shortest_violations(CHANGES["rpc", "answer old requests too"].model)
+        shortest_violations(CHANGES["exam/rpc", "answer old requests too"].model)
 
 
 def test_a_wrong_verdict_in_the_bank_gives_no_key(monkeypatch):
-    protocol = bank.load("rpc")
-    protocol.exam["mislabelled"] = replace(protocol.exam["count the requests"], proof="It looks fine.")
+    protocol = bank.load("exam/rpc")
+    protocol.changes["mislabelled"] = replace(protocol.changes["count the requests"], proof="It looks fine.")
     monkeypatch.setattr(checking, "load", lambda _: protocol)
     with pytest.raises(ValueError, match="contradicts the verdict on 'mislabelled'"):
-        solutions("rpc", "mislabelled")
+        solutions("exam/rpc", "mislabelled")
 
 
 def printed(name, title, question):
@@ -84,7 +116,7 @@ def printed(name, title, question):
 @pytest.mark.parametrize(("name", "title"), slow_if_large(key for key in EXAM if key not in HARMLESS))
 def test_the_printed_schedules_violate_the_printed_code_at_their_last_step(name, title):
     for seed in range(3):
-        question = generate(f"{name}_schedule", seed, title)
+        question = exam_question(name, title, seed)
         model, (verdict, part) = printed(name, title, question), question.parts
         schedules = re.findall(r"“(.+)” is violated.*\n((?:\d.*\n)+)", f"{part.answer}\n{part.explanation}")
         assert verdict.answer == "unsafe"
@@ -99,7 +131,8 @@ def test_the_printed_schedules_violate_the_printed_code_at_their_last_step(name,
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("name", "title"), [key for key in CHANGES if key not in HARMLESS and key[0] not in ("paxos", "lock")]
+    ("name", "title"),
+    [key for key in CHANGES if key not in HARMLESS and not key[0].endswith(("paxos", "lock"))],
 )
 def test_a_brute_force_search_finds_no_shorter_schedule(name, title):
     model = CHANGES[name, title].model
@@ -109,7 +142,7 @@ def test_a_brute_force_search_finds_no_shorter_schedule(name, title):
 
 @pytest.mark.parametrize(("name", "title"), slow_if_large(EXAM))
 def test_versions_differ_only_in_names_and_values(name, title):
-    first, second = (generate(f"{name}_schedule", seed, title) for seed in ("A", "B"))
+    first, second = (exam_question(name, title, seed) for seed in ("A", "B"))
 
     def masked(question):
         return re.sub(r"\d+|\b(ant|bee|cat|dog|eel|fox|hen|owl|pig|ram|yak)\b", "#", str(question.body))
@@ -123,10 +156,9 @@ def test_versions_differ_only_in_names_and_values(name, title):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", PROTOCOLS)
-def test_the_printed_parts_do_not_reveal_the_verdict(name):
-    kind = KINDS[f"{name}_schedule"]
+@pytest.mark.parametrize("topic", TOPICS)
+def test_the_printed_parts_do_not_reveal_the_verdict(topic):
+    kind = KINDS[f"{topic}_schedule"]
     questions = [generate(kind.name, 0, case.name) for case in kind.cases]
-    assert [case.name for case in kind.cases] == list(PROTOCOLS[name].exam)
     assert {question.parts[0].answer for question in questions} == {"safe", "unsafe"}
     assert len({tuple((p.prompt, p.options, p.points) for p in q.parts) for q in questions}) == 1

@@ -1,0 +1,63 @@
+"""Remember which practice questions a student has seen, and choose the next one.
+
+The history identifies questions by fingerprint, so it stays valid when a course update changes the questions.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from labkit.notebook.course.lab import Lab, is_strict
+from labkit.notebook.program import answers
+
+
+@dataclass(frozen=True, order=True, slots=True)
+class _Seen:
+    """A student's history with one question.
+
+    The sort order puts unseen questions first, then skipped ones, then answered ones. Within each group, the
+    least recently seen comes first.
+    """
+
+    answered: bool = False
+    turn: int = 0
+    """A sequence number for the last time that the question was shown or answered; 0 means never."""
+
+
+class QuestionSequence:
+    """A position in a list of questions, which are given by their fingerprints and numbered from 1."""
+
+    def __init__(self, lab: Lab, fingerprints: list[str]) -> None:
+        self.lab, self.number, self.notice = lab, 1, ""
+        self._keys = fingerprints
+        self._seen = dict.fromkeys(self._keys, _Seen())
+
+    def show(self, number: int, notice: str = "") -> None:
+        """Switch to a question, and record that the student has seen it."""
+        self.number, self.notice = number, notice
+        self._record(answered=False)
+
+    def show_next(self) -> None:
+        """Switch to the first unseen question. If all have been seen, repeat a question with a notice."""
+        history = self._history()
+        chosen, notice = min(history), ""
+        if chosen.turn:
+            repeated = "one that you have answered before" if chosen.answered else "one that you skipped"
+            notice = f"You have seen all {len(history)} questions for lab {self.lab.id}. Here is {repeated}."
+        self.show(history.index(chosen) + 1, notice)
+
+    def _history(self) -> list[_Seen]:
+        """Return each question's history. Automated runs ignore the saved history, to be reproducible."""
+        saved = {} if is_strict() else answers.kept(self.lab).get("practice", {})
+        for key in self._keys:
+            match saved.get(key):
+                case {"answered": bool(answered), "turn": int(turn)} if turn > self._seen[key].turn:
+                    self._seen[key] = _Seen(answered, turn)
+        return [self._seen[key] for key in self._keys]
+
+    def _record(self, *, answered: bool) -> None:
+        history, key = self._history(), self._keys[self.number - 1]
+        answered, turn = answered or self._seen[key].answered, max(seen.turn for seen in history) + 1
+        self._seen[key] = _Seen(answered, turn)
+        if not is_strict():
+            answers.remember(self.lab, "practice", key, {"answered": answered, "turn": turn})
