@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import argparse
 import codecs
+import json
 import re
 import unicodedata
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -14,14 +16,20 @@ from typing import Any
 from grading.classroom.settings import read_settings
 from grading.content.course import all_labs
 from grading.exams import folder as exam_folder
-from grading.exams.paper import draw, duration_for, plan
+from grading.exams.own_questions import read_questions
+from grading.exams.paper import Version, as_printed, draw, duration_for
+from grading.exams.planning import choose_cases, choose_kinds, eligible
 from grading.exams.printing import pages
+from grading.exams.provenance import GENERATOR, Provenance
+from grading.questions.kind import Kind
 from grading.teaching.handout import selected_labs
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
 
 DEFAULT_TITLE = "Distributed Systems Exam"
 MAX_VERSIONS, MAX_MINUTES, MAX_TITLE_LENGTH, MAX_NAME_LENGTH = 26, 600, 120, 60
+SHORT_EXAM = 0.75
+"""If the questions fill less than this share of the duration, the command says so."""
 BLANK_BYTES = b" \t\r\n\0" + codecs.BOM_UTF8 + codecs.BOM_UTF16
 """Whitespace, NUL and byte order marks. A secret that consists only of these bytes counts as empty."""
 
@@ -30,10 +38,17 @@ def add_to(commands: Any) -> None:
     """Add ``exam`` to a parser's subcommands."""
     parser = commands.add_parser("exam", help="write printable exams and their answer keys")
     add = parser.add_argument
-    add("--labs", nargs="+", required=True, metavar="LABS", help="the labs to examine, as in 01-07")
+    add("--labs", nargs="+", required=True, metavar="LABS", help="the labs and projects, as in 01-08,24")
     add("--versions", type=int, default=1, metavar="N", help="the number of exam versions (default: 1)")
     add("--title", metavar="TEXT", help="the title on the first page")
     add("--minutes", "--duration", type=int, metavar="N", help="the duration; questions are chosen to fit it")
+    several = partial(add, nargs="+", action="extend", default=[])
+    several("--kinds", metavar="KIND", help='use only these kinds of question; "schedules" names a family')
+    several("--exclude", metavar="KIND", help="do not use these kinds of question")
+    several("--weights", metavar="KIND=N", help="multiply a kind's points by N instead of its usual weight")
+    several("--append", type=Path, metavar="FILE", help="add your own questions from these TOML files")
+    add("--no-rules", action="store_true", help="omit the rules and definitions that students should know")
+    add("--answer-sheet", action="store_true", help="also write a one-page sheet for the short answers")
     add("--name", help="identifies the exam: another name gives other questions (default: from the title)")
     add("--out", type=Path, default=Path("exams"), metavar="DIR", help="write to DIR/NAME (default: exams)")
     add("--force", action="store_true", help="replace an exam that has the same name")
@@ -46,7 +61,6 @@ def _exam(given: argparse.Namespace) -> int:
     _require_range("--versions", given.versions, MAX_VERSIONS)
     _require_range("--minutes", given.minutes, MAX_MINUTES)
     labs = selected_labs(given.labs, all_labs(given.root))
-    kinds = plan(labs, given.minutes)
     title = DEFAULT_TITLE if given.title is None else _title(given.title)
     name = _name(given.name, given.title, labs)
     settings = read_settings(given.root, given.seed_file, given.settings)
@@ -57,23 +71,89 @@ def _exam(given: argparse.Namespace) -> int:
         )
     folder = given.out / name
     exam_folder.require_private(folder)
-    seed = partial(settings.seed, "exam", name, ",".join(labs))
+    earlier = exam_folder.provenance_of(folder)
+    if earlier.generator != GENERATOR:
+        raise earlier.refusal(folder)
+
+    only, excluded, weights = _items(given.kinds), _items(given.exclude), _weights(given.weights)
+    own = tuple(question for path in given.append for question in read_questions(path))
+    allowed = eligible(labs, only, excluded, weights)
+    kinds = choose_kinds(allowed, labs, given.minutes, sum(question.minutes for question in own))
+    names, seed = [kind.name for kind in kinds], partial(settings.seed, "exam", name, ",".join(labs))
+    others = map(exam_folder.provenance_of, exam_folder.other_exams(folder))
+    slots = choose_cases(names, seed, earlier.slots, {slot for other in others for slot in other.slots})
     avoided = exam_folder.to_avoid(folder)
-    versions = draw(kinds, given.versions, seed, avoided)
-    first = versions[0]
-    duration = given.minutes or duration_for(first.minutes)
-    fingerprints = [question.fingerprint for version in versions for question in version.questions]
-    texts = pages(versions, title, duration)
-    written = exam_folder.write(folder, texts, fingerprints, avoided, force=given.force)
+    drawn = draw(names, given.versions, seed, avoided, slots)
+    versions = [as_printed(version, kinds, own, rules=not given.no_rules) for version in drawn]
+    duration = given.minutes or duration_for(versions[0].minutes)
+    texts = pages(versions, title, duration, answer_sheet=given.answer_sheet)
+
+    options = [given.minutes, sorted(only), sorted(excluded), sorted(weights.items()), given.no_rules]
+    request = seed("request", json.dumps([options, Version("", own).digest]))
+    provenance = Provenance(request, slots, {version.letter: version.digest for version in versions})
+    provenance = _supersede(folder, earlier, provenance, force=given.force)
+    fingerprints = [question.fingerprint for version in drawn for question in version.questions]
+    written = exam_folder.write(
+        folder, texts, fingerprints, avoided, force=given.force, provenance=provenance
+    )
     count = counted(len(versions), "version")
     print(f"Wrote {count} to {folder}" if written else f"{folder} already has this exam. Nothing changed.")
     print(f"The answer keys are in {folder / 'keys'}")
-    print(
-        f"Each version has {counted(len(kinds), 'question')} and {first.points} points, and takes an "
-        f"estimated {first.minutes} of its {duration} minutes."
-    )
+    _summarize(versions[0], duration, allowed)
     print(f'The name "{name}" determines the questions. For a resit or another exam, pass another --name.')
     return 0
+
+
+def _supersede(folder: Path, earlier: Provenance, new: Provenance, *, force: bool) -> Provenance:
+    """Return the provenance to record. Questions change only if the instructor has asked for others."""
+    if not earlier.conflicts_with(new):
+        return replace(new, digests=earlier.digests | new.digests)
+    if earlier.request == new.request:
+        raise earlier.refusal(folder)
+    if not force:
+        raise CourseError(
+            f"{folder} already has an exam with other questions: the options, your own questions or the "
+            "secret differ. Nothing was written. For a new exam, pass another --name. To replace this exam, "
+            "pass --force."
+        )
+    copy = exam_folder.keep_copy(folder)
+    print(
+        "Warning: the questions have changed, because the options, your own questions or the secret differ. "
+        f"The previous exam and its keys are kept in {copy}"
+    )
+    return new
+
+
+def _summarize(version: Version, duration: int, allowed: Sequence[Kind]) -> None:
+    for number, question in enumerate(version.questions, 1):
+        print(f"{number:4}. {question.kind:24}{question.minutes:4} min{question.points:5} points")
+    print(
+        f"Each version has {counted(len(version.questions), 'question')} and {version.points} points, and "
+        f"takes an estimated {version.minutes} of its {duration} minutes."
+    )
+    asked = {question.kind for question in version.questions}
+    if left_out := [kind.name for kind in allowed if kind.name not in asked]:
+        print(f"There was no time for {', '.join(left_out)}.")
+    elif version.minutes < SHORT_EXAM * duration:
+        print("These kinds have no more questions. To fill the time, add labs, or your own with --append.")
+
+
+def _items(texts: Sequence[str]) -> list[str]:
+    """Split an option's values at commas.
+
+    >>> _items(["raft_commit, Hash-Ring", "schedules"])
+    ['raft_commit', 'hash_ring', 'schedules']
+    """
+    return [item.strip().lower().replace("-", "_") for text in texts for item in text.split(",")]
+
+
+def _weights(texts: Sequence[str]) -> dict[str, int]:
+    weights = {}
+    for item in _items(texts):
+        if not (found := re.fullmatch(r"(\w+)=([1-9])", item)):
+            raise CourseError("--weights takes a kind and a number from 1 to 9, as in raft_commit=2.")
+        weights[found[1]] = int(found[2])
+    return weights
 
 
 def _require_range(option: str, value: int | None, maximum: int) -> None:

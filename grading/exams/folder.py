@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import subprocess
 from collections.abc import Iterable, Mapping
+from dataclasses import asdict
+from itertools import count
 from pathlib import Path
 
 from grading.classroom.report import replacing
+from grading.exams.provenance import Provenance
 from labkit.notebook.course.folder import HANDOUT, is_course
 from labkit.notebook.course.lab import PACKED, CourseError
 
@@ -16,7 +20,8 @@ RECORD = "used-questions.json"
 """The file that lists question fingerprints (hashes that identify a question) in each exam's folder.
 
 The key "fingerprints" lists every question ever written to the folder, so that other exams can avoid those
-questions. The key "avoided" lists the questions that were excluded when this exam was drawn.
+questions. The key "avoided" lists the questions that were excluded when this exam was drawn. The key
+"provenance" says how it was drawn.
 """
 PUBLISHED = ("labs", "datasets", "labkit", "grading")
 """The folders of a course that are copied into handouts or packages, regardless of ``.gitignore``."""
@@ -40,9 +45,29 @@ def require_private(folder: Path) -> None:
 
 def used_by_others(folder: Path) -> set[str]:
     """Return the question fingerprints of all other exams, which are stored in siblings of `folder`."""
-    records = sorted(folder.parent.glob(f"*/{RECORD}"))
-    others = (path for path in records if not (folder.exists() and path.parent.samefile(folder)))
-    return {fingerprint for path in others for fingerprint in _recorded(path)}
+    return {fingerprint for other in other_exams(folder) for fingerprint in _recorded(other / RECORD)}
+
+
+def other_exams(folder: Path) -> list[Path]:
+    found = (path.parent for path in sorted(folder.parent.glob(f"*/{RECORD}")))
+    return [other for other in found if not (folder.exists() and other.samefile(folder))]
+
+
+def provenance_of(folder: Path) -> Provenance:
+    """Return how the exam in `folder` was generated. The result is empty if there is no exam yet."""
+    if not (record := folder / RECORD).is_file():
+        return Provenance()
+    try:
+        return Provenance.from_record(json.loads(record.read_bytes()))
+    except (AttributeError, KeyError, TypeError, ValueError):
+        raise _damaged(record) from None
+
+
+def keep_copy(folder: Path) -> Path:
+    """Copy an exam that is about to be replaced into a new subfolder, and return that."""
+    copy = next(path for number in count(1) if not (path := folder / f"replaced-{number}").exists())
+    shutil.copytree(folder, copy, ignore=shutil.ignore_patterns("replaced-*"))
+    return copy
 
 
 def to_avoid(folder: Path) -> set[str]:
@@ -65,13 +90,16 @@ def write(
     avoided: Iterable[str],
     *,
     force: bool,
+    provenance: Provenance | None = None,
 ) -> int:
     """Write the pages that are new or have changed, and return the number of pages written.
 
-    Changing an existing page requires `force`. With `force`, existing exam versions and answer keys are also
-    deleted unless they are in `pages`.
+    Changing an existing page requires `force`. With `force`, existing exam versions, answer sheets and keys
+    are also deleted unless they are in `pages`.
     """
-    found = [*folder.glob("exam-[A-Z].html"), *folder.glob("keys/key-[A-Z].html")]
+    found = [
+        path for name in ("exam", "answer-sheet", "keys/key") for path in folder.glob(f"{name}-[A-Z].html")
+    ]
     existing = {path.relative_to(folder).as_posix(): path.read_bytes() for path in sorted(found)}
     pending = {name: text for name, text in pages.items() if existing.get(name) != text.encode()}
     if not force and (changed := [name for name in pending if name in existing]):
@@ -83,10 +111,13 @@ def write(
     used = sorted({*fingerprints, *(_recorded(record) if record.exists() else ())})
     folder.mkdir(parents=True, exist_ok=True)
     folder.chmod(0o700)
-    first = {
-        RECORD: json.dumps({"format": 1, "fingerprints": used, "avoided": sorted(avoided)}, indent=1) + "\n",
-        ".gitignore": GITIGNORE,
+    content = {
+        "format": 1,
+        "fingerprints": used,
+        "avoided": sorted(avoided),
+        "provenance": asdict(provenance or Provenance()),
     }
+    first = {RECORD: json.dumps(content, indent=1) + "\n", ".gitignore": GITIGNORE}
     for name, text in (first | pending).items():
         with replacing(folder / name) as file:
             file.write(text)
@@ -125,7 +156,11 @@ def _recorded(path: Path, key: str = "fingerprints") -> list[str]:
             found = content.get(key, [])
             if isinstance(found, list) and all(isinstance(one, str) for one in found):
                 return found
-    raise CourseError(
+    raise _damaged(path)
+
+
+def _damaged(path: Path) -> CourseError:
+    return CourseError(
         f"{path} is damaged or comes from a newer grader, so its questions cannot be avoided. "
         "Nothing was written. Restore the file, or move that exam's folder elsewhere."
     )

@@ -1,24 +1,25 @@
-"""Plan an exam, and draw each version's questions. The random seeds derive from the course's secret."""
+"""Draw the questions of each version of an exam. The random seeds derive from the course's secret."""
 
 from __future__ import annotations
 
 import hashlib
+import json
 import math
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
-from itertools import zip_longest
+from dataclasses import asdict, dataclass, replace
 from string import ascii_uppercase
 
-from grading.questions.catalog import KINDS, generate, kinds_of
+from grading.exams.planning import MAX_PER_KIND as MAX_PER_KIND
+from grading.exams.planning import WORKING_PERCENT, Slot, choose_cases, choose_kinds, eligible
+from grading.questions.catalog import generate
+from grading.questions.drafting import Rule
+from grading.questions.kind import Kind
 from grading.questions.practice_files import practice_fingerprints
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.study.question_format import Question
+from labkit.notebook.study.question_format import Part, Question
 
-WORKING_PERCENT = 90
-"""The percentage of exam time available for questions. The rest is for review and reading instructions."""
-MAX_PER_KIND = 2
-MAX_DRAWS = 500
-"""How many seeds to try for one question before concluding that its kind has no unused instance."""
+MAX_DRAWS = 300
+"""How many seeds to try for one question before concluding that its case has no unused instance."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +43,12 @@ class Version:
         fingerprints = " ".join(question.fingerprint for question in self.questions)
         return hashlib.sha256(fingerprints.encode()).hexdigest()[:6]
 
+    @property
+    def digest(self) -> str:
+        """A hash of everything that the questions and their keys say."""
+        content = [asdict(replace(question, data={})) for question in self.questions]
+        return hashlib.sha256(json.dumps(content).encode()).hexdigest()[:16]
+
 
 def duration_for(minutes: int) -> int:
     """Return an exam duration, rounded up to five minutes, for questions that take `minutes` to answer.
@@ -53,53 +60,55 @@ def duration_for(minutes: int) -> int:
 
 
 def plan(labs: Sequence[str], duration: int | None) -> list[str]:
-    """Return the kind (the generator's name) of each exam question, in lab order.
-
-    Without a `duration` in minutes, every kind occurs once. Otherwise, each lab first gets one question. The
-    remaining time is filled with the labs' other kinds, and then with a second question of each kind.
-    """
-    if missing := [lab for lab in labs if not kinds_of(lab)]:
-        covered = ", ".join(dict.fromkeys(kind.lab for kind in KINDS.values()))
-        raise CourseError(
-            f"There are no exam questions for lab {', '.join(missing)}. Choose from labs {covered}."
-        )
-    kinds = [kind.name for row in zip_longest(*map(kinds_of, labs)) for kind in row if kind]
-    chosen = kinds
-    if duration is not None:
-        chosen = kinds[: len(labs)]
-        if _minutes(chosen) > duration:
-            raise CourseError(
-                f"One question for each of these labs takes about {_minutes(chosen)} minutes, but the "
-                f"exam has {duration}. Allow more time, or choose fewer labs."
-            )
-        for kind in (kinds * MAX_PER_KIND)[len(labs) :]:
-            if _minutes([*chosen, kind]) * 100 <= duration * WORKING_PERCENT:
-                chosen.append(kind)
-    return sorted(chosen, key=list(KINDS).index)
+    """Return the name of each question's kind, for an exam with the default options."""
+    return [kind.name for kind in choose_kinds(eligible(labs), labs, duration)]
 
 
-def draw(kinds: Sequence[str], count: int, seed: Callable[..., str], used: Iterable[str]) -> list[Version]:
+def draw(
+    kinds: Sequence[str],
+    count: int,
+    seed: Callable[..., str],
+    used: Iterable[str],
+    slots: Sequence[Slot] = (),
+) -> list[Version]:
     """Draw `count` exam versions, each with one question per entry of `kinds`.
+
+    `slots` fixes the case of each question. Without it, the seed chooses the cases.
 
     No question is repeated. Practice questions and questions whose fingerprints are in `used` are excluded.
     Versions are drawn in order, so requesting more versions does not change the earlier ones.
     """
     taken = set(used).union(*map(practice_fingerprints, dict.fromkeys(kinds)))
+    slots = slots or choose_cases(kinds, seed)
 
-    def unused(kind: str, letter: str) -> Question:
+    def unused(kind: str, case: str, letter: str) -> Question:
         for attempt in range(MAX_DRAWS):
-            question = generate(kind, seed(kind, letter, str(attempt)))
+            question = generate(kind, seed(kind, letter, str(attempt)), case)
             if question.fingerprint not in taken:
                 taken.add(question.fingerprint)
                 return question
         raise CourseError(
-            f'There are too few unused questions of the kind "{KINDS[kind].title}" (lab {KINDS[kind].lab}). '
-            "Nothing was written. Ask for fewer versions, or move old exams out of the output folder."
+            f'There are too few unused questions of the kind {kind} in the case "{case}". Nothing was '
+            "written. Ask for fewer versions, exclude this kind, or move old exams out of the output folder."
         )
 
     letters = ascii_uppercase[:count]
-    return [Version(letter, tuple(unused(kind, letter) for kind in kinds)) for letter in letters]
+    return [Version(letter, tuple(unused(*slot, letter) for slot in slots)) for letter in letters]
 
 
-def _minutes(kinds: Iterable[str]) -> int:
-    return sum(KINDS[kind].minutes for kind in kinds)
+def as_printed(version: Version, kinds: Sequence[Kind], own: Sequence[Question], *, rules: bool) -> Version:
+    """Apply the weights of `kinds`, omit the rules unless `rules`, and append the instructor's questions."""
+    questions = (
+        replace(
+            question,
+            body=tuple(block for block in question.body if rules or not isinstance(block, Rule)),
+            parts=tuple(_weighted(part, kind.weight) for part in question.parts),
+        )
+        for question, kind in zip(version.questions, kinds, strict=True)
+    )
+    return Version(version.letter, (*questions, *own))
+
+
+def _weighted(part: Part, weight: int) -> Part:
+    criteria = tuple((points * weight, text) for points, text in part.criteria)
+    return replace(part, points=part.points * weight, criteria=criteria)

@@ -5,19 +5,36 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 from string import ascii_lowercase
+from xml.etree import ElementTree
 
 import jinja2
 
 from grading.exams.paper import Version
+from grading.questions.catalog import KINDS
+from grading.questions.kind import MIN_OPTIONS_FOR_PARTIAL_CREDIT as MIN_OPTIONS_FOR_PARTIAL_CREDIT
+from grading.questions.kind import has_half_credit
 from labkit.nodes.plain import counted
-from labkit.notebook.study.question_format import Part
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.study.question_format import Block, Figure, Part, Question, Table
 
-MIN_OPTIONS_FOR_PARTIAL_CREDIT = 4
-"""With fewer options, at least half of all guesses would be within one mistake of the answer."""
+MAX_SHEET_ROWS = 36
+"""The number of questions that fit on the answer sheet."""
+LINES_PER_MINUTE, MIN_LINES, MAX_LINES = 1.2, 2, 26
+MIN_ROWS_BESIDE_TEXT, MAX_WIDTH_BESIDE_TEXT = 4, 400
 
 
-def pages(versions: Sequence[Version], title: str, duration: int) -> dict[str, str]:
-    """Return the HTML of each exam version and answer key, keyed by its path in the exam folder."""
+def pages(
+    versions: Sequence[Version], title: str, duration: int, *, answer_sheet: bool = False
+) -> dict[str, str]:
+    """Return the HTML of each exam version, answer key and answer sheet, keyed by its path in the folder."""
+    templates = {"exam": "exam.html", "keys/key": "key.html"}
+    if answer_sheet:
+        templates["answer-sheet"] = "answer_sheet.html"
+        if not 1 <= (rows := sum(map(_is_short, versions[0].questions))) <= MAX_SHEET_ROWS:
+            raise CourseError(
+                f"An answer sheet holds 1 to {MAX_SHEET_ROWS} questions with short answers, but this exam "
+                f"has {rows}. Nothing was written. Omit --answer-sheet."
+            )
     environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(Path(__file__).with_name("templates")),
         autoescape=True,
@@ -25,12 +42,13 @@ def pages(versions: Sequence[Version], title: str, duration: int) -> dict[str, s
         trim_blocks=True,
         lstrip_blocks=True,
     )
-    environment.globals.update(
-        title=title, duration=duration, letters=ascii_lowercase, counted=counted, marking=marking
-    )
+    environment.globals.update(title=title, duration=duration, answer_sheet=answer_sheet)
+    environment.globals.update(letters=ascii_lowercase, counted=counted, marking=marking, lines=_lines)
+    environment.globals.update(layouts=_layouts)
+    environment.tests.update(short=_is_short, narrow=_is_narrow)
     return {
         f"{name}-{version.letter}.html": environment.get_template(template).render(version=version)
-        for name, template in (("exam", "exam.html"), ("keys/key", "key.html"))
+        for name, template in templates.items()
         for version in versions
     }
 
@@ -38,12 +56,42 @@ def pages(versions: Sequence[Version], title: str, duration: int) -> dict[str, s
 def marking(part: Part) -> str:
     """Return the marking scheme for one part of a question, as printed in the answer key."""
     full, half = counted(part.points, "point"), f"{part.points / 2:g}"
-    if part.type == "subset" and len(part.options) >= MIN_OPTIONS_FOR_PARTIAL_CREDIT:
+    if part.type == "text":
+        return f"up to {full}" + (", by adding these criteria." if part.criteria else ".")
+    if part.type == "subset" and has_half_credit(part):
         return f"{full} for exactly this selection; {half} if one option is missing or extra; otherwise 0."
     if part.type == "subset":
         return f"{full} for exactly this selection; otherwise 0."
-    if part.type == "vector" and isinstance(part.answer, tuple) and len(part.answer) > 2:
+    if has_half_credit(part):
         return f"{full} if every number is right; {half} if one is wrong; otherwise 0."
     if part.type == "choice":
         return f"{full} for this option alone; otherwise 0."
     return f"{full} for this answer; {half} for the right method with one slip; otherwise 0."
+
+
+def _is_short(question: Question) -> bool:
+    return all(part.type != "text" for part in question.parts)
+
+
+def _layouts(questions: Sequence[Question]) -> list[str]:
+    """Return the CSS class that places each question on its page.
+
+    A generated question takes half a page, or a whole one if it needs a written answer. The half pages are
+    paired from the end, so that an odd one out shares the cover. The instructor's questions follow freely.
+    """
+    halves = sum(question.kind in KINDS and _is_short(question) for question in questions)
+    paired = ["" if remaining % 2 else "new-page" for remaining in range(halves, 0, -1)]
+    return paired + ["whole-page" if question.kind in KINDS else "own" for question in questions[halves:]]
+
+
+def _is_narrow(block: Block) -> bool:
+    """Whether a block is tall and narrow, so that text should flow beside it."""
+    if isinstance(block, Figure):
+        return int(ElementTree.fromstring(block.svg).attrib["width"]) <= MAX_WIDTH_BESIDE_TEXT
+    return isinstance(block, Table) and len(block.rows) >= MIN_ROWS_BESIDE_TEXT
+
+
+def _lines(question: Question, part: Part) -> int:
+    """Return the number of ruled lines for a written answer, from the part's share of the time."""
+    minutes = question.minutes * part.points / question.points
+    return min(max(round(minutes * LINES_PER_MINUTE), MIN_LINES), MAX_LINES)

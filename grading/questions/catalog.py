@@ -24,34 +24,23 @@ from grading.questions.drafting import Draw
 from grading.questions.kind import Kind
 from labkit.notebook.study.question_format import Question
 
-KINDS = {
-    kind.name: kind
-    for kind in (
-        Kind("01", retries.rpc_retries, "Retries and duplicate detection", 5, 3),
-        Kind("02", clocks.vector_clocks, "Lamport and vector timestamps", 6, 5),
-        Kind("02", clocks.consistent_cuts, "Consistent cuts", 6, 4),
-        Kind("03", membership.swim_updates, "SWIM membership updates", 5, 4),
-        Kind("04", membership.view_changes, "Views and failover", 6, 4),
-        Kind("05", quorums.quorum_reads, "Quorum reads", 7, 5),
-        Kind("06", crdts.counter_merge, "Merging PN-counters", 5, 3),
-        Kind("06", crdts.or_set_merge, "Merging OR-sets", 6, 4),
-        Kind("07", histories.consistency_models, "Consistency models", 8, 4),
-        Kind("08", paxos.paxos_proposer, "Paxos proposers and acceptors", 5, 4),
-        Kind("09", raft.raft_election, "Raft elections", 5, 4),
-        Kind("09", raft.raft_commit, "Raft's commit rule", 4, 3),
-        Kind("10", retries.client_sessions, "Client sessions", 4, 3),
-        Kind("11", quorums.pbft_quorums, "PBFT quorums", 6, 4),
-        Kind("12", sharding.hash_ring, "Consistent hashing", 4, 4),
-        Kind("12", sharding.two_phase_commit, "Recovery in two-phase commit", 5, 4),
-        Kind("12", isolation.isolation_anomalies, "Isolation anomalies", 7, 4),
-        Kind("13", streams.high_watermark, "The high watermark", 4, 3),
-        Kind("13", streams.event_time_windows, "Event-time windows", 6, 4),
-        Kind("27", storage.fencing_tokens, "Locks and fencing tokens", 4, 3),
-        Kind("27", storage.cache_leases, "Cache leases", 5, 3),
-        Kind("27", storage.record_append, "Record append in GFS", 5, 3),
-        *failing_schedules.KINDS,
-    )
-}
+_TOPICS = (
+    retries,
+    clocks,
+    membership,
+    quorums,
+    crdts,
+    histories,
+    paxos,
+    raft,
+    sharding,
+    isolation,
+    streams,
+    storage,
+    failing_schedules,
+)
+_LISTED = [kind for topic in _TOPICS for kind in topic.KINDS]
+KINDS: dict[str, Kind] = {kind.name: kind for kind in sorted(_LISTED, key=lambda kind: kind.lab)}
 
 
 def kinds_of(lab: str) -> list[Kind]:

@@ -11,8 +11,9 @@ from itertools import product
 from typing import Any
 
 from grading.questions import figures
-from grading.questions.drafting import Draft, Draw, integer, listing, subset, table, vector
-from labkit.notebook.study.question_format import Figure
+from grading.questions.drafting import Draft, Draw, Rule, integer, listing, subset, table, vector
+from grading.questions.kind import Case, Kind
+from labkit.notebook.study.question_format import Figure, Question
 
 EVENTS = "abcdefghijk"
 
@@ -68,7 +69,7 @@ class Execution:
         ]
 
     def data(self) -> dict[str, Any]:
-        return {"processes": self.processes, "messages": self.messages}
+        return {"processes": self.processes, "order": self.order, "messages": self.messages}
 
 
 def _execution(draw: Draw) -> Execution | None:
@@ -113,9 +114,12 @@ def vector_clocks(draw: Draw) -> Draft | None:
         [
             *run.body(),
             "All clocks start at 0. A process increments its Lamport clock, and its own entry of its vector "
-            "clock, by 1 at every event. A message carries the timestamps of its send event. At a receive "
-            "event, the process takes the maximum of its clock and the message's timestamp (entry by entry "
-            "for vectors), and then increments.",
+            "clock, by 1 at every event, including sends and receives.",
+            Rule(
+                "A message carries the timestamps of its send event. At a receive event, the process takes "
+                "the maximum of its clock and the message's timestamp (entry by entry for vectors), and then "
+                "increments."
+            ),
         ],
         [
             integer(
@@ -183,9 +187,9 @@ def consistent_cuts(draw: Draw) -> Draft | None:
     return Draft(
         [
             *run.body(),
-            "A cut includes a prefix of each process's events. It is consistent if it includes the send of "
-            "every message whose receive it includes. The table gives the last included event of each "
-            "process.",
+            "A cut includes a prefix of each process's events. The table gives the last included event of "
+            "each process.",
+            Rule("A cut is consistent if it includes the send of every message whose receive it includes."),
             table(["cut", *run.processes], ([name, *ends(cut)] for name, cut in cuts.items())),
         ],
         [
@@ -223,3 +227,80 @@ def consistent_cuts(draw: Draw) -> Draft | None:
         | {"cuts": {name: list(cut) for name, cut in cuts.items()}}
         | {"snapshot": list(snapshot), "including": [one, other]},
     )
+
+
+def _run_of(question: Question) -> Execution:
+    return Execution(question.data["processes"], question.data["order"], question.data["messages"])
+
+
+def _direct_past(run: Execution, event: str) -> tuple[int, ...]:
+    """Return the event's vector timestamp if a message carried only its sender's own entry."""
+    own = next(line[: line.index(event) + 1] for line in run.processes.values() if event in line)
+    known = own + [send for send, receive in run.messages if receive in own]
+    return tuple(
+        max((count for count, e in enumerate(line, 1) if e in known), default=0)
+        for line in run.processes.values()
+    )
+
+
+def _timestamps_without_transitivity(question: Question) -> dict[str, Any]:
+    run, event = _run_of(question), question.data["concurrent_with"]
+    past = {e: run.cut(_direct_past(run, e)) for e in EVENTS}
+    concurrent = [e for e in EVENTS if e not in past[event] and event not in past[e]]
+    return {"b": _direct_past(run, question.data["vector_of"]), "c": concurrent}
+
+
+def _lamport_order_is_causal(question: Question) -> dict[str, Any]:
+    lamport = _run_of(question).lamport
+    return {"c": [e for e in EVENTS if lamport[e] == lamport[question.data["concurrent_with"]]]}
+
+
+def _no_message_may_cross(question: Question) -> dict[str, Any]:
+    run, cuts = _run_of(question), question.data["cuts"]
+    return {
+        "a": [
+            name
+            for name in question.parts[0].answer_text.split(", ")
+            if not run.crossing(cuts[name], backward=False)
+        ]
+    }
+
+
+def _cut_without_senders(question: Question) -> dict[str, Any]:
+    lines, events = question.data["processes"].values(), question.data["including"]
+    return {"c": [max((line.index(e) + 1 for e in events if e in line), default=0) for line in lines]}
+
+
+KINDS = (
+    Kind(
+        "02",
+        vector_clocks,
+        "Lamport and vector timestamps",
+        minutes=6,
+        points=5,
+        misconceptions={
+            "only direct messages order events": _timestamps_without_transitivity,
+            "a lower Lamport timestamp means happens-before": _lamport_order_is_causal,
+        },
+        cases=(
+            Case("the vector timestamp depends on a chain of messages", (2, 2), hard=True),
+            Case("direct messages explain every order", (0, 2)),
+        ),
+    ),
+    Kind(
+        "02",
+        consistent_cuts,
+        "Consistent cuts",
+        minutes=6,
+        points=4,
+        weight=1,
+        misconceptions={
+            "a message in flight makes a cut inconsistent": _no_message_may_cross,
+            "a cut can include a receive without its send": _cut_without_senders,
+        },
+        cases=(
+            Case("several consistent cuts have a message in flight", (2, 0.5), hard=True),
+            Case("one consistent cut has a message in flight", (1, 0.5)),
+        ),
+    ),
+)

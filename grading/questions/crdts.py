@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
-from grading.questions.drafting import Draft, Draw, integer, listing, numbered, subset, vector
-from labkit.notebook.study.question_format import Part
+from collections.abc import Callable
+from typing import Any
+
+from grading.questions.drafting import Draft, Draw, Rule, integer, listing, numbered, subset, vector
+from grading.questions.kind import Case, Kind
+from labkit.notebook.study.question_format import Part, Question
 
 REPLICAS = ["A", "B", "C"]
 ELEMENTS = ["eggs", "milk", "rice", "tea"]
@@ -51,9 +55,12 @@ def counter_merge(draw: Draw) -> Draft | None:
     return Draft(
         [
             "Replicas A, B and C share a PN-counter. Each keeps two vectors in the order (A, B, C), "
-            "initially all 0: P for increments and N for decrements. A replica adds its own updates to its "
-            "own entry. A merge takes the maximum of each entry, and changes only the replica that merges. "
-            "The counter's value is the sum of P minus the sum of N.",
+            "initially all 0: P for increments and N for decrements. A merge changes only the replica that "
+            "merges.",
+            Rule(
+                "A replica adds its own updates to its own entry. A merge takes the maximum of each entry. "
+                "The counter's value is the sum of P minus the sum of N."
+            ),
             numbered(["step", "event"], (_describe(*step) for step in steps)),
         ],
         [
@@ -140,11 +147,14 @@ def or_set_merge(draw: Draw) -> Draft | None:
         return None
     return Draft(
         [
-            "Replicas A, B and C share an observed-remove set (OR-set). Every add creates a new unique "
-            "tag, even if the element is already present. A remove deletes the element's tags that its "
-            "replica has observed at that moment, and a deleted tag never returns. An element is in the "
-            "set if it has a tag that is not deleted. A merge gives the merging replica all adds and "
-            "removes that the other has observed.",
+            "Replicas A, B and C share an observed-remove set (OR-set). An add takes effect even if the "
+            "element is already present. A merge changes only the replica that merges.",
+            Rule(
+                "Every add creates a new unique tag. A remove deletes the element's tags that its replica "
+                "has observed at that moment, and a deleted tag never returns. An element is in the set if "
+                "it has a tag that is not deleted. A merge gives the merging replica all adds and removes "
+                "that the other has observed."
+            ),
             "Initially, every replica holds "
             f"{listing(f'{name} (tag {tag})' for tag, name in added.items() if tag > 8)}.",
             numbered(["step", "event"], (_describe(*step) for step in steps)),
@@ -152,3 +162,64 @@ def or_set_merge(draw: Draw) -> Draft | None:
         [local, final],
         {"initial": initial, "steps": steps, "asked": asked},
     )
+
+
+def _merging(question: Question, merge: Callable[[int, int, bool], int]) -> dict[str, Any]:
+    """Replay the steps with another merge rule.
+
+    `merge` gets the two values of an entry, and whether it is the other replica's own entry.
+    """
+    states, (second, third) = {replica: [0] * 6 for replica in REPLICAS}, question.data["final_merge"]
+    for replica, action, argument in [*question.data["steps"], [second, "merge", third]]:
+        if action == "merge":
+            entries = zip(states[replica], states[argument], REPLICAS * 2, strict=True)
+            states[replica] = [merge(mine, theirs, owner == argument) for mine, theirs, owner in entries]
+        else:
+            states[replica][REPLICAS.index(replica) + 3 * (action == "decrement")] += argument
+    values = {replica: sum(state[:3]) - sum(state[3:]) for replica, state in states.items()}
+    asked = question.data["asked"]
+    return {"a": states[asked][:3], "b": values[asked], "c": values[second]}
+
+
+def _converging(question: Question, is_present: Callable[[list[str]], bool]) -> dict[str, Any]:
+    """Decide whether each element is in the converged set from its adds and removes, in step order."""
+    steps = [[None, "add", element] for element in question.data["initial"]] + question.data["steps"]
+    actions = {element: [f for _, f, argument in steps if argument == element] for element in ELEMENTS}
+    return {"b": [element for element in ELEMENTS if actions[element] and is_present(actions[element])]}
+
+
+KINDS = (
+    Kind(
+        "06",
+        counter_merge,
+        "Merging PN-counters",
+        minutes=5,
+        points=3,
+        weight=1,
+        misconceptions={
+            "a merge adds the entries": lambda q: _merging(q, lambda mine, theirs, _: mine + theirs),
+            "a merge passes on only the sender's own updates": lambda q: _merging(
+                q, lambda mine, theirs, is_own: theirs if is_own else mine
+            ),
+        },
+        cases=(
+            Case("an update travels through a third replica", (2.5, 1.5), hard=True),
+            Case("the same update is merged twice", (2.5, 0)),
+        ),
+    ),
+    Kind(
+        "06",
+        or_set_merge,
+        "Merging OR-sets",
+        minutes=6,
+        points=4,
+        misconceptions={
+            "the last update wins": lambda q: _converging(q, lambda actions: actions[-1] == "add"),
+            "a remove is final": lambda q: _converging(q, lambda actions: "remove" not in actions),
+        },
+        cases=(
+            Case("an add survives a later, concurrent remove", (1, 2), hard=True),
+            Case("an element is added again after a remove", (0, 1)),
+        ),
+    ),
+)

@@ -69,7 +69,7 @@ def _counterexample(change: bank.Change, schedules: dict[str, Schedule]) -> Part
     criteria = [
         (1, f"Names {names}, or any property that the answer's schedule violates."),
         (3, f"Shows how the change leads to a violation, in this way or another: {change.idea}"),
-        (2, "Every step is possible in the given order. Give 1 if one step is missing or out of place."),
+        (2, "Every step is possible in the given order. Half if one step is missing or out of place."),
         (1, "The schedule goes on until the named property is false."),
     ]
     note = "Any schedule that violates a listed property earns full points. Trace it through the code."
@@ -84,7 +84,10 @@ def _kind(name: str) -> Kind:
         title=f"{protocol.title} with one change",
         minutes=12,
         points=8,
-        cases=tuple(Case(title, hard=not change.is_easy) for title, change in protocol.changes.items()),
+        cases=tuple(
+            Case(title, hard=not change.is_easy, harmless=change.is_harmless)
+            for title, change in protocol.changes.items()
+        ),
         also_for=tuple(protocol.labs[1:]),
         weight=3 if topic in ("paxos", "raft") else 2,
         reasoning=True,

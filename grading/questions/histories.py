@@ -3,13 +3,30 @@
 from __future__ import annotations
 
 from collections import deque
+from functools import partial
 from itertools import pairwise, permutations
 from typing import Any
 
 from grading.questions import figures
-from grading.questions.drafting import Draft, Draw, choice
+from grading.questions.drafting import Draft, Draw, Rule, choice
+from grading.questions.kind import Case, Kind
+from labkit.notebook.study.question_format import Question
 
 MODELS = ["linearizable", "sequential", "causal", "none of these"]
+PAIRS = {
+    "a stale read, and clients that disagree on the order of writes": ("sequential", "causal"),
+    "a stale read, and a violation of causality": ("sequential", "none of these"),
+    "overlapping operations, and clients that disagree on the order of writes": ("linearizable", "causal"),
+    "overlapping operations, and a violation of causality": ("linearizable", "none of these"),
+}
+"""The strongest models of the two histories in each case."""
+MISTAKEN = {
+    "operations take effect when they start": ("linearizable", "sequential"),
+    "sequential consistency respects real time": ("sequential", "causal"),
+    "causal consistency needs one order for all clients": ("causal", "none of these"),
+    "causality does not pass from one client to another": ("none of these", "causal"),
+}
+"""For each misconception, the model that it fails to recognize and the model that it answers instead."""
 CLIENTS = (0, 1, 2)
 Edges = dict[tuple[int, int], str]
 """Ordering constraints: {(index of the earlier operation, index of the later one): reason}."""
@@ -184,7 +201,8 @@ def _history(draw: Draw, model: str) -> tuple[list[dict[str, Any]], list[str]]:
 
 
 def consistency_models(draw: Draw) -> Draft:
-    models = {"H1": draw.pick(MODELS), "H2": draw.pick(MODELS)}
+    first, second = draw.shuffled(PAIRS[draw.case_name]) if draw.case_name else map(draw.pick, [MODELS] * 2)
+    models = {"H1": first, "H2": second}
     found = {name: _history(draw, model) for name, model in models.items()}
     return Draft(
         [
@@ -192,15 +210,19 @@ def consistency_models(draw: Draw) -> Draft:
             "start at 0. Each bar spans an operation from its start to its end. A read shows the value "
             "that it returned.",
             *(figures.history(name, ops) for name, (ops, _) in found.items()),
-            "A history is sequential (sequentially consistent) if some total order of its operations keeps "
-            "each client's program order, and every read returns the latest write to its register in that "
-            "order. It is linearizable if some such order also puts each operation before all those that "
-            "start after it ends.",
-            "The causal order is the transitive closure of program order and of the order from a "
-            "write to each read that returns its value. The initial values count as writes that precede "
-            "everything. A history "
-            "is causal (causally consistent) unless some read returns the value of a write w1, although "
-            "another write w2 to the same register comes after w1 and before the read in the causal order.",
+            Rule(
+                "A history is sequential (sequentially consistent) if some total order of its operations "
+                "keeps each client's program order, and every read returns the latest write to its register "
+                "in that order. It is linearizable if some such order also puts each operation before all "
+                "those that start after it ends."
+            ),
+            Rule(
+                "The causal order is the transitive closure of program order and of the order from a write "
+                "to each read that returns its value. The initial values count as writes that precede "
+                "everything. A history is causal (causally consistent) unless some read returns the value of "
+                "a write w1, although another write w2 to the same register comes after w1 and before the "
+                "read in the causal order."
+            ),
         ],
         [
             choice(f"What is the strongest model that {name} satisfies?", MODELS, models[name], steps, 2)
@@ -208,3 +230,27 @@ def consistency_models(draw: Draw) -> Draft:
         ],
         {name: ops for name, (ops, _) in found.items()},
     )
+
+
+def _mistaking(right: str, wrong: str, question: Question) -> dict[str, Any]:
+    return {letter: wrong for letter, part in zip("ab", question.parts, strict=True) if part.answer == right}
+
+
+KINDS = (
+    Kind(
+        "07",
+        consistency_models,
+        "Consistency models",
+        minutes=8,
+        points=4,
+        misconceptions={name: partial(_mistaking, *models) for name, models in MISTAKEN.items()},
+        cases=tuple(
+            Case(
+                name,
+                tuple(2 * (model in pair) for model, _ in MISTAKEN.values()),
+                hard=pair != ("linearizable", "none of these"),
+            )
+            for name, pair in PAIRS.items()
+        ),
+    ),
+)

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
-from itertools import permutations, product
+from collections.abc import Callable
+from itertools import combinations, permutations, product
+from typing import Any
 
-from grading.questions.drafting import Draft, Draw, choice, listing, numbered, subset
+from grading.questions.drafting import Draft, Draw, Rule, choice, listing, numbered, subset
+from grading.questions.kind import Case, Kind
+from labkit.notebook.study.question_format import Question
 
 TRANSACTIONS = ["T1", "T2", "T3"]
 ANOMALIES = {
@@ -76,13 +80,17 @@ def isolation_anomalies(draw: Draw) -> Draft | None:
         [
             "Three transactions run on a store without concurrency control, and all commit after step 8. "
             "The keys x, y and z have numbered versions: x0 is the initial version of x, x1 is the next "
-            "one, and so on.",
+            "one, and so on. Use Adya's graph of direct dependencies, and name the most specific anomaly.",
             numbered(["step", *TRANSACTIONS], rows),
-            "The dependency graph has an edge from transaction A to another transaction B in three cases. "
-            "ww: B writes the version that directly follows one that A wrote. wr: B reads a version that A "
-            "wrote. rw: B writes the version that directly follows one that A read.",
-            "A cycle is G0 if it has only ww edges, G1c if it has a wr edge and no rw edge, G-single if it "
-            "has exactly one rw edge, and G2 (write skew) if it has two consecutive rw edges.",
+            Rule(
+                "The dependency graph has an edge from transaction A to another transaction B in three "
+                "cases. ww: B writes the version that directly follows one that A wrote. wr: B reads a "
+                "version that A wrote. rw: B writes the version that directly follows one that A read."
+            ),
+            Rule(
+                "A cycle is G0 if it has only ww edges, G1c if it has a wr edge and no rw edge, G-single if "
+                "it has exactly one rw edge, and G2 (write skew) if it has two consecutive rw edges."
+            ),
         ],
         [
             subset(
@@ -99,3 +107,46 @@ def isolation_anomalies(draw: Draw) -> Draft | None:
         ],
         {"steps": steps},
     )
+
+
+def _without_rw_edges(question: Question) -> dict[str, Any]:
+    graph = {
+        pair: {edge: why for edge, why in edges.items() if edge != "rw"}
+        for pair, edges in _graph(question.data["steps"]).items()
+    }
+    edges = [f"{a} to {b}" for a, b in graph if graph[a, b]]
+    return {"a": edges, "b": next(iter(_cycles(graph)), "no anomaly")}
+
+
+def _every_conflict_is_an_edge(question: Question) -> dict[str, Any]:
+    pairs = combinations(question.data["steps"], 2)
+    return {
+        "a": [
+            f"{a} to {b}" for (a, f, key, _), (b, g, other, _) in pairs if key == other and "write" in (f, g)
+        ]
+    }
+
+
+def _shows(*anomalies: str) -> Callable[[Question], bool]:
+    return lambda question: question.parts[1].answer in anomalies
+
+
+KINDS = (
+    Kind(
+        "12",
+        isolation_anomalies,
+        "Isolation anomalies",
+        minutes=7,
+        points=4,
+        misconceptions={
+            "a read does not constrain a later write": _without_rw_edges,
+            "every conflict is a direct dependency": _every_conflict_is_an_edge,
+        },
+        cases=(
+            Case("write skew", (4, 0), _shows("G2"), hard=True),
+            Case("a cycle with one rw edge", (3, 1), _shows("G-single"), hard=True),
+            Case("rw edges but no cycle", (1, 0), _shows("no anomaly"), hard=True),
+            Case("a cycle without an rw edge", (0, 1), _shows("G0", "G1c")),
+        ),
+    ),
+)

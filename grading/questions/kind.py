@@ -31,6 +31,8 @@ class Case:
     losses: tuple[float, ...] = ()
     fits: Callable[[Question], bool] = lambda _: True
     hard: bool = False
+    harmless: bool = False
+    """Whether the case is a change that leaves a protocol safe."""
 
 
 @dataclass(frozen=True)
@@ -51,7 +53,7 @@ class Kind:
     also_for: tuple[str, ...] = ()
     """The other labs and projects that teach this topic."""
     weight: int = 2
-    """The topic's importance in the course: 1 for a side topic, 2 for most, 3 for a central one."""
+    """The factor by which an exam multiplies `points`: from 1 for a side topic to 3 for a central one."""
     reasoning: bool = False
     """Whether students must argue about a changed protocol, and not just apply its rules."""
     label: str = ""
@@ -60,6 +62,10 @@ class Kind:
     @property
     def name(self) -> str:
         return self.label or self.sample.__name__
+
+    @property
+    def labs(self) -> set[str]:
+        return {self.lab, *self.also_for}
 
     def losses(self, question: Question) -> tuple[float, ...]:
         """Return the points that each misconception loses on an instance."""

@@ -5,9 +5,13 @@ SWIM is the membership protocol of Das, Gupta and Motivala (2002).
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
+from typing import Any
 
-from grading.questions.drafting import Draft, Draw, choice, integer, listing, numbered, numbers, subset
+from grading.questions.drafting import Draft, Draw, Rule, choice, integer, listing, numbered, numbers, subset
+from grading.questions.kind import Case, Kind
+from labkit.notebook.study.question_format import Question
 
 STATUSES = ["alive", "suspect", "dead"]
 SERVERS = ["n1", "n2", "n3", "n4"]
@@ -51,11 +55,14 @@ def swim_updates(draw: Draw) -> Draft | None:
             f"incarnation {start['n2']}, and that n3 is alive in incarnation {start['n3']}. It receives "
             "these updates in order, and none of its timers fires.",
             numbered(["update", "about", "status", "incarnation"], updates),
-            "An update about another member overrides the table's entry if it has a higher incarnation, or "
-            "the same incarnation and a worse status. Dead is worse than suspect, which is worse than "
-            "alive. As in the lab, a higher incarnation overrides even dead. If an update says that n1 "
-            "itself is suspect or dead in its current incarnation, n1 refutes it by incrementing its "
-            "incarnation. It ignores all other updates about itself.",
+            "As in the lab, an update with a higher incarnation overrides even the status dead. A member "
+            "increments its own incarnation by 1, and only when it must.",
+            Rule(
+                "An update about another member overrides the table's entry if it has a higher incarnation, "
+                "or the same incarnation and a worse status. Dead is worse than suspect, which is worse than "
+                "alive. If an update says that n1 itself is suspect or dead in its current incarnation, n1 "
+                "refutes it by incrementing its incarnation. It ignores all other updates about itself."
+            ),
         ],
         [
             subset("Which updates override an entry for n2 or n3?", about_others, accepted, notes),
@@ -150,12 +157,15 @@ def view_changes(draw: Draw) -> Draft | None:
             f"primary {primary} and backup {backup}, and has been acknowledged. A running server without a "
             "role is idle. A server that restarts is a new, empty incarnation: it is idle, and its old "
             "incarnation stays dead.",
-            "The service learns of each event at once, and then applies these rules. If the primary is "
-            "dead, the service promotes the backup in a new view, but only if the backup is alive and the "
-            "current view has been acknowledged; otherwise nothing changes. If the primary is alive, the "
-            "service installs a new view whenever the backup is dead, or there is no backup and a server is "
-            "idle, without waiting for an acknowledgement. The backup of a new view is the idle server with "
-            "the lowest number, or nobody if none is idle. A new view starts unacknowledged.",
+            "The service learns of each event at once, and then acts as follows. If the primary is alive, "
+            "the service installs a new view whenever the backup is dead, or there is no backup and a server "
+            "is idle, without waiting for an acknowledgement. If the primary is dead, the service promotes "
+            "the backup in a new view if it knows that this is safe; otherwise nothing changes. The backup "
+            "of a new view is the idle server with the lowest number, or nobody if none is idle. A new view "
+            "starts unacknowledged, and its primary acknowledges it after any state transfer has finished.",
+            Rule(
+                "A promotion is safe only if the backup is alive and the current view has been acknowledged."
+            ),
             numbered(["event", "description"], ([f"{server} {words[action]}."] for action, server in events)),
         ],
         [
@@ -177,3 +187,70 @@ def view_changes(draw: Draw) -> Draft | None:
         ],
         {"primary": primary, "backup": backup, "events": [list(event) for event in events]},
     )
+
+
+def _overriding(question: Question, overrides: Callable[[tuple, tuple], bool]) -> dict[str, Any]:
+    """Apply SWIM updates with another rule, which compares a new and an old (incarnation, status rank)."""
+    entries = {member: (number, 0) for member, number in question.data["incarnations"].items()}
+    accepted = []
+    for row, (member, status, number) in enumerate(question.data["updates"], 1):
+        if overrides(update := (number, STATUSES.index(status)), entries[member]):
+            entries[member] = update
+            accepted.append(row)
+    return {"a": accepted, "b": STATUSES[entries["n2"][1]]}
+
+
+def _refuting_everything(question: Question) -> dict[str, Any]:
+    suspicions = sum(member == "n1" and status != "alive" for member, status, _ in question.data["updates"])
+    return {"c": question.data["incarnations"]["n1"] + suspicions}
+
+
+def _views(question: Question, *, always_wait: bool) -> dict[str, Any]:
+    """Answer as if every view change needed an acknowledgement, or else as if none did."""
+    service, changes = ViewService(question.data["primary"], question.data["backup"], list(SERVERS)), []
+    for row, event in enumerate(question.data["events"], 1):
+        service.happen(*event)
+        service.acknowledged |= not always_wait
+        if service.acknowledged and service.review()[0]:
+            changes.append(row)
+    return {"a": changes, "b": service.primary, "c": service.backup or "nobody"}
+
+
+KINDS = (
+    Kind(
+        "03",
+        swim_updates,
+        "SWIM membership updates",
+        minutes=5,
+        points=4,
+        weight=1,
+        misconceptions={
+            "the latest update wins": lambda q: _overriding(q, lambda new, old: new != old),
+            "only a higher incarnation overrides": lambda q: _overriding(q, lambda new, old: new[0] > old[0]),
+            "dead is final": lambda q: _overriding(
+                q, lambda new, old: new > old and STATUSES[old[1]] != "dead"
+            ),
+            "a member refutes even an outdated suspicion": _refuting_everything,
+        },
+        cases=(
+            Case("a dead member returns, and a suspicion is outdated", (2, 1, 2, 1), hard=True),
+            Case("an outdated update arrives last", (3, 1, 0, 1)),
+        ),
+    ),
+    Kind(
+        "04",
+        view_changes,
+        "Views and failover",
+        minutes=6,
+        points=4,
+        also_for=("24",),
+        misconceptions={
+            "a live backup can always be promoted": lambda q: _views(q, always_wait=False),
+            "every view change waits for an acknowledgement": lambda q: _views(q, always_wait=True),
+        },
+        cases=(
+            Case("the primary crashes before it acknowledges a view", (3, 2), hard=True),
+            Case("a backup is replaced in an unacknowledged view", (0, 2)),
+        ),
+    ),
+)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from grading.questions.drafting import Draft, Draw, choice, listing, subset, table
+from grading.questions.kind import Case, Kind
+from labkit.notebook.study.question_format import Question
 
 ACCEPTORS = ["A1", "A2", "A3", "A4", "A5"]
 VALUES = ["blue", "green", "red", "white"]
@@ -69,7 +71,7 @@ def paxos_proposer(draw: Draw) -> Draft | None:
         [
             "Five acceptors run single-decree Paxos with majority quorums. Ballots are written as "
             "integers. An acceptor may accept a ballot whose Prepare it never received. Each part starts "
-            "from the state below, and no messages arrive other than those that it mentions.",
+            "from the state in the table, and no messages arrive other than those that it mentions.",
             table(["acceptor", "promised ballot", "accepted ballot", "accepted value"], rows),
             f"A new proposer starts ballot 10. It proposes its own value, {own}, whenever Paxos allows that.",
         ],
@@ -102,3 +104,41 @@ def paxos_proposer(draw: Draw) -> Draft | None:
         ],
         {"acceptors": states, "run": ballots, "own_value": own, "quorum": quorum, "late": late["ballot"]},
     )
+
+
+def _adopting(question: Question, names: list[str], field: str) -> dict[str, Any]:
+    """Propose the value of the acceptor with the highest `field`, among those of `names` that have one."""
+    states = [state for name, state in question.data["acceptors"].items() if name in names and state["value"]]
+    states.sort(key=lambda state: state["ballot"])  # a tie goes to the older value, which is the wrong one
+    return {"a": max(states, key=lambda s: s[field])["value"] if states else question.data["own_value"]}
+
+
+def _ignoring_promises(question: Question) -> dict[str, Any]:
+    states = question.data["acceptors"]
+    return {"c": [name for name in ACCEPTORS if states[name]["ballot"] <= question.data["late"]]}
+
+
+KINDS = (
+    Kind(
+        "08",
+        paxos_proposer,
+        "Paxos proposers and acceptors",
+        minutes=5,
+        points=4,
+        weight=3,
+        misconceptions={
+            "the proposer knows the state of every acceptor": lambda q: _adopting(q, ACCEPTORS, "ballot"),
+            "a new ballot may always propose its own value": lambda q: {"a": q.data["own_value"]},
+            "the highest promise decides the value": lambda q: _adopting(q, q.data["quorum"], "promised"),
+            "any accepted value may be proposed, and no other": lambda q: {
+                "b": [state["value"] for state in q.data["acceptors"].values()]
+            },
+            "only an accepted ballot blocks an Accept": _ignoring_promises,
+        },
+        cases=(
+            Case("the promises miss the highest accepted ballot", (1, 1, 0, 1, 1), hard=True),
+            Case("the highest promise belongs to an older value", (1, 1, 1, 0, 1)),
+            Case("none of the promises reports a value", (1, 0, 0, 1, 1)),
+        ),
+    ),
+)

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
-from grading.questions.drafting import Draft, Draw, integer, listing, numbered, subset, table, vector
-from labkit.notebook.study.question_format import Part
+from typing import Any
+
+from grading.questions.drafting import Draft, Draw, Rule, integer, listing, numbered, subset, table, vector
+from grading.questions.kind import Case, Kind
+from labkit.notebook.study.question_format import Part, Question
 
 REPLICAS = ["n1", "n2", "n3", "n4", "n5"]
 
@@ -51,8 +54,9 @@ def quorum_reads(draw: Draw) -> Draft | None:
             f"the value {values[0]} and tag 0, and keeps the value with the highest tag that it has "
             "received. One writer has made these four writes in order. No messages are still in flight.",
             table(["tag", "value", "replicas that received it", "outcome"], rows),
-            "A read takes the replies of any R replicas, ignores the others, and returns the value with "
-            "the highest tag among those R. Each part starts from the state after the four writes.",
+            "A read takes the replies of any R replicas, and ignores the others. Each part starts from the "
+            "state after the four writes.",
+            Rule("A read returns the value with the highest tag among its R replies."),
         ],
         [
             _possible_reads("Which values can a read return?", tags, values, r, "After the four writes,"),
@@ -145,8 +149,11 @@ def pbft_quorums(draw: Draw) -> Draft | None:
             f"number {number} with digest d1, and has sent its own Prepare. It then receives these "
             "correctly signed Prepare messages.",
             numbered(["message", "sender", "view", "sequence number", "digest"], prepares),
-            "A request is prepared once a quorum of 2f + 1 replicas agrees on its view, sequence number and "
-            f"digest. The pre-prepare counts as the primary's vote, and {backup}'s own Prepare counts too.",
+            f"The pre-prepare counts as the primary's vote, and {backup}'s own Prepare counts too.",
+            Rule(
+                "A request is prepared once a quorum of 2f + 1 replicas agrees on its view, sequence number "
+                "and digest."
+            ),
             "Later, a client receives these replies to one request, in order. It sees no other messages.",
             table(
                 ["reply", *map(str, range(1, 9))],
@@ -176,3 +183,72 @@ def pbft_quorums(draw: Draw) -> Draft | None:
         {"view": view, "number": number, "primary": primary, "backup": backup, "faulty": faulty}
         | {"prepares": prepares, "replies": replies, "other_size": n},
     )
+
+
+def _timeouts_have_no_effect(question: Question) -> dict[str, Any]:
+    data = question.data
+    completed = [(tag, at) for tag, at in enumerate(data["stored"], 1) if len(at) >= data["w"]]
+    tags = sorted(max((tag for tag, at in completed if name in at), default=0) for name in REPLICAS)
+    return {"a": [data["values"][tag] for tag in tags[data["r"] - 1 :]]}
+
+
+def _reads_are_monotonic(question: Question) -> dict[str, Any]:
+    data = question.data
+    first = max(tag for tag, at in enumerate(data["stored"], 1) if set(at) & set(data["readers"]))
+    return {"c": [value for value in data["values"][first:] if value in question.parts[2].answer_text]}
+
+
+def _counting_messages(question: Question) -> dict[str, Any]:
+    data, results = question.data, [result for _, result in question.data["replies"]]
+    slot = [data["view"], data["number"], "d1"]
+    matching = [row for row, (_, *fields) in enumerate(data["prepares"], 1) if fields == slot]
+    accepted = next(row for row, result in enumerate(results, 1) if results[:row].count(result) == 3)
+    return {"a": matching[2], "b": accepted}
+
+
+def _counting_any_prepare(question: Question) -> dict[str, Any]:
+    data = question.data
+    senders = [[sender] for sender, *_ in data["prepares"]]
+    return {"a": _prepared_after(senders, [], [data["primary"], data["backup"]])[0]}
+
+
+def _quorums_of_2f_plus_1(question: Question) -> dict[str, Any]:
+    f = (question.data["other_size"] - 1) // 3
+    return {"c": (f, 2 * f + 1)}
+
+
+KINDS = (
+    Kind(
+        "05",
+        quorum_reads,
+        "Quorum reads",
+        minutes=7,
+        points=5,
+        misconceptions={
+            "a write that timed out has no effect": _timeouts_have_no_effect,
+            "a read never returns an older value than an earlier read": _reads_are_monotonic,
+            "read repair changes no later read": lambda q: {"c": q.parts[0].answer},
+            "a fresh read needs R + W > N in every state": lambda q: {"b": len(REPLICAS) + 1 - q.data["w"]},
+        },
+        cases=(
+            Case("a later read can return an older value despite read repair", (2, 1, 1, 1), hard=True),
+            Case("read repair keeps the next read from going back", (2, 0, 1, 1)),
+        ),
+    ),
+    Kind(
+        "11",
+        pbft_quorums,
+        "PBFT quorums",
+        minutes=6,
+        points=4,
+        misconceptions={
+            "a repeated message counts again": _counting_messages,
+            "a Prepare counts whatever its view, number and digest": _counting_any_prepare,
+            "a quorum is 2f + 1 in a cluster of any size": _quorums_of_2f_plus_1,
+        },
+        cases=(
+            Case("senders repeat themselves, and n is not 3f + 1", (3, 2, 1), hard=True),
+            Case("senders repeat themselves, and n is 3f + 1", (3, 2, 0)),
+        ),
+    ),
+)

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
-from grading.questions.drafting import Draft, Draw, integer, numbered, numbers, subset
+from grading.questions.drafting import Draft, Draw, Rule, integer, numbered, numbers, subset
+from grading.questions.kind import Case, Kind
+from labkit.notebook.study.question_format import Question
 
 FATES = {
     "request lost": "The request is lost.",
@@ -63,11 +66,14 @@ def rpc_retries(draw: Draw) -> Draft | None:
         [
             "A server keeps a counter, initially 0, on stable storage. One client sends it three requests, "
             "one at a time. After a timeout the client resends the request with the same sequence number, "
-            "and it gives up after three attempts. Each step below finishes before the next one starts.",
+            "and it gives up after three attempts. Each step finishes before the next one starts.",
             numbered(["step", "the client sends", "outcome"], rows),
-            "A server with duplicate detection keeps a reply table, which holds the sequence number and the "
-            "reply of the client's latest request. It executes a request only if the table is empty or the "
-            "request has a higher number. Give the final value of the counter for each server.",
+            "A server can detect duplicates with a reply table. Give the final value of the counter for each "
+            "of the three servers below.",
+            Rule(
+                "The reply table holds the sequence number and the reply of the client's latest request. "
+                "The server executes a request only if the table is empty or the request has a higher number."
+            ),
         ],
         [
             integer("The server has no duplicate detection.", *absent),
@@ -118,9 +124,12 @@ def client_sessions(draw: Draw) -> Draft | None:
             "and a get returns the current value. Retries and delayed messages have put some commands into "
             "the log more than once. All of these entries are committed, and are applied in order.",
             numbered(["index", "client", "sequence number", "command"], rows),
-            "The state machine keeps a session for each client, with the highest sequence number that it has "
-            "executed and that command's result. It executes only commands with a higher number. A duplicate "
-            "of the latest command returns the saved result, and an older command returns nothing.",
+            "The state machine uses client sessions to detect duplicates, both of adds and of gets.",
+            Rule(
+                "A session holds the client's highest executed sequence number and that command's result. "
+                "Only commands with a higher number are executed. A duplicate of the latest command returns "
+                "the saved result, and an older command returns nothing."
+            ),
         ],
         [
             subset("Which entries are executed?", numbers(8), executed, notes, 1),
@@ -140,3 +149,60 @@ def client_sessions(draw: Draw) -> Draft | None:
         ],
         {"start": start, "log": log, "asked_index": index},
     )
+
+
+def _sum_of_requests(question: Question, *fates: str) -> int:
+    """Return the counter if each request with one of these outcomes is executed once."""
+    return sum({step["amount"] for step in question.data["steps"] if step["fate"] in fates})
+
+
+def _filtering(question: Question, is_new: Callable[[dict, list[dict]], bool]) -> dict[str, Any]:
+    """Apply the log with another duplicate filter, which gets an entry and its client's executed entries."""
+    executed: dict[int, dict[str, Any]] = {}
+    for index, entry in enumerate(question.data["log"], 1):
+        if is_new(entry, [old for old in executed.values() if old["client"] == entry["client"]]):
+            executed[index] = entry
+    return {"a": executed, "c": question.data["start"] + sum(e["amount"] for e in executed.values())}
+
+
+KINDS = (
+    Kind(
+        "01",
+        rpc_retries,
+        "Retries and duplicate detection",
+        minutes=5,
+        points=3,
+        also_for=("24",),
+        misconceptions={
+            "a reply table in memory survives a restart": lambda q: {"b": q.parts[2].answer},
+            "a request without a reply was not executed": lambda q: {"c": _sum_of_requests(q, "answered")},
+            "retries guarantee that a request is executed": lambda q: {
+                "c": _sum_of_requests(q, "request lost", "reply lost", "answered")
+            },
+        },
+        cases=(
+            Case("a retry follows the restart, and one request never arrives", (1, 1, 1), hard=True),
+            Case("a retry follows the restart, and every request arrives", (1, 1, 0)),
+        ),
+    ),
+    Kind(
+        "10",
+        client_sessions,
+        "Client sessions",
+        minutes=4,
+        points=3,
+        also_for=("25", "26"),
+        misconceptions={
+            "only the latest command can be a duplicate": lambda q: _filtering(
+                q, lambda entry, executed: entry not in executed[-1:]
+            ),
+            "a get is always executed": lambda q: _filtering(
+                q, lambda entry, executed: entry["f"] == "get" or entry not in executed
+            ),
+        },
+        cases=(
+            Case("an old add and a get are both duplicated", (2, 0.5), hard=True),
+            Case("an old add is duplicated after a newer command", (1.5, 0)),
+        ),
+    ),
+)

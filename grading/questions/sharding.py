@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from grading.questions import figures
-from grading.questions.drafting import Draft, Draw, listing, subset, table
+from grading.questions.drafting import Draft, Draw, Rule, listing, subset, table
+from grading.questions.kind import Case, Kind
+from labkit.notebook.study.question_format import Question
 
 
 def _next_token(tokens: dict[int, str], position: int) -> int:
@@ -37,8 +41,11 @@ def hash_ring(draw: Draw) -> Draft | None:
     return Draft(
         [
             "A consistent-hashing ring has the positions 0 to 99. Servers A, B and C have two tokens each. "
-            "A key belongs to the server with the first token clockwise from it, wrapping around from 99 "
-            "to 0. Each part starts from this ring.",
+            "Each part starts from this ring.",
+            Rule(
+                "A key belongs to the server with the first token clockwise from it, wrapping around from "
+                "99 to 0."
+            ),
             figures.ring(tokens, keys),
             table(["token of", *tokens.values()], [["position", *tokens]]),
             table(["key", *keys], [["position", *keys.values()]]),
@@ -120,9 +127,12 @@ def two_phase_commit(draw: Draw) -> Draft | None:
             "be read. The table shows each participant's latest record.",
             table(["transaction", *participants], ([t, *log.values()] for t, log in logs.items())),
             f"{crashed} has just restarted after a crash. A transaction blocks at {crashed} if, with the "
-            f"information available, {crashed} can safely neither commit it nor abort it. A participant "
-            "that has not voted yes may abort unilaterally, and does so if another participant asks about "
-            "the transaction.",
+            f"information available, {crashed} can safely neither commit it nor abort it. The participants "
+            "use the cooperative termination protocol.",
+            Rule(
+                "A participant that has not voted yes may abort unilaterally, and does so if another "
+                "participant asks about the transaction."
+            ),
         ],
         [
             subset(
@@ -157,3 +167,81 @@ def two_phase_commit(draw: Draw) -> Draft | None:
         ],
         {"logs": logs, "coordinator": decisions, "crashed": crashed, "peer": peer},
     )
+
+
+def _keys_of(question: Question, server: str, tokens: dict[int, str], *, nearest: bool) -> list[str]:
+    def distance(token: int, key: int) -> int:
+        return min((token - key) % 100, (key - token) % 100) if nearest else (token - key) % 100
+
+    keys = question.data["keys"]
+    return [k for k in keys if tokens[min(tokens, key=lambda token: distance(token, keys[k]))] == server]
+
+
+def _nearest_token_owns(question: Question) -> dict[str, Any]:
+    data, tokens = question.data, dict(question.data["tokens"])
+    rings = {
+        "a": (data["asked"], tokens),
+        "b": ("D", tokens | dict.fromkeys(data["joining"], "D")),
+        "c": (data["heir"], {at: server for at, server in tokens.items() if server != data["leaving"]}),
+    }
+    return {letter: _keys_of(question, *ring, nearest=True) for letter, ring in rings.items()}
+
+
+def _one_server_inherits(question: Question) -> dict[str, Any]:
+    """Give all keys of the leaving server to the server that follows its first token."""
+    data, tokens = question.data, dict(question.data["tokens"])
+    gone = [at for at in tokens if tokens[at] == data["leaving"]]
+    successor = tokens[_next_token({at: tokens[at] for at in tokens if at not in gone}, gone[0])]
+    return {"c": _keys_of(question, data["heir"], tokens | dict.fromkeys(gone, successor), nearest=False)}
+
+
+def _only_a_decision_unblocks(question: Question) -> dict[str, Any]:
+    logs, crashed, peer = (question.data[name] for name in ("logs", "crashed", "peer"))
+    undecided = [t for t in logs if logs[t][peer] in ("prepared", "no record")]
+    return {"b": [t for t in undecided if logs[t][crashed] == "prepared"]}
+
+
+def _commit_needs_a_record(question: Question) -> dict[str, Any]:
+    return {"c": [t for t, log in question.data["logs"].items() if "committed" in log.values()]}
+
+
+def _commit_needs_no_abort(question: Question) -> dict[str, Any]:
+    return {"c": [t for t, log in question.data["logs"].items() if "aborted" not in log.values()]}
+
+
+KINDS = (
+    Kind(
+        "12",
+        hash_ring,
+        "Consistent hashing",
+        minutes=4,
+        points=4,
+        weight=1,
+        misconceptions={
+            "a key belongs to the nearest token": _nearest_token_owns,
+            "one server inherits all keys of a server that leaves": _one_server_inherits,
+        },
+        cases=(
+            Case("the keys of a leaving server depend on both of its tokens", (3, 0.5), hard=True),
+            Case("all keys of a leaving server go to the same server", (3, 0)),
+        ),
+    ),
+    Kind(
+        "12",
+        two_phase_commit,
+        "Recovery in two-phase commit",
+        minutes=5,
+        points=4,
+        also_for=("26",),
+        misconceptions={
+            "a prepared participant may abort on its own": lambda _: {"a": [], "b": []},
+            "only a peer that knows the decision can help": _only_a_decision_unblocks,
+            "a commit is impossible unless a participant has logged it": _commit_needs_a_record,
+            "a commit is possible unless a participant has aborted": _commit_needs_no_abort,
+        },
+        cases=(
+            Case("a peer that never voted ends the wait", (3, 1, 0.5, 1), hard=True),
+            Case("only a peer's decision ends the wait", (3, 0, 0.5, 0.5)),
+        ),
+    ),
+)

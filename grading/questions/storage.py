@@ -5,7 +5,23 @@ See Gray and Cheriton (1989) for leases, and Ghemawat, Gobioff and Leung (2003) 
 
 from __future__ import annotations
 
-from grading.questions.drafting import Draft, Draw, integer, listing, numbered, numbers, subset, table, vector
+from collections.abc import Iterable
+from typing import Any
+
+from grading.questions.drafting import (
+    Draft,
+    Draw,
+    Rule,
+    integer,
+    listing,
+    numbered,
+    numbers,
+    subset,
+    table,
+    vector,
+)
+from grading.questions.kind import Case, Kind
+from labkit.notebook.study.question_format import Question
 
 CHUNK_SIZE = 16
 
@@ -28,9 +44,12 @@ def fencing_tokens(draw: Draw) -> Draft | None:
             "lock when it is first in the queue, sends requests to a storage server, and loses the lock when "
             "its session expires. Its fencing token is its node's sequence number.",
             table(["client", *tokens], [["sequence number", *tokens.values()]]),
-            "The server stores one value, initially 0, and never contacts ZooKeeper. It rejects a request "
-            "exactly if it has already served a read or a write from a later holder of the lock. After "
-            "various delays, the requests arrive in this order.",
+            "The server stores one value, initially 0, and never contacts ZooKeeper. It treats the tokens of "
+            "reads and writes alike. After various delays, the requests arrive in the order of the table.",
+            Rule(
+                "The server rejects a request exactly if it has already served a read or a write from a "
+                "later holder of the lock."
+            ),
             numbered(
                 ["request", "client", "operation"],
                 ((client, f"write {written}" if written else "read") for client, written in requests),
@@ -75,9 +94,10 @@ def cache_leases(draw: Draw) -> Draft | None:
         return None
     return Draft(
         [
-            "Clients A, B and C cache one key, and their caches start empty. A client with an unexpired "
-            "lease reads from its cache, without contacting the server. Otherwise, it gets the value and a "
-            f"new lease of {term} s from the server. Clocks are exact, and messages take no time.",
+            "Clients A, B and C cache one key, and their caches start empty. A client contacts the server "
+            f"only when it must, and then gets the value and a new lease of {term} s. Clocks are exact, and "
+            "messages take no time.",
+            Rule("A client with an unexpired lease reads from its cache, without contacting the server."),
             numbered(["read", "time (s)", "client"], reads),
         ],
         [
@@ -95,7 +115,12 @@ def cache_leases(draw: Draw) -> Draft | None:
                 ],
             ),
         ],
-        {"term": term, "reads": [list(read) for read in reads]},
+        {
+            "term": term,
+            "reads": [list(read) for read in reads],
+            "arrival": arrival,
+            "unreachable": unreachable,
+        },
     )
 
 
@@ -120,11 +145,15 @@ def record_append(draw: Draw) -> Draft | None:
     return Draft(
         [
             f"A client appends four records to an empty GFS file whose chunks hold {CHUNK_SIZE} bytes. Every "
-            "chunk has a primary and the secondaries S1 and S2. The primary writes each attempt at the end "
-            "of its own replica, and tells the secondaries to write at the same offset. If a secondary "
-            "misses the write, the attempt fails, nothing is undone, and the client retries.",
-            "If a record does not fit into the rest of a chunk, all replicas pad that chunk, and the attempt "
-            "takes place in the next one. File offsets start at 0, and records have no headers.",
+            "chunk has a primary and the secondaries S1 and S2. If a secondary misses a write, the attempt "
+            "fails and the client retries. Moving on to a new chunk does not count as an attempt. File "
+            "offsets start at 0, and records have no headers.",
+            Rule(
+                "The primary writes each attempt at the end of its own replica, and tells the secondaries to "
+                "write at the same offset. A failed attempt is not undone. If a record does not fit into "
+                "the rest of a chunk, all replicas pad that chunk, and the attempt takes place in the next "
+                "one."
+            ),
             numbered(
                 ["attempt", "record", "bytes", "missed by"],
                 ((record, size, failed or "nobody") for record, size, failed in attempts),
@@ -142,3 +171,92 @@ def record_append(draw: Draw) -> Draft | None:
         ],
         {"attempts": [[size, failed or None] for _, size, failed in attempts]},
     )
+
+
+def _fencing(question: Question, *, reads_fence: bool = True, reusable: bool = True) -> dict[str, Any]:
+    lowest_valid, value, rejected = 0, 0, []
+    for row, (token, written) in enumerate(question.data["requests"], 1):
+        if token < lowest_valid:
+            rejected.append(row)
+        elif written or reads_fence:
+            lowest_valid, value = token if reusable else token + 1, written or value
+    return {"a": rejected, "b": value}
+
+
+def _leasing(question: Question, waits_for: Iterable[str], *, hits_renew: bool = False) -> dict[str, Any]:
+    expiry, hits = dict.fromkeys("ABC", 0), []
+    for row, (time, client) in enumerate(question.data["reads"], 1):
+        if is_hit := time < expiry[client]:
+            hits.append(row)
+        if hits_renew or not is_hit:
+            expiry[client] = time + question.data["term"]
+    return {"a": hits, "b": max(question.data["arrival"], *(expiry[client] for client in waits_for))}
+
+
+def _appending(question: Question, *, undoes: bool = False, pads: bool = True) -> dict[str, Any]:
+    end, offsets = 0, []
+    for size, failed in question.data["attempts"]:
+        if pads and size > (room := CHUNK_SIZE - end % CHUNK_SIZE):
+            end += room
+        offsets += [] if failed else [end]
+        end += 0 if failed and undoes else size
+    return {"a": offsets, "b": []} if undoes else {"a": offsets}
+
+
+def _every_retry_is_a_duplicate(question: Question) -> dict[str, Any]:
+    successes = [0, *(row for row, (_, failed) in enumerate(question.data["attempts"], 1) if not failed)]
+    return {"b": [record for i, record in enumerate("ABCD") if successes[i + 1] - successes[i] > 1]}
+
+
+KINDS = (
+    Kind(
+        "27",
+        fencing_tokens,
+        "Locks and fencing tokens",
+        minutes=4,
+        points=3,
+        misconceptions={
+            "only a write fences off earlier holders": lambda q: _fencing(q, reads_fence=False),
+            "a token can be used only once": lambda q: _fencing(q, reusable=False),
+        },
+        cases=(
+            Case("a read fences off an earlier holder", (2, 2), hard=True),
+            Case("writes fence off the earlier holders", (0, 2)),
+        ),
+    ),
+    Kind(
+        "27",
+        cache_leases,
+        "Cache leases",
+        minutes=5,
+        points=3,
+        misconceptions={
+            "a write need not wait for a lease": lambda q: {"b": q.data["arrival"]},
+            "a write waits for every lease": lambda q: _leasing(q, "ABC"),
+            "a cache hit renews the lease": lambda q: _leasing(q, q.data["unreachable"], hits_renew=True),
+        },
+        cases=(
+            Case(
+                "the write waits for an unreachable client, but not for a later lease", (1, 1, 1), hard=True
+            ),
+            Case("the leases of the unreachable clients have expired", (0, 1, 1)),
+        ),
+    ),
+    Kind(
+        "27",
+        record_append,
+        "Record append in GFS",
+        minutes=5,
+        points=3,
+        weight=1,
+        misconceptions={
+            "a failed attempt is undone": lambda q: _appending(q, undoes=True),
+            "a record can span two chunks": lambda q: _appending(q, pads=False),
+            "all replicas hold the same bytes": _every_retry_is_a_duplicate,
+        },
+        cases=(
+            Case("the replica that is read has missed a failed attempt", (2.5, 2, 0.5), hard=True),
+            Case("the replica that is read has a duplicate of every retried record", (3, 2, 0)),
+        ),
+    ),
+)

@@ -2,7 +2,23 @@
 
 from __future__ import annotations
 
-from grading.questions.drafting import Draft, Draw, integer, listing, numbered, numbers, subset, table, vector
+from collections.abc import Callable
+from typing import Any
+
+from grading.questions.drafting import (
+    Draft,
+    Draw,
+    Rule,
+    integer,
+    listing,
+    numbered,
+    numbers,
+    subset,
+    table,
+    vector,
+)
+from grading.questions.kind import Case, Kind
+from labkit.notebook.study.question_format import Question
 
 FOLLOWERS = ["B2", "B3", "B4"]
 
@@ -45,9 +61,9 @@ def high_watermark(draw: Draw) -> Draft | None:
             "fetch from offset k tells the leader that the follower has the first k records. The table "
             "shows each follower's latest fetch.",
             table(["follower", *start], [["fetched from offset", *start.values()]]),
-            "The high watermark is the number of committed records. A record is committed once the leader "
-            "knows that every broker in the ISR has it. The leader learns of these events in order, and no "
-            "broker joins the ISR.",
+            "The high watermark is the number of committed records. The leader learns of the numbered events in "
+            "order, and no broker joins the ISR.",
+            Rule("A record is committed once the leader knows that every broker in the ISR has it."),
             numbered(["event", "description"], rows),
         ],
         [
@@ -112,9 +128,12 @@ def event_time_windows(draw: Draw) -> Draft | None:
             ),
             "After handling each event, the processor sets the watermark to the highest event time so far "
             f"minus {bound}. It first publishes a window's sum when the watermark reaches or passes the "
-            f"window's end. The allowed lateness is {lateness} minutes: an event is dropped if, when it "
-            f"arrives, the watermark is more than {lateness} minutes past the end of its window. Any other "
-            "event is added to its window, and if that window has been published, the new sum is published.",
+            f"window's end, and publishes it again whenever it changes. The allowed lateness is {lateness} "
+            "minutes.",
+            Rule(
+                "An event is dropped if, when it arrives, the watermark is past the end of its window by "
+                "more than the allowed lateness. Any other event is added to its window."
+            ),
         ],
         [
             subset(
@@ -145,3 +164,67 @@ def event_time_windows(draw: Draw) -> Draft | None:
         ],
         {"bound": bound, "lateness": lateness, "events": events, "window_end": end},
     )
+
+
+def _committing_at(question: Question, copies: int) -> dict[str, Any]:
+    """Answer as if a record were committed once `copies` followers have it, whether in the ISR or not."""
+    offsets, marks = dict(question.data["offsets"]), []
+    for _, follower, offset in question.data["events"]:
+        offsets[follower] = offset or offsets[follower]
+        marks.append(sorted(offsets.values())[-copies])
+    return {"a": marks}
+
+
+def _new_leader_truncates(question: Question) -> dict[str, Any]:
+    marks: Any = question.parts[0].answer
+    return {"b": question.data["log_end"] - marks[-1]}
+
+
+def _dropping(question: Question, deadline: Callable[[int], int]) -> dict[str, Any]:
+    """Answer as if an event were dropped once the watermark has passed the `deadline` of its event time."""
+    data, dropped, total = question.data, [], 0
+    mark = data["events"][0][0] - data["bound"]
+    for row, (time, amount) in enumerate(data["events"], 1):
+        if mark > deadline(time):
+            dropped.append(row)
+        elif data["window_end"] - 10 <= time < data["window_end"]:
+            total += amount
+        mark = max(mark, time - data["bound"])
+    return {"a": dropped, "c": total}
+
+
+KINDS = (
+    Kind(
+        "13",
+        high_watermark,
+        "The high watermark",
+        minutes=4,
+        points=3,
+        misconceptions={
+            "a majority commits a record": lambda q: _committing_at(q, 2),
+            "a follower that left the ISR still counts": lambda q: _committing_at(q, len(FOLLOWERS)),
+            "a new leader keeps only committed records": _new_leader_truncates,
+        },
+        cases=(
+            Case("the slowest follower leaves the ISR", (2, 2, 1), hard=True),
+            Case("a slow follower stays in the ISR", (2, 0, 0)),
+        ),
+    ),
+    Kind(
+        "13",
+        event_time_windows,
+        "Event-time windows",
+        minutes=6,
+        points=4,
+        misconceptions={
+            "a published window never changes": lambda q: _dropping(q, lambda time: time // 10 * 10 + 9),
+            "lateness is measured from the event's time": lambda q: _dropping(
+                q, lambda time: time + q.data["lateness"]
+            ),
+        },
+        cases=(
+            Case("a late event changes the published sum", (3, 3), hard=True),
+            Case("the late events leave the published sum unchanged", (2, 0)),
+        ),
+    ),
+)

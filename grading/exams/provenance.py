@@ -1,0 +1,53 @@
+"""Record how an exam was generated, so that no later release changes its questions in a reprint."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from grading.exams.planning import Slot
+from labkit.command.update.folder import installed_version
+from labkit.notebook.course.lab import CourseError
+
+GENERATOR = 2
+"""The version of the question generators. Increase it when the same command would draw other questions."""
+FIRST_RELEASE = "2026.12.27.1519 (commit 3aba0b96)"
+"""The release with version 1 of the generators, which recorded no provenance."""
+
+
+@dataclass(frozen=True)
+class Provenance:
+    """How an exam was generated.
+
+    `request` is a hash of the secret and of the options that determine the questions. `digests` maps the
+    letter of each version that has been printed to a hash of its questions and keys.
+    """
+
+    request: str = ""
+    slots: list[Slot] = field(default_factory=list)
+    digests: dict[str, str] = field(default_factory=dict)
+    generator: int = GENERATOR
+    release: str = field(default_factory=installed_version)
+
+    @classmethod
+    def from_record(cls, record: dict[str, Any]) -> Provenance:
+        """Raise TypeError, KeyError or ValueError if the record is damaged."""
+        stored = record.get("provenance", {"generator": 1, "release": FIRST_RELEASE})
+        if stored["generator"] != GENERATOR:
+            return cls(generator=stored["generator"], release=stored["release"])
+        slots = [Slot(str(kind), str(case)) for kind, case in stored["slots"]]
+        return cls(stored["request"], slots, dict(stored["digests"]), GENERATOR, stored["release"])
+
+    def conflicts_with(self, other: Provenance) -> bool:
+        """Whether a version that both have differs in its questions or keys."""
+        return any(other.digests.get(letter, digest) != digest for letter, digest in self.digests.items())
+
+    def refusal(self, folder: Path) -> CourseError:
+        """Return the error for an exam that this release cannot reproduce."""
+        return CourseError(
+            f"The exam in {folder} was written by release {self.release or 'unknown'} of the grader. This "
+            "release would generate other questions or keys, so the folder was left untouched. Print its "
+            "existing pages, or install that release in a separate environment to change its title or add "
+            "versions. For a new exam, pass another --name."
+        )
