@@ -61,8 +61,8 @@ def high_watermark(draw: Draw) -> Draft | None:
             "fetch from offset k tells the leader that the follower has the first k records. The table "
             "shows each follower's latest fetch.",
             table(["follower", *start], [["fetched from offset", *start.values()]]),
-            "The high watermark is the number of committed records. The leader learns of the numbered events in "
-            "order, and no broker joins the ISR.",
+            "The high watermark is the number of committed records. The leader learns of the numbered "
+            "events in order, and no broker joins the ISR.",
             Rule("A record is committed once the leader knows that every broker in the ISR has it."),
             numbered(["event", "description"], rows),
         ],

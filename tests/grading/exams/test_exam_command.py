@@ -12,47 +12,20 @@ from pathlib import Path
 
 import pytest
 
-from grading.__main__ import main
 from grading.content.course import ROOT
 from grading.exams import paper
 from grading.exams.printing import marking, pages
 from grading.questions.catalog import KINDS, generate, kinds_of
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.study.question_format import PRACTICE_FILE, Part, read_practice
+from tests.grading.exams.exam_folders import EXAM, SECRET, exam_command, files, seed  # noqa: F401
 from tests.instructor import write_files
 
-SECRET = "0123456789abcdef-a-secret"
 CORE = [f"{number:02}" for number in (*range(1, 14), 27)]
-EXAM = Path("exams", "labs-09")
-
-
-@pytest.fixture
-def exam(tmp_path, monkeypatch, capsys):
-    """Run the command in a class folder, by default for lab 09, and return what it printed."""
-    monkeypatch.chdir(tmp_path)
-    write_files(".", {"course.toml": '[grading]\nsecret = "course-secret"\n', "course-secret": SECRET})
-
-    def run(*options, status=0):
-        found = main(["exam", "--labs", "09", *map(str, options)])
-        printed = "".join(capsys.readouterr())
-        assert found == status, printed
-        assert SECRET not in printed
-        return printed
-
-    return run
-
-
-def files(folder):
-    found = (path for path in Path(folder).rglob("*") if path.is_file())
-    return {path.relative_to(folder).as_posix(): path.read_text(encoding="utf-8") for path in found}
 
 
 def used(folder):
     return set(json.loads(Path(folder, "used-questions.json").read_text())["fingerprints"])
-
-
-def seed(*names):
-    return "/".join(names)
 
 
 def test_the_same_command_gives_the_same_self_contained_files(exam):
@@ -128,8 +101,10 @@ def test_versions_have_one_structure_and_only_keys_have_the_answers():
         assert version.code in sheet
         assert version.code in key
         parts = [part for question in version.questions for part in question.parts]
-        assert re.findall(r"Answer: (.*)</b>", key) == [as_html(part.answer_text) for part in parts]
-        assert all(question.body_html() in sheet for question in version.questions)
+        answers = re.findall(r"(?s)(?:<b>Answer: |Model answer:</b> )(.*?)</", key)
+        assert answers == [as_html(part.answer_text) for part in parts]
+        blocks = [block for question in version.questions for block in question.body]
+        assert all((as_html(block) if isinstance(block, str) else block.html()) in sheet for block in blocks)
         assert all(as_html(part.prompt) in sheet for part in parts)
         assert all(as_html(part.explanation) in key for part in parts)
         assert not any(as_html(part.explanation) in sheet for part in parts)
@@ -186,6 +161,13 @@ def test_only_force_replaces_an_exam_and_it_removes_stale_versions(exam):
         (("--labs", ""), "'' is not a lab or a range"),
         (("--labs", "12-15"), "no exam questions for lab 14, 15"),
         (("--labs", "00-07"), "no exam questions for lab 00"),
+        (("--kinds", "zab"), "no kind of question named 'zab'. They have raft_election"),
+        (("--exclude", "swim_updates"), "no kind of question named 'swim_updates'"),
+        (("--kinds", "raft_commit", "--exclude", "raft_commit"), "No kind of question is left"),
+        (("--weights", "raft_commit=0"), "a number from 1 to 9"),
+        (("--weights", "zab=2"), "no kind of question named 'zab'"),
+        (("--append", "missing.toml"), "missing.toml cannot be read"),
+        (("--kinds", "schedules", "--answer-sheet"), "but this exam has 0"),
         (("--versions", 0), "--versions must be between 1 and 26"),
         (("--versions", 27), "--versions must be between 1 and 26"),
         (("--minutes", 0), "--minutes must be between 1 and 600"),

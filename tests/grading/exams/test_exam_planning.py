@@ -1,0 +1,97 @@
+"""An exam covers its labs, fills its time, and gives all versions the same cases."""
+
+from collections import Counter
+from functools import partial
+
+import pytest
+
+from grading.exams.paper import as_printed, draw
+from grading.exams.planning import choose_cases, choose_kinds, eligible
+from grading.questions.catalog import KINDS
+from tests.grading.exams.exam_folders import seed
+
+MIDTERM = ["01", "02", "04", "05", "07", "08", "24"]
+FINAL = [*MIDTERM, "12", "25", "26", "27"]
+FIRST_EIGHT = [f"{number:02}" for number in range(1, 9)]
+CORE = [f"{number:02}" for number in (*range(1, 14), 27)]
+PROJECTS = ["24", "25", "26"]
+SECOND_HALF = CORE[7:12]
+
+
+def planned(labs, minutes):
+    return choose_kinds(eligible(labs), labs, minutes)
+
+
+def case_of(slot):
+    (case,) = (case for case in KINDS[slot.kind].cases if case.name == slot.case)
+    return case
+
+
+@pytest.mark.parametrize("labs", [MIDTERM, FINAL, FIRST_EIGHT, CORE, PROJECTS, ["25"], ["03"]], ids="+".join)
+def test_every_lab_is_covered_and_no_kind_is_repeated_while_another_is_unused(labs):
+    for minutes in range(90, 601, 30):
+        kinds = planned(labs, minutes)
+        assert sum(kind.minutes for kind in kinds) <= 0.9 * minutes
+        assert all(any(lab in kind.labs for kind in kinds) for lab in labs)
+        assert len(set(kinds)) in (len(kinds), len(eligible(labs)))
+
+
+@pytest.mark.parametrize("labs", [FINAL, CORE, PROJECTS, SECOND_HALF], ids="+".join)
+def test_a_final_of_180_minutes_has_about_160_minutes_of_questions(labs):
+    assert 150 <= sum(kind.minutes for kind in planned(labs, 180)) <= 162
+
+
+@pytest.mark.parametrize(
+    ("labs", "minutes"), [(MIDTERM, 90), (FIRST_EIGHT, 90), (FINAL, 180), (CORE, 180), (["26"], 60)]
+)
+def test_about_four_questions_in_ten_ask_for_a_schedule(labs, minutes):
+    kinds = planned(labs, minutes)
+    assert 0.33 <= sum(kind.reasoning for kind in kinds) / len(kinds) <= 0.5
+
+
+@pytest.mark.parametrize("excluded", [[], ["schedules"]])
+@pytest.mark.parametrize("minutes", [60, 90, 120, 180])
+def test_paxos_has_more_points_than_swim(minutes, excluded):
+    points = Counter()
+    for kind in choose_kinds(eligible(FIRST_EIGHT, excluded=excluded), FIRST_EIGHT, minutes):
+        points[kind.lab] += kind.points * kind.weight
+    assert points["08"] >= 1.5 * points["03"] > 0
+
+
+def test_the_first_question_of_a_kind_is_hard_and_the_second_has_another_case():
+    for name in range(10):
+        slots = choose_cases([*KINDS] * 2, partial(seed, str(name)))
+        assert all(case_of(slot).hard for slot in slots[: len(KINDS)])
+        assert len(set(slots)) == len(slots)
+
+
+def test_about_a_third_of_the_changes_are_harmless_and_never_most_of_them():
+    kinds = [kind.name for kind in planned(MIDTERM, 90) if kind.reasoning]
+    exams = [choose_cases(kinds, partial(seed, str(name))) for name in range(100)]
+    counts = [sum(case_of(slot).harmless for slot in slots) for slots in exams]
+    assert (len(kinds), set(counts)) == (4, {1, 2})
+    assert 0.28 < sum(counts) / 400 < 0.4
+
+
+def test_a_resit_has_other_changes_and_a_reprint_has_the_same():
+    kinds = [name for name, kind in KINDS.items() if kind.reasoning] * 2
+    first = choose_cases(kinds, seed)
+    assert not set(first) & set(choose_cases(kinds, seed, used=first))
+    assert choose_cases(kinds, seed, earlier=first, used=first[::2]) == first
+
+
+@pytest.mark.slow
+def test_each_misconception_loses_the_same_points_in_every_version():
+    kinds = [kind for kind in KINDS.values() if not kind.reasoning] * 2
+    drawn = draw([kind.name for kind in kinds], 4, seed, [])
+    versions = [as_printed(version, kinds, [], rules=True) for version in drawn]
+    for number, kind in enumerate(kinds):
+        (losses,) = {kind.losses(version.questions[number]) for version in versions}
+        assert any(losses), kind.name
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", ["paxos_proposer", "raft_election", "raft_commit", "view_changes"])
+def test_the_kinds_with_the_fewest_instances_suffice_for_26_versions(kind):
+    versions = draw([kind], 26, seed, [])
+    assert len({version.questions[0].fingerprint for version in versions}) == 26

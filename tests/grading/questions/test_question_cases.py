@@ -1,0 +1,77 @@
+"""Every kind has cases that expose its misconceptions, and their keys are right."""
+
+import pytest
+
+from grading.questions.catalog import generate
+from grading.questions.kind import points_lost
+from labkit.notebook.study.question_format import Part, Question
+from tests.grading.questions.printed_page import Page, find
+from tests.grading.questions.question_oracles import KINDS
+from tests.grading.questions.test_question_keys import wrong_parts
+
+
+def hard_instances(kind):
+    (case,) = (case for case in KINDS[kind].cases if case.hard)
+    return [generate(kind, seed, case.name) for seed in range(12)]
+
+
+@pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
+def test_every_misconception_loses_points_in_some_case(kind):
+    assert len(kind.cases) >= 2
+    assert len(kind.misconceptions) >= 2
+    assert any(case.hard for case in kind.cases)
+    assert len({case.losses for case in kind.cases}) == len(kind.cases)
+    by_misconception = zip(*(case.losses for case in kind.cases), strict=True)
+    assert dict(zip(kind.misconceptions, map(any, by_misconception), strict=True)) == dict.fromkeys(
+        kind.misconceptions, True
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_keys_of_every_case_agree_with_the_oracle(kind):
+    for case in KINDS[kind].cases:
+        assert [wrong_parts(generate(kind, seed, case.name)) for seed in range(3)] == [[]] * 3
+
+
+@pytest.mark.slow
+def test_the_hard_commit_question_has_an_uncommitted_entry_on_a_majority():
+    for question in hard_instances("raft_commit"):
+        on_a_majority, now, later = (part.answer for part in question.parts)
+        assert now < on_a_majority < later
+
+
+@pytest.mark.slow
+def test_the_hard_retry_question_executes_a_request_again_after_the_restart():
+    for question in hard_instances("rpc_retries"):
+        absent, volatile, durable = (part.answer for part in question.parts)
+        assert absent > volatile > durable
+
+
+def test_the_hard_lease_question_makes_the_write_wait():
+    for question in hard_instances("cache_leases"):
+        assert question.parts[1].answer > find(r"reaches the server at (\d+)", Page(question).prompts[1])
+
+
+@pytest.mark.parametrize(
+    ("answers", "lost"),
+    [
+        ({"a": [1, 2], "b": (1, 2, 3), "c": 7}, 0),
+        ({"a": [1]}, 1),
+        ({"a": [1, 3]}, 2),
+        ({"b": (1, 2, 4)}, 2),
+        ({"b": (2, 1, 3), "c": 8}, 5),
+    ],
+)
+def test_a_wrong_solver_is_marked_by_the_rules_of_the_key(answers, lost):
+    parts = (
+        Part("?", "subset", ("1", "2"), "", tuple("1234"), points=2),
+        Part("?", "vector", (1, 2, 3), "", points=4),
+        Part("?", "integer", 7, ""),
+    )
+    assert points_lost(Question("kind", "01", "Title", 1, (), parts), answers) == lost
+
+
+def test_an_unknown_case_is_named():
+    with pytest.raises(ValueError, match="'easy'.*old term"):
+        generate("raft_commit", 0, "easy")
