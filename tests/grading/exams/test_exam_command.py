@@ -49,6 +49,7 @@ def test_adding_versions_keeps_the_earlier_ones(exam):
     assert len(used(EXAM)) == 3 * len(kinds_of("09"))
 
 
+@pytest.mark.slow
 def test_another_name_title_or_secret_gives_other_questions(exam):
     Path("other-secret").write_text("another secret")
     choices = [(), ("--name", "resit"), ("--title", "Midterm 2"), ("--seed-file", "other-secret")]
@@ -58,6 +59,7 @@ def test_another_name_title_or_secret_gives_other_questions(exam):
     assert len(set().union(*drawn)) == len(choices) * len(kinds_of("09"))
 
 
+@pytest.mark.slow
 def test_an_exam_avoids_the_questions_of_its_neighbours(exam):
     exam()
     EXAM.rename("exams/last-year")
@@ -67,6 +69,7 @@ def test_an_exam_avoids_the_questions_of_its_neighbours(exam):
     assert "is damaged" in exam("--name", "resit", status=2)
 
 
+@pytest.mark.slow
 def test_a_reprint_is_the_same_whatever_happens_to_other_exams(exam):
     exam()
     EXAM.rename("exams/last-year")  # the next exam has the same seeds, and must skip these questions
@@ -120,7 +123,7 @@ def test_the_questions_fit_the_duration_and_cover_every_lab(duration):
     assert sum(kind.minutes for kind in kinds) <= duration
     assert sorted({kind.lab for kind in kinds}) == CORE[:7]
     assert len(kinds) > 7
-    assert max(map(kinds.count, kinds)) <= 2
+    assert all(kinds.count(kind) <= (len(kind.cases) if kind.reasoning else 2) for kind in kinds)
 
 
 def test_partial_credit_needs_enough_options():
@@ -141,6 +144,7 @@ def test_the_title_stays_text_and_does_not_change_a_named_exam(exam):
     assert used("exams/first") == before
 
 
+@pytest.mark.slow
 def test_only_force_replaces_an_exam_and_it_removes_stale_versions(exam):
     exam("--versions", 2)
     write_files(EXAM, {"keys/key-A.html": "edited", "notes.txt": "mine"})

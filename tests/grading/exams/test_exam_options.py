@@ -128,6 +128,7 @@ def test_the_answer_sheet_has_a_row_for_each_short_question(exam):
     assert questions_and_keys() == before
 
 
+@pytest.mark.slow
 def test_correcting_the_title_changes_no_question_or_key(exam):
     options = ("--name", EXAM.name, "--minutes", 60, "--versions", 2)
     exam(*options, "--title", "Midtrem")
@@ -137,6 +138,7 @@ def test_correcting_the_title_changes_no_question_or_key(exam):
     assert questions_and_keys() == before
 
 
+@pytest.mark.slow
 def test_a_later_generator_leaves_an_exam_untouched(exam):
     exam()
     record = json.loads(RECORD.read_text())
@@ -161,6 +163,7 @@ def test_a_changed_key_is_detected_even_if_the_generator_has_the_same_version(ex
     assert files(EXAM) == before
 
 
+@pytest.mark.slow
 def test_other_options_replace_an_exam_only_with_force_and_keep_a_copy(exam):
     exam()
     before = files(EXAM)
