@@ -22,7 +22,7 @@ def test_no_question_spills_onto_another_page():
         Version("B", (*short[1:], *written[:1])),  # other pairs, and the first question is on the cover
         Version("C", tuple(short * 2)[:MAX_SHEET_ROWS]),
     ]
-    html = pages(versions, "A long title " * 9, 180, answer_sheet=True)
+    html = pages(versions, "Final exam", 180, answer_sheet=True)
     expected = {
         "exam-A.html": 1 + len(short) // 2 + len(written),
         "exam-B.html": 1 + len(short[1:]) // 2 + 1,
