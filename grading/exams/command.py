@@ -119,7 +119,7 @@ def _supersede(folder: Path, earlier: Provenance, new: Provenance, *, force: boo
     copy = exam_folder.keep_copy(folder)
     print(
         "Warning: the questions have changed, because the options, your own questions or the secret differ. "
-        f"The previous exam and its keys are kept in {copy}"
+        f"The previous exam and its keys are kept in {copy}. Any PDFs that you made are out of date."
     )
     return new
 
@@ -135,7 +135,7 @@ def _summarize(version: Version, duration: int, allowed: Sequence[Kind]) -> None
     if left_out := [kind.name for kind in allowed if kind.name not in asked]:
         print(f"There was no time for {', '.join(left_out)}.")
     elif version.minutes < SHORT_EXAM * duration:
-        print("These kinds have no more questions. To fill the time, add labs, or your own with --append.")
+        print("No further question of these kinds fits. To fill the time, add labs or use --append.")
 
 
 def _items(texts: Sequence[str]) -> list[str]:

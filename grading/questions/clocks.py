@@ -283,7 +283,7 @@ KINDS = (
             "a lower Lamport timestamp means happens-before": _lamport_order_is_causal,
         },
         cases=(
-            Case("the vector timestamp depends on a chain of messages", (2, 2), hard=True),
+            Case("an order follows only from a chain of messages", (2, 2), hard=True),
             Case("direct messages explain every order", (0, 2)),
         ),
     ),

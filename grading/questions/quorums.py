@@ -198,6 +198,11 @@ def _reads_are_monotonic(question: Question) -> dict[str, Any]:
     return {"c": [value for value in data["values"][first:] if value in question.parts[2].answer_text]}
 
 
+def _has_stale_replica(question: Question) -> bool:
+    """Whether a replica lacks the latest completed write, so that R = 1 is not enough."""
+    return question.parts[1].answer != 1
+
+
 def _counting_messages(question: Question) -> dict[str, Any]:
     data, results = question.data, [result for _, result in question.data["replies"]]
     slot = [data["view"], data["number"], "d1"]
@@ -231,8 +236,13 @@ KINDS = (
             "a fresh read needs R + W > N in every state": lambda q: {"b": len(REPLICAS) + 1 - q.data["w"]},
         },
         cases=(
-            Case("a later read can return an older value despite read repair", (2, 1, 1, 1), hard=True),
-            Case("read repair keeps the next read from going back", (2, 0, 1, 1)),
+            Case(
+                "a later read can return an older value despite read repair",
+                (2, 1, 1, 1),
+                _has_stale_replica,
+                hard=True,
+            ),
+            Case("read repair keeps the next read from going back", (2, 0, 1, 1), _has_stale_replica),
         ),
     ),
     Kind(

@@ -6,8 +6,11 @@ in ``tests/data/released/README.md``.
 
 from __future__ import annotations
 
+import shutil
+
 import pytest
 
+from grading.content.course import ROOT
 from labkit import practice
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.study.question_format import read_practice
@@ -29,6 +32,16 @@ def test_new_questions_come_first_then_the_skipped_one_then_the_answered_ones():
         session.show_next()
     assert count == 60
     assert order == [*range(4, count + 1), 2, 1, 3]
+
+
+def test_the_history_still_applies_after_an_update_has_reworded_the_questions():
+    path = load_lab("27").folder / "practice.json"
+    released = read_practice(path)
+    shutil.copy(ROOT / "labs" / path.parent.name / path.name, path)
+    updated = read_practice(path)
+    assert updated != released
+    assert [question.fingerprint for question in updated] == [question.fingerprint for question in released]
+    assert practice("27").number == 4
 
 
 def test_an_answer_applies_to_the_question_that_was_shown_last():

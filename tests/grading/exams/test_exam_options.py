@@ -56,7 +56,7 @@ def test_the_criteria_of_a_weighted_question_add_up_to_its_points(exam):
 
 def test_unused_kinds_and_unused_time_are_reported(exam):
     assert "There was no time for" in exam("--minutes", 10)
-    assert "no more questions" in exam("--minutes", 60, "--kinds", "raft_commit", "--name", "long")
+    assert "No further question" in exam("--minutes", 60, "--kinds", "raft_commit", "--name", "long")
 
 
 def test_the_rules_can_be_omitted_without_changing_the_answers(exam):
