@@ -7,11 +7,12 @@ import json
 import math
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import asdict, dataclass, replace
+from itertools import islice
 from string import ascii_uppercase
 
 from grading.exams.planning import MAX_PER_KIND as MAX_PER_KIND
 from grading.exams.planning import WORKING_PERCENT, Slot, choose_cases, choose_kinds, eligible
-from grading.questions.catalog import generate
+from grading.questions.catalog import variants
 from grading.questions.drafting import Rule
 from grading.questions.kind import Kind
 from grading.questions.practice_files import practice_fingerprints
@@ -20,6 +21,8 @@ from labkit.notebook.study.question_format import Part, Question
 
 MAX_DRAWS = 300
 """How many seeds to try for one question before concluding that its case has no unused instance."""
+CANDIDATES = 5
+"""How many variants to compare for each further version."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,25 +78,39 @@ def draw(
 
     `slots` fixes the case of each question. Without it, the seed chooses the cases.
 
-    No question is repeated. Practice questions and questions whose fingerprints are in `used` are excluded.
-    Versions are drawn in order, so requesting more versions does not change the earlier ones.
+    Practice questions and questions whose fingerprints are in `used` are excluded. All versions get the same
+    scenario, with other names and values. Requesting more versions does not change the earlier ones.
     """
     taken = set(used).union(*map(practice_fingerprints, dict.fromkeys(kinds)))
-    slots = slots or choose_cases(kinds, seed)
+    columns = [_versions_of(slot, count, seed, taken) for slot in slots or choose_cases(kinds, seed)]
+    return [
+        Version(letter, row) for letter, row in zip(ascii_uppercase, zip(*columns, strict=True), strict=False)
+    ]
 
-    def unused(kind: str, case: str, letter: str) -> Question:
-        for attempt in range(MAX_DRAWS):
-            question = generate(kind, seed(kind, letter, str(attempt)), case)
-            if question.fingerprint not in taken:
-                taken.add(question.fingerprint)
-                return question
+
+def _versions_of(slot: Slot, count: int, seed: Callable[..., str], taken: set[str]) -> list[Question]:
+    """Draw an unused scenario, add it to `taken`, and return `count` variants of it."""
+    for attempt in range(MAX_DRAWS):
+        stream = variants(slot.kind, seed(*slot, str(attempt)), slot.case)
+        if (first := next(stream)).fingerprint not in taken:
+            break
+    else:
         raise CourseError(
-            f'There are too few unused questions of the kind {kind} in the case "{case}". Nothing was '
-            "written. Ask for fewer versions, exclude this kind, or move old exams out of the output folder."
+            f'There are too few unused questions of the kind {slot.kind} in the case "{slot.case}". Nothing '
+            "was written. Exclude this kind, or move old exams out of the output folder."
         )
+    chosen = [first]
 
-    letters = ascii_uppercase[:count]
-    return [Version(letter, tuple(unused(*slot, letter) for slot in slots)) for letter in letters]
+    def cost(question: Question) -> tuple[bool, int, int]:
+        """Prefer a variant for which copying from another version earns few points."""
+        pairs = (pair for other in chosen for pair in zip(question.parts, other.parts, strict=True))
+        copied = sum(mine.points for mine, theirs in pairs if mine.answer == theirs.answer)
+        return question.fingerprint in taken, chosen.count(question), copied
+
+    while len(chosen) < count:
+        chosen.append(min(islice(stream, CANDIDATES), key=cost))
+    taken.add(first.fingerprint)
+    return chosen
 
 
 def as_printed(version: Version, kinds: Sequence[Kind], own: Sequence[Question], *, rules: bool) -> Version:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from itertools import count
+from typing import Any
 
 from grading.questions import (
     clocks,
@@ -20,7 +22,7 @@ from grading.questions import (
     storage,
     streams,
 )
-from grading.questions.drafting import Draw
+from grading.questions.drafting import Draft, Draw
 from grading.questions.kind import Kind
 from labkit.notebook.study.question_format import Question
 
@@ -55,19 +57,45 @@ def generate(kind: str, seed: int | str, case: str = "") -> Question:
     """
     if kind not in KINDS:
         raise ValueError(f"There is no kind of question named {kind!r}. The kinds are: {', '.join(KINDS)}.")
+    if case:
+        return next(variants(kind, seed, case))
+    return _scenario(KINDS[kind], Draw(f"{kind} {seed}"))[0]
+
+
+def variants(kind: str, seed: int | str, case: str) -> Iterator[Question]:
+    """Draw one scenario of a case, and yield it endlessly with other names and values."""
     found = KINDS[kind]
-    if not case:
-        return _instance(found, Draw(f"{kind} {seed}"))
     cases = {one.name: one for one in found.cases}
     if case not in cases:
         raise ValueError(f"{kind} has no case named {case!r}. Its cases are: {'; '.join(cases)}.")
-    candidates = (_instance(found, Draw(f"{kind} {seed} {attempt}", case)) for attempt in count())
-    return next(q for q in candidates if cases[case].fits(q) and found.losses(q) == cases[case].losses)
+
+    def belongs(question: Question) -> bool:
+        return cases[case].fits(question) and found.losses(question) == cases[case].losses
+
+    for attempt in count():
+        draw = Draw(f"{kind} {seed} {attempt}", case)
+        question, state = _scenario(found, draw)
+        if found.reasoning:  # the case is the whole scenario, and the draws only rename it
+            yield question
+        elif belongs(question):
+            break
+    for number in count():
+        draw.variant = f"{kind} {seed} {number}"
+        draw.source.setstate(state)
+        # Other values can coincide by chance, and make a wrong method give the right answer.
+        if (draft := found.sample(draw)) and belongs(question := _question(found, draft)):
+            yield question
 
 
-def _instance(kind: Kind, draw: Draw) -> Question:
-    while (draft := kind.sample(draw)) is None:
-        pass
+def _scenario(kind: Kind, draw: Draw) -> tuple[Question, Any]:
+    """Sample until the generator accepts an instance. Also return the random state that replays it."""
+    while True:
+        state = draw.source.getstate()
+        if draft := kind.sample(draw):
+            return _question(kind, draft), state
+
+
+def _question(kind: Kind, draft: Draft) -> Question:
     body, parts = tuple(draft.body), tuple(draft.parts)
     instance = instances.digest(kind.name, draft.data)
     return Question(kind.name, kind.lab, kind.title, kind.minutes, body, parts, draft.data, instance)

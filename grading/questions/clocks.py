@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from itertools import product
+from operator import itemgetter
 from typing import Any
 
 from grading.questions import figures
@@ -75,7 +76,8 @@ class Execution:
 def _execution(draw: Draw) -> Execution | None:
     owners = draw.shuffled([0, 1, 2] * 3 + draw.sample(range(3), 2))
     by_process = sorted(range(11), key=owners.__getitem__)
-    order = [EVENTS[by_process.index(slot)] for slot in range(11)]
+    order = [draw.order(EVENTS)[by_process.index(slot)] for slot in range(11)]
+    owners = [draw.order(range(3))[owner] for owner in owners]
     free, pairs = list(range(11)), []
     for _ in range(4):
         send = draw.pick(free)
@@ -88,7 +90,8 @@ def _execution(draw: Draw) -> Execution | None:
         free = [slot for slot in free if slot not in (send, receive)]
         pairs.append((send, receive))
     processes = {f"P{p + 1}": [order[slot] for slot in range(11) if owners[slot] == p] for p in range(3)}
-    return Execution(processes, order, [[order[send], order[receive]] for send, receive in sorted(pairs)])
+    messages = [[order[send], order[receive]] for send, receive in draw.order(sorted(pairs))]
+    return Execution(processes, order, messages)
 
 
 def vector_clocks(draw: Draw) -> Draft | None:
@@ -166,6 +169,7 @@ def consistent_cuts(draw: Draw) -> Draft | None:
         return None
     lines = list(run.processes.values())
     every = list(product(*(range(1, len(line) + 1) for line in lines)))[:-1]
+    every.sort(key=itemgetter(*draw.order(range(3))))
     good = [cut for cut in every if not run.crossing(cut, backward=True)]
     bad = [cut for cut in every if len(run.crossing(cut, backward=True)) == 1]
     busy = [cut for cut in good if run.crossing(cut, backward=False)]
@@ -174,8 +178,8 @@ def consistent_cuts(draw: Draw) -> Draft | None:
     snapshot, count = draw.pick(busy), 1 + draw.case % 3
     good.remove(snapshot)
     picked = draw.shuffled(draw.sample(good, count) + draw.sample(bad, 4 - count))
-    cuts = dict(zip(["C1", "C2", "C3", "C4"], picked, strict=True))
-    one, other = sorted(draw.sample(EVENTS, 2))
+    cuts = dict(sorted(zip(draw.order(["C1", "C2", "C3", "C4"]), picked, strict=True)))
+    one, other = sorted(draw.sample(draw.order(EVENTS), 2))
     smallest = tuple(map(max, run.vectors[one], run.vectors[other]))
     if smallest in (run.vectors[one], run.vectors[other]) or 0 in smallest:
         return None

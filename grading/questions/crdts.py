@@ -26,7 +26,7 @@ def counter_merge(draw: Draw) -> Draft | None:
     notes = []
     actions = ["increment"] * 3 + ["decrement"] * 2 + ["merge"] * 3
     for row, action in enumerate(["increment", *draw.shuffled(actions)], 1):
-        replica, other = draw.sample(REPLICAS, 2)
+        replica, other = draw.sample(draw.order(REPLICAS), 2)
         if action == "merge":
             merged = list(map(max, states[replica], states[other]))
             if merged == states[replica]:
@@ -34,12 +34,12 @@ def counter_merge(draw: Draw) -> Draft | None:
             states[replica] = merged
             steps.append([replica, action, other])
         else:
-            steps.append([replica, action, draw.between(1, 6)])
+            steps.append([replica, action, draw.pick(draw.order(range(1, 7)))])
             states[replica][REPLICAS.index(replica) + 3 * (action == "decrement")] += steps[-1][2]
         notes.append(
             f"Step {row}: {replica} has P = {tuple(states[replica][:3])}, N = {tuple(states[replica][3:])}."
         )
-    asked, second, third = draw.shuffled(REPLICAS)
+    asked, second, third = draw.shuffled(draw.order(REPLICAS))
     own, both = states[asked], list(map(max, states[second], states[third]))
     everything = list(map(max, own, both))
     if own[:3].count(0) > 1 or own == everything or both in (states[second], states[third]):
@@ -100,7 +100,8 @@ def _members(
 
 
 def or_set_merge(draw: Draw) -> Draft | None:
-    initial = sorted(draw.sample(ELEMENTS, 3))
+    elements = draw.order(ELEMENTS)
+    initial = sorted(draw.sample(elements, 3), key=elements.index)
     added = dict(zip((101, 102, 103), initial, strict=True))
     known = {replica: set(added) for replica in REPLICAS}
     removes: dict[int, list[int]] = {}
@@ -110,10 +111,10 @@ def or_set_merge(draw: Draw) -> Draft | None:
         return {tag: step for step, tags in removes.items() if step in observed for tag in tags}
 
     for row, action in enumerate(draw.shuffled(["add"] * 3 + ["remove"] * 3 + ["merge"] * 2), 1):
-        replica, argument = draw.sample(REPLICAS, 2)
+        replica, argument = draw.sample(draw.order(REPLICAS), 2)
         alive = [tag for tag in added if tag in known[replica] and tag not in removed(known[replica])]
         if action == "add":
-            argument = added[row] = draw.pick(ELEMENTS)
+            argument = added[row] = draw.pick(elements)
         elif action == "remove" and alive:
             argument = added[draw.pick(alive)]
             removes[row] = [tag for tag in alive if added[tag] == argument]

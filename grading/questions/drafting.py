@@ -18,19 +18,23 @@ class Draw:
     `case` is a random number drawn once per question. A generator uses it to choose the type of answer first,
     and then samples until an instance fits. Otherwise, rejection sampling would favour common answers.
     `case_name` is the named case that an exam has asked for, or "" if any case will do.
+
+    The versions of an exam replay the same draws, each with its own `variant`. The variant affects only
+    `order`, `shift` and `respaced`, which a generator uses for names and values that do not change the
+    reasoning. Without a variant, these three change nothing.
     """
 
     def __init__(self, seed: str, case_name: str = "") -> None:
-        self.case_name = case_name
-        self._random = random.Random(int.from_bytes(hashlib.sha256(seed.encode()).digest())).random
+        self.case_name, self.variant = case_name, ""
+        self.source = random.Random(int.from_bytes(hashlib.sha256(seed.encode()).digest()))
         self.case = self.between(0, 3599)
 
     def between(self, low: int, high: int) -> int:
         """Return a random integer from `low` to `high`, inclusive."""
-        return low + int(self._random() * (high - low + 1))
+        return low + int(self.source.random() * (high - low + 1))
 
     def chance(self, probability: float) -> bool:
-        return self._random() < probability
+        return self.source.random() < probability
 
     def pick(self, items: Iterable[T]) -> T:
         pool = list(items)
@@ -43,6 +47,20 @@ class Draw:
     def shuffled(self, items: Iterable[T]) -> list[T]:
         pool = list(items)
         return self.sample(pool, len(pool))
+
+    def order(self, items: Iterable[T]) -> list[T]:
+        """Return the items in this variant's order. A draw from the result is therefore renamed."""
+        pool = list(items)
+        return Draw(f"{self.variant} {pool}").shuffled(pool) if self.variant else pool
+
+    def shift(self, limit: int) -> int:
+        """Return this variant's offset from 0 to `limit`."""
+        return self.order(range(limit + 1))[0]
+
+    def respaced(self, values: list[int], pool: Iterable[int]) -> list[int]:
+        """Replace distinct values with others from `pool` that have the same relative order."""
+        others = sorted(self.order(pool)[: len(values)] if self.variant else values)
+        return [others[sorted(values).index(value)] for value in values]
 
 
 class Draft(NamedTuple):

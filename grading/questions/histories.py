@@ -192,18 +192,21 @@ def _history(draw: Draw, model: str) -> tuple[list[dict[str, Any]], list[str]]:
             continue
         analysis = Analysis(ops)
         found, witness = analysis.classify()
-        if (
-            found == model
-            and any(op["value"] for op in reads)
-            and (steps := analysis.explain(found, witness))
-        ):
-            return ops, steps
+        if found == model and any(op["value"] for op in reads) and analysis.explain(found, witness):
+            break
+    clients, values = draw.order(CLIENTS), [0, *draw.order([1, 2, 3])]
+    keys = dict(zip("xy", draw.order("xy"), strict=True))
+    ops = [
+        op | {"client": clients[op["client"]], "key": keys[op["key"]], "value": values[op["value"]]}
+        for op in ops
+    ]
+    return ops, Analysis(ops).explain(found, witness)
 
 
 def consistency_models(draw: Draw) -> Draft:
     first, second = draw.shuffled(PAIRS[draw.case_name]) if draw.case_name else map(draw.pick, [MODELS] * 2)
-    models = {"H1": first, "H2": second}
-    found = {name: _history(draw, model) for name, model in models.items()}
+    models = dict(zip(draw.order(["H1", "H2"]), [first, second], strict=True))
+    found = dict(sorted((name, _history(draw, model)) for name, model in models.items()))
     return Draft(
         [
             "H1 and H2 are separate histories of the clients c1, c2 and c3 on the registers x and y, which "

@@ -28,9 +28,9 @@ def _schedule(draw: Draw) -> list[list]:
     Each step is [transaction, "read" or "write", key, version].
     """
     versions = dict.fromkeys("xyz", 0)
-    allowed = {name: list(product(["read", "write"], "xyz")) for name in TRANSACTIONS}
+    allowed = {name: list(product(["read", "write"], draw.order("xyz"))) for name in TRANSACTIONS}
     steps: list[list] = []
-    for name in draw.sample(TRANSACTIONS * 3, 8):
+    for name in draw.sample(draw.order(TRANSACTIONS) * 3, 8):
         f, key = draw.pick(allowed[name])
         allowed[name] = [op for op in allowed[name] if op not in ((f, key), ("read", key))]
         versions[key] += f == "write"

@@ -18,7 +18,7 @@ SERVERS = ["n1", "n2", "n3", "n4"]
 
 
 def swim_updates(draw: Draw) -> Draft | None:
-    start = {member: draw.between(1, 4) for member in ("n1", "n2", "n3")}
+    start = {member: draw.pick(draw.order(range(1, 5))) + draw.shift(4) for member in ("n1", "n2", "n3")}
     entries = {member: (number, 0) for member, number in start.items()}
     updates, accepted, notes, own_notes = [], [], [], []
     for row, member in enumerate(draw.shuffled(["n1"] * 3 + ["n2"] * 4 + ["n3"] * 2), 1):
@@ -125,13 +125,14 @@ class ViewService:
 
 
 def view_changes(draw: Draw) -> Draft | None:
-    primary, backup = draw.sample(SERVERS, 2)
+    servers = draw.order(SERVERS)
+    primary, backup = draw.sample(servers, 2)
     service = ViewService(primary, backup, list(SERVERS))
     events, changes, notes, primaries = [], [], [], [primary]
     for row in range(1, 8):
         if service.primary in service.lost and row < 7:
             return None  # the service is stuck forever, so the remaining events would be trivial
-        possible = [("crash" if server in service.running else "restart", server) for server in SERVERS]
+        possible = [("crash" if server in service.running else "restart", server) for server in servers]
         if service.primary not in service.lost:
             possible += [("crash", service.primary)] + [("acknowledge", service.primary)] * (
                 0 if service.acknowledged else 4
@@ -139,6 +140,9 @@ def view_changes(draw: Draw) -> Draft | None:
         events.append(draw.pick(possible))
         service.happen(*events[-1])
         changed, reason = service.review()
+        idle = [server for server in servers if server in service.running and server != service.primary]
+        if changed and idle and service.backup != idle[0]:
+            return None  # with these names, another server has the lowest number, which changes the scenario
         view = f"({service.primary}, {service.backup or 'no backup'})"
         notes.append(f"After event {row}, the view {'becomes' if changed else 'stays'} {view}: {reason}.")
         if changed:

@@ -16,22 +16,22 @@ def _run(draw: Draw, values: list[str]) -> tuple[dict[str, dict[str, Any]], list
     """Simulate five ballots with message loss. Return the acceptor states and a record of each ballot."""
     states: dict[str, dict[str, Any]] = {a: {"promised": 0, "ballot": 0, "value": None} for a in ACCEPTORS}
     ballots = []
-    for ballot in sorted(draw.sample(range(1, 10), 5)):
-        promised = sorted(draw.sample(ACCEPTORS, draw.pick([1, 2, 3, 3, 3, 3, 3])))
+    for ballot in sorted(draw.respaced(draw.sample(range(1, 10), 5), range(1, 10))):
+        promised = sorted(draw.sample(draw.order(ACCEPTORS), draw.pick([1, 2, 3, 3, 3, 3, 3])))
         for name in promised:
             states[name]["promised"] = ballot
         value, accepted = None, []
         if len(promised) >= 3:
             value = max((states[name] for name in promised), key=lambda s: s["ballot"])["value"]
             value = value or draw.pick(values)
-            accepted = sorted(draw.sample(ACCEPTORS, draw.pick([0, 1, 1, 1, 2])))
+            accepted = sorted(draw.sample(draw.order(ACCEPTORS), draw.pick([0, 1, 1, 1, 2])))
         states |= {name: {"promised": ballot, "ballot": ballot, "value": value} for name in accepted}
         ballots.append({"ballot": ballot, "promised": promised, "value": value, "accepted": accepted})
     return states, ballots
 
 
 def paxos_proposer(draw: Draw) -> Draft | None:
-    own, *earlier = draw.shuffled(VALUES)
+    own, *earlier = draw.shuffled(draw.order(VALUES))
     states, ballots = _run(draw, earlier)
     if len({state["value"] for state in states.values()} - {None}) < 2:
         return None
@@ -42,7 +42,7 @@ def paxos_proposer(draw: Draw) -> Draft | None:
     def proposal(names: list[str]) -> str:
         return states[newest(names)]["value"] or own
 
-    quorum = sorted(draw.sample(ACCEPTORS, 3))
+    quorum = sorted(draw.sample(draw.order(ACCEPTORS), 3))
     late = draw.pick(ballot for ballot in ballots if ballot["value"])
     accepting = [name for name in ACCEPTORS if states[name]["promised"] <= late["ballot"]]
     if (proposal(quorum) == proposal(ACCEPTORS)) != (draw.case % 3 == 0) or not 0 < len(accepting) < 5:
@@ -113,6 +113,11 @@ def _adopting(question: Question, names: list[str], field: str) -> dict[str, Any
     return {"a": max(states, key=lambda s: s[field])["value"] if states else question.data["own_value"]}
 
 
+def _refusing_equal_ballots(question: Question) -> dict[str, Any]:
+    states = question.data["acceptors"]
+    return {"c": [name for name in ACCEPTORS if states[name]["promised"] < question.data["late"]]}
+
+
 def _ignoring_promises(question: Question) -> dict[str, Any]:
     states = question.data["acceptors"]
     return {"c": [name for name in ACCEPTORS if states[name]["ballot"] <= question.data["late"]]}
@@ -133,12 +138,13 @@ KINDS = (
             "any accepted value may be proposed, and no other": lambda q: {
                 "b": [state["value"] for state in q.data["acceptors"].values()]
             },
+            "an acceptor refuses the ballot that it has promised": _refusing_equal_ballots,
             "only an accepted ballot blocks an Accept": _ignoring_promises,
         },
         cases=(
-            Case("the promises miss the highest accepted ballot", (1, 1, 0, 1, 1), hard=True),
-            Case("the highest promise belongs to an older value", (1, 1, 1, 0, 1)),
-            Case("none of the promises reports a value", (1, 0, 0, 1, 1)),
+            Case("the promises miss the highest accepted ballot", (1, 1, 0, 1, 1, 1), hard=True),
+            Case("the highest promise belongs to an older value", (1, 1, 1, 0, 1, 1)),
+            Case("none of the promises reports a value", (1, 0, 0, 1, 1, 1)),
         ),
     ),
 )

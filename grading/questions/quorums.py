@@ -31,12 +31,13 @@ def _possible_reads(prompt: str, tags: dict[str, int], values: list[str], r: int
 
 
 def quorum_reads(draw: Draw) -> Draft | None:
-    r, w, values = draw.between(2, 3), draw.between(2, 4), draw.shuffled("ABCDE")
-    stored = [sorted(draw.sample(REPLICAS, draw.pick([1, 1, 2, 2, 3, 4]))) for _ in range(4)]
+    r, w, values = draw.between(2, 3), draw.between(2, 4), draw.shuffled(draw.order("ABCDE"))
+    replicas = draw.order(REPLICAS)
+    stored = [sorted(draw.sample(replicas, draw.pick([1, 1, 2, 2, 3, 4]))) for _ in range(4)]
     tags = {name: max([0] + [tag for tag, at in enumerate(stored, 1) if name in at]) for name in REPLICAS}
     completed = max([0] + [tag for tag, at in enumerate(stored, 1) if len(at) >= w])
     behind = [name for name in REPLICAS if tags[name] < completed]
-    readers = sorted(draw.sample(REPLICAS, r))
+    readers = sorted(draw.sample(replicas, r))
     newest = max(tags[name] for name in readers)
     repaired = tags | dict.fromkeys(readers, newest)
     if not completed or len(set(tags.values())) < 3 or repaired == tags or len(behind) != draw.case % 4:
@@ -114,12 +115,14 @@ def _accepted_after(replies: list[list]) -> tuple[int, list[str]]:
 
 
 def pbft_quorums(draw: Draw) -> Draft | None:
-    replicas = [f"n{i}" for i in range(1, 8)]
-    view, number = draw.between(1, 6), draw.between(2, 9)
-    primary = replicas[view]
+    position, number = draw.between(1, 6), draw.pick(draw.order(range(2, 10)))
+    (view,) = draw.respaced([position], range(1, 7))
+    primary = f"n{view + 1}"
+    replicas = draw.order(f"n{i}" for i in range(1, 8) if i != view + 1)
+    replicas.insert(position, primary)
     backup = draw.pick(name for name in replicas if name != primary)
     others = [name for name in replicas if name != backup]
-    faulty, slot = sorted(draw.sample(others, 2)), [view, number, "d1"]
+    faulty, slot = sorted(draw.sample(others, 2), key=replicas.index), [view, number, "d1"]
     prepares: list[list] = []
     for _ in range(9):
         sender = draw.pick(name for name in others if name != primary or name in faulty)
@@ -133,13 +136,15 @@ def pbft_quorums(draw: Draw) -> Draft | None:
     prepared, counting = _prepared_after(prepares, slot, [primary, backup])
     if prepared != 5 + draw.case % 5:
         return None
-    right, wrong = draw.sample(range(10, 100), 2)
+    right, wrong = draw.sample(draw.order(range(10, 100)), 2)
     senders = [draw.pick(replicas + faulty) for _ in range(8)]
     replies: list[list] = [[sender, wrong if sender in faulty else right] for sender in senders]
     accepted, reasons = _accepted_after(replies)
     if accepted < 4:
         return None
-    n = draw.pick(size for size in range(5, 21) if size != 7)
+    sizes = [size for size in range(5, 21) if size != 7]
+    n = draw.pick(sizes)
+    (n,) = draw.respaced([n], (size for size in sizes if size % 3 == n % 3))
     f = (n - 1) // 3
     quorum = (n + f) // 2 + 1
     return Draft(

@@ -42,7 +42,7 @@ def _counter(steps: list[dict[str, Any]], memory: str) -> tuple[int, list[str]]:
 
 def rpc_retries(draw: Draw) -> Draft | None:
     steps: list[dict[str, Any]] = []
-    for number, amount in enumerate(draw.sample(range(2, 10), 3), 1):
+    for number, amount in enumerate(draw.sample(draw.order(range(2, 10)), 3), 1):
         for _ in range(3):
             fate = draw.pick(["request lost", "reply lost", "reply lost", "answered"])
             steps.append({"number": number, "amount": amount, "fate": fate})
@@ -90,15 +90,16 @@ def _session_log(draw: Draw) -> list[dict[str, Any]]:
         if duplicate:
             log.append(draw.pick(log))
             continue
-        client, f = draw.pick(["c1", "c2"]), draw.pick(["add", "add", "add", "get"])
+        client, f = draw.pick(draw.order(["c1", "c2"])), draw.pick(["add", "add", "add", "get"])
         number = 1 + max((entry["number"] for entry in log if entry["client"] == client), default=0)
-        log.append({"client": client, "number": number, "f": f, "amount": draw.between(2, 9) * (f == "add")})
+        amount = draw.pick(draw.order(range(2, 10))) * (f == "add")
+        log.append({"client": client, "number": number, "f": f, "amount": amount})
     return log
 
 
 def client_sessions(draw: Draw) -> Draft | None:
     log = _session_log(draw)
-    start = value = draw.between(0, 9)
+    start = value = draw.pick(draw.order(range(10)))
     sessions: dict[str, tuple[int, int, int]] = {}
     executed, notes, repeats = [], [], []
     for index, entry in enumerate(log, 1):

@@ -16,10 +16,11 @@ def _next_token(tokens: dict[int, str], position: int) -> int:
 
 def hash_ring(draw: Draw) -> Draft | None:
     spots = [4 * slot + draw.between(0, 1) for slot in draw.sample(range(1, 25), 14)]
-    tokens = dict(sorted(zip(spots, "AABBCC", strict=False)))
+    servers = draw.order("ABC")
+    tokens = dict(sorted((spot, servers[i // 2]) for i, spot in enumerate(spots[:6])))
     joining = sorted(spots[6:8])
-    keys = {f"k{i}": position for i, position in enumerate(sorted(spots[8:]), 1)}
-    asked, leaving = draw.sample("ABC", 2)
+    keys = {f"k{i}": position for i, position in enumerate(draw.order(sorted(spots[8:])), 1)}
+    asked, leaving = draw.sample(servers, 2)
     grown = tokens | dict.fromkeys(joining, "D")
     shrunk = {position: server for position, server in tokens.items() if server != leaving}
 
@@ -108,9 +109,11 @@ def _recovery(name: str, records: dict[str, str]) -> str:
 
 def two_phase_commit(draw: Draw) -> Draft | None:
     participants = ["P1", "P2", "P3"]
-    decisions = {f"T{i}": draw.pick(RECORDS) for i in range(1, 7)}
-    logs = {t: {p: draw.pick(RECORDS[state]) for p in participants} for t, state in decisions.items()}
-    crashed, peer = draw.sample(participants, 2)
+    renamed = draw.order(participants)
+    decisions = {f"T{i}": draw.pick(RECORDS) for i in draw.order(range(1, 7))}
+    drawn = {t: {p: draw.pick(RECORDS[state]) for p in renamed} for t, state in decisions.items()}
+    logs = {t: dict(sorted(drawn[t].items())) for t in sorted(drawn)}
+    crashed, peer = draw.sample(renamed, 2)
     alone = [t for t in logs if logs[t][crashed] == "prepared"]
     together = [t for t in alone if logs[t][peer] == "prepared"]
     against = {t: [p for p in participants if logs[t][p] in ("no record", "aborted")] for t in logs}
@@ -127,12 +130,9 @@ def two_phase_commit(draw: Draw) -> Draft | None:
             "be read. The table shows each participant's latest record.",
             table(["transaction", *participants], ([t, *log.values()] for t, log in logs.items())),
             f"{crashed} has just restarted after a crash. A transaction blocks at {crashed} if, with the "
-            f"information available, {crashed} can safely neither commit it nor abort it. The participants "
-            "use the cooperative termination protocol.",
-            Rule(
-                "A participant that has not voted yes may abort unilaterally, and does so if another "
-                "participant asks about the transaction."
-            ),
+            f"information available, {crashed} can safely neither commit it nor abort it. A participant "
+            "that has not voted yes may still abort, and does so if another participant asks about the "
+            "transaction.",
         ],
         [
             subset(
@@ -143,7 +143,8 @@ def two_phase_commit(draw: Draw) -> Draft | None:
                 1,
             ),
             subset(
-                f"Now {crashed} can ask {peer} for its records, but can reach nobody else. Which "
+                f"Now {crashed} can ask {peer} about each transaction, but can reach nobody else. "
+                "Which "
                 "transactions still block?",
                 logs,
                 together,

@@ -27,8 +27,10 @@ CHUNK_SIZE = 16
 
 
 def fencing_tokens(draw: Draw) -> Draft | None:
-    tokens = dict(zip("ABCD", draw.sample(range(11, 40), 4), strict=True))
-    requests = [(draw.pick(tokens), n if draw.chance(0.7) else 0) for n in draw.sample(range(1, 10), 7)]
+    clients, sequence = draw.order("ABCD"), draw.respaced(draw.sample(range(11, 40), 4), range(11, 40))
+    tokens = dict(sorted(zip(clients, sequence, strict=True)))
+    values = draw.sample(draw.order(range(1, 10)), 7)
+    requests = [(draw.pick(clients), n if draw.chance(0.7) else 0) for n in values]
     highest, value, rejected, notes = 0, 0, [], []
     for row, (client, written) in enumerate(requests, 1):
         if tokens[client] < highest:
@@ -74,7 +76,8 @@ def fencing_tokens(draw: Draw) -> Draft | None:
 
 def cache_leases(draw: Draw) -> Draft | None:
     term = draw.between(8, 14)
-    reads = [(time, draw.pick("ABC")) for time in sorted(draw.sample(range(1, 30), 8))]
+    clients, shift = draw.order("ABC"), draw.shift(30)
+    reads = [(time + shift, draw.pick(clients)) for time in sorted(draw.sample(range(1, 30), 8))]
     expiry: dict[str, int] = {}
     hits, notes = [], []
     for row, (time, client) in enumerate(reads, 1):
@@ -88,7 +91,7 @@ def cache_leases(draw: Draw) -> Draft | None:
             notes.append(f"Read {row} is a miss, and {client} gets a lease until {expiry[client]} s.")
     if len(expiry) < 3 or not 2 <= len(hits) <= 4:
         return None
-    arrival, unreachable = reads[-1][0] + 1, sorted(draw.sample("ABC", draw.between(1, 2)))
+    arrival, unreachable = reads[-1][0] + 1, sorted(draw.sample(clients, draw.between(1, 2)))
     applied = max(arrival, *(expiry[client] for client in unreachable))
     if (applied == arrival) != (draw.case % 5 == 0):
         return None
@@ -96,7 +99,7 @@ def cache_leases(draw: Draw) -> Draft | None:
         [
             "Clients A, B and C cache one key, and their caches start empty. A client contacts the server "
             f"only when it must, and then gets the value and a new lease of {term} s. Clocks are exact, and "
-            "messages take no time.",
+            "messages take no time. A lease is no longer valid at the moment at which it ends.",
             Rule("A client with an unexpired lease reads from its cache, without contacting the server."),
             numbered(["read", "time (s)", "client"], reads),
         ],
@@ -125,14 +128,15 @@ def cache_leases(draw: Draw) -> Draft | None:
 
 
 def record_append(draw: Draw) -> Draft | None:
-    attempts = []
+    attempts, secondaries, scale = [], draw.order(["S1", "S2"]), 1 + draw.shift(4)
+    chunk = CHUNK_SIZE * scale
     for record in "ABCD":
-        size = draw.between(2, CHUNK_SIZE // 4)
-        missed = [draw.pick(["S1", "S2"]) for _ in range(draw.pick([0, 0, 1, 1, 2]))]
+        size = draw.between(2, CHUNK_SIZE // 4) * scale
+        missed = [draw.pick(secondaries) for _ in range(draw.pick([0, 0, 1, 1, 2]))]
         attempts += [(record, size, secondary) for secondary in [*missed, ""]]
     end, padding, offsets, notes = 0, 0, [], []
     for row, (_, size, failed) in enumerate(attempts, 1):
-        if size > (room := CHUNK_SIZE - end % CHUNK_SIZE):
+        if size > (room := chunk - end % chunk):
             end, padding = end + room, padding + room
             notes.append(f"Attempt {row} does not fit, so the chunk is padded up to offset {end}.")
         notes.append(f"Attempt {row} starts at offset {end}, and {'fails' if failed else 'succeeds'}.")
@@ -140,11 +144,11 @@ def record_append(draw: Draw) -> Draft | None:
         end += size
     if not (6 <= len(attempts) <= 8 and padding):
         return None
-    replica = draw.pick(["S1", "S2"])
+    replica = draw.pick(secondaries)
     stored = [record for record, _, failed in attempts if failed != replica]
     return Draft(
         [
-            f"A client appends four records to an empty GFS file whose chunks hold {CHUNK_SIZE} bytes. Every "
+            f"A client appends four records to an empty GFS file whose chunks hold {chunk} bytes. Every "
             "chunk has a primary and the secondaries S1 and S2. If a secondary misses a write, the attempt "
             "fails and the client retries. Moving on to a new chunk does not count as an attempt. File "
             "offsets start at 0, and records have no headers.",
@@ -169,7 +173,7 @@ def record_append(draw: Draw) -> Draft | None:
                 1,
             ),
         ],
-        {"attempts": [[size, failed or None] for _, size, failed in attempts]},
+        {"attempts": [[size, failed or None] for _, size, failed in attempts], "chunk": chunk},
     )
 
 
@@ -194,9 +198,9 @@ def _leasing(question: Question, waits_for: Iterable[str], *, hits_renew: bool =
 
 
 def _appending(question: Question, *, undoes: bool = False, pads: bool = True) -> dict[str, Any]:
-    end, offsets = 0, []
+    end, offsets, chunk = 0, [], question.data["chunk"]
     for size, failed in question.data["attempts"]:
-        if pads and size > (room := CHUNK_SIZE - end % CHUNK_SIZE):
+        if pads and size > (room := chunk - end % chunk):
             end += room
         offsets += [] if failed else [end]
         end += 0 if failed and undoes else size
@@ -218,10 +222,11 @@ KINDS = (
         misconceptions={
             "only a write fences off earlier holders": lambda q: _fencing(q, reads_fence=False),
             "a token can be used only once": lambda q: _fencing(q, reusable=False),
+            "the last write wins": lambda q: {"b": [value for _, value in q.data["requests"] if value][-1]},
         },
         cases=(
-            Case("a read fences off an earlier holder", (2, 2), hard=True),
-            Case("writes fence off the earlier holders", (0, 2)),
+            Case("a read fences off an earlier holder", (2, 2, 1), hard=True),
+            Case("writes fence off the earlier holders", (0, 2, 1)),
         ),
     ),
     Kind(

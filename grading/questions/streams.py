@@ -24,9 +24,10 @@ FOLLOWERS = ["B2", "B3", "B4"]
 
 
 def high_watermark(draw: Draw) -> Draft | None:
-    end = draw.between(12, 16)
-    start = dict(zip(FOLLOWERS, draw.sample(range(2, 9), 3), strict=True))
-    offsets, isr, mark = dict(start), list(FOLLOWERS), min(start.values())
+    followers, shift = draw.order(FOLLOWERS), draw.shift(20)
+    end = draw.between(12, 16) + shift
+    start = dict(sorted(zip(followers, draw.sample(range(2 + shift, 9 + shift), 3), strict=True)))
+    offsets, isr, mark = dict(start), list(followers), min(start.values())
     minimum = draw.between(2, 3)
     events: list[list] = []
     marks, notes = [], []
@@ -35,7 +36,7 @@ def high_watermark(draw: Draw) -> Draft | None:
             events.append([action, draw.pick(isr), None])
             isr.remove(events[-1][1])
         else:
-            follower = draw.pick(FOLLOWERS)
+            follower = draw.pick(followers)
             offsets[follower] += draw.between(1, 5)
             events.append([action, follower, offsets[follower]])
         mark = min(offsets[name] for name in isr)
@@ -86,8 +87,9 @@ def high_watermark(draw: Draw) -> Draft | None:
 
 def event_time_windows(draw: Draw) -> Draft | None:
     bound, lateness = draw.between(1, 4), draw.between(2, 5)
+    amounts = draw.order(range(1, 10))
     events = [
-        [max(0, 6 + 3 * i - draw.pick([0, 0, 1, 2, 5, 8, 11, 14, 17])), draw.between(1, 9)] for i in range(9)
+        [max(0, 6 + 3 * i - draw.pick([0, 0, 1, 2, 5, 8, 11, 14, 17])), draw.pick(amounts)] for i in range(9)
     ]
     end = draw.pick([10, 20])
     mark, dropped, notes = events[0][0] - bound, [], []

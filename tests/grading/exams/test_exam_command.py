@@ -46,7 +46,7 @@ def test_adding_versions_keeps_the_earlier_ones(exam):
     first = files(EXAM)["exam-A.html"]
     exam("--versions", 3)
     assert files(EXAM)["exam-A.html"] == first
-    assert len(used(EXAM)) == 3 * len(kinds_of("09"))
+    assert len({files(EXAM)[f"exam-{letter}.html"].split("<section")[1] for letter in "ABC"}) == 3
 
 
 @pytest.mark.slow
@@ -86,11 +86,11 @@ def test_practice_questions_are_skipped_until_the_kind_is_exhausted(monkeypatch)
     shipped = read_practice(ROOT / "labs" / "09_raft" / PRACTICE_FILE)[0]
     fresh = generate(shipped.kind, "not a practice seed")
     stream = iter([shipped, fresh])
-    monkeypatch.setattr(paper, "generate", lambda *_: next(stream, fresh))
+    monkeypatch.setattr(paper, "variants", lambda *_: iter([next(stream, fresh)]))
     assert paper.draw([shipped.kind], 1, seed, [])[0].questions == (fresh,)
     monkeypatch.setattr(paper, "MAX_DRAWS", 3)
     with pytest.raises(CourseError, match="too few unused questions"):
-        paper.draw([shipped.kind], 2, seed, [])
+        paper.draw([shipped.kind] * 2, 1, seed, [])
 
 
 @pytest.mark.slow

@@ -76,7 +76,7 @@ def test_a_question_has_all_of_its_data_without_its_rules(kind):
     question = generate(kind, 0)
     bare = replace(question, body=tuple(block for block in question.body if not isinstance(block, Rule)))
     assert oracle_for(kind)(Page(bare)) == oracle_for(kind)(Page(question))
-    assert (bare == question) == kind.startswith(("paxos", "raft"))
+    assert (bare == question) == kind.startswith(("paxos", "raft", "two_phase"))
 
 
 def test_own_questions_end_every_version_and_take_their_share_of_the_time(exam):
@@ -156,9 +156,9 @@ def test_a_changed_key_is_detected_even_if_the_generator_has_the_same_version(ex
 
     def changed(*arguments):
         question = generate(*arguments)
-        return replace(question, parts=(replace(question.parts[0], explanation="New."), *question.parts[1:]))
+        yield replace(question, parts=(replace(question.parts[0], explanation="New."), *question.parts[1:]))
 
-    monkeypatch.setattr(paper, "generate", changed)
+    monkeypatch.setattr(paper, "variants", changed)
     assert "left untouched" in exam("--force", status=2)
     assert files(EXAM) == before
 

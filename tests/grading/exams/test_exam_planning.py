@@ -91,7 +91,8 @@ def test_each_misconception_loses_the_same_points_in_every_version():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", ["paxos_proposer", "raft_election", "raft_commit", "view_changes"])
-def test_the_kinds_with_the_fewest_instances_suffice_for_26_versions(kind):
-    versions = draw([kind], 26, seed, [])
-    assert len({version.questions[0].fingerprint for version in versions}) == 26
+def test_26_versions_differ_and_adding_them_keeps_the_first_ones():
+    kinds = ["rpc_retries", "paxos_proposer", "raft_commit", "view_changes"]
+    versions = draw(kinds, 26, seed, [])
+    assert len({version.digest for version in versions}) == 26
+    assert draw(kinds, 3, seed, []) == versions[:3]

@@ -1,8 +1,11 @@
 """Every kind has cases that expose its misconceptions, and their keys are right."""
 
+from itertools import islice
+
 import pytest
 
-from grading.questions.catalog import generate
+from grading.questions.catalog import generate, variants
+from grading.questions.instances import digest
 from grading.questions.kind import points_lost
 from labkit.notebook.study.question_format import Part, Question
 from tests.grading.questions.printed_page import Page, find
@@ -31,7 +34,44 @@ def test_every_misconception_loses_points_in_some_case(kind):
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_keys_of_every_case_agree_with_the_oracle(kind):
     for case in KINDS[kind].cases:
-        assert [wrong_parts(generate(kind, seed, case.name)) for seed in range(3)] == [[]] * 3
+        assert [wrong_parts(question) for question in islice(variants(kind, 0, case.name), 4)] == [[]] * 4
+
+
+def without_values(question):
+    """Return the canonical form of a scenario, without the numbers that its variants may change."""
+    data = question.data
+    match question.kind:
+        case "rpc_retries":
+            return [(step["number"], step["fate"]) for step in data["steps"]]
+        case "client_sessions":
+            return [(e["client"] == data["log"][0]["client"], e["number"], e["f"]) for e in data["log"]]
+        case "counter_merge":
+            data = {"steps": [[*step[:2], step[2] if step[1] == "merge" else 0] for step in data["steps"]]}
+        case "raft_election" | "raft_commit":
+            data = {"logs": {name: log[data["initial_length"] - 1 :] for name, log in data["logs"].items()}}
+        case "hash_ring":
+            data = data | {"keys": sorted(data["keys"].values())}
+        case "high_watermark":
+            return [mark - data["log_end"] for mark in question.parts[0].answer]
+        case "event_time_windows":
+            return [time for time, _ in data["events"]]
+        case "cache_leases":
+            data = data | {"reads": [[time - data["arrival"], client] for time, client in data["reads"]]}
+        case "record_append":
+            return [(size / data["chunk"], bool(missed)) for size, missed in data["attempts"]]
+    return digest(question.kind, data)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+def test_variants_are_the_same_scenario_with_other_names_and_values(kind):
+    for case in KINDS[kind].cases:
+        first, *others = islice(variants(kind, 1, case.name), 8)
+        assert any(question.body != first.body for question in others)
+        for question in others:
+            assert without_values(question) == without_values(first)
+            for part, original in zip(question.parts, first.parts, strict=True):
+                assert part.type != "subset" or len(part.answer) == len(original.answer)
 
 
 @pytest.mark.slow
