@@ -16,7 +16,8 @@ VERDICT = "Is the changed protocol safe: do both properties hold in every schedu
 JUSTIFICATION = (
     "If it is unsafe, name a property and give a schedule that violates it. Start from the initial "
     "variables, and list the steps in order, each with its node and its event or delivered message. It need "
-    "not be the shortest. If it is safe, explain why the change cannot lead to a violation."
+    "not be the shortest, and one line may cover a round of messages if it names the nodes that receive "
+    "them. If it is safe, explain why the change cannot lead to a violation."
 )
 
 
@@ -68,11 +69,15 @@ def _counterexample(change: bank.Change, schedules: dict[str, Schedule]) -> Part
     names = " or ".join(f"“{name}”" for name in schedules)
     criteria = [
         (1, f"Names {names}, or any property that the answer's schedule violates."),
-        (3, f"Shows how the change leads to a violation, in this way or another: {change.idea}"),
+        (3, f"The schedule, or an explanation, uses the change in this way or another: {change.idea}"),
         (2, "Every step is possible in the given order. Half if one step is missing or out of place."),
         (1, "The schedule goes on until the named property is false."),
     ]
-    note = "Any schedule that violates a listed property earns full points. Trace it through the code."
+    note = (
+        "Any schedule that violates the property that it names earns full points, without an explanation. "
+        "Trace it through the code, even if this key has no schedule for that property. Accept a summary "
+        "such as “request 1 completes normally” if it is clear which nodes receive the messages."
+    )
     return free_text(JUSTIFICATION, first, criteria, [*others, note])
 
 

@@ -1,7 +1,7 @@
 """Model-check a changed protocol: find the properties that it can violate, and a shortest schedule for each.
 
 Every model has finitely many states, so a search without a violation covers all schedules of the printed
-setup, with any number of restarts and duplicates. A schedule ends at its first violation.
+setup, with any number of restarts and duplicates. A schedule may violate one property on its way to another.
 """
 
 from __future__ import annotations
@@ -59,7 +59,6 @@ class _PropertySearch(Search):
                 dict(zip(self._model.roles, variables, strict=True))
             )
         for name in self._violated[locals_]:
-            self._covered.add(self.end)  # so that the search does not continue from this state
             if name not in self.schedules:
                 self.schedules[name] = self.schedule()
         return self._has_enough()

@@ -142,6 +142,8 @@ class SchedulePractice(QuestionSequence):
         return self
 
     def _take(self, *move: Any) -> Self:
+        if self.schedule.violated:
+            raise ValueError("the schedule has already violated a property; undo a step to try another")
         self.schedule.take(*move)
         self.feedback = ""
         if self.schedule.violated:
@@ -172,7 +174,7 @@ class SchedulePractice(QuestionSequence):
     def _rows(self) -> dict[str, list[tuple[str, Call]]]:
         """Return each button's text and call, grouped by the node or message that it acts on."""
         rows: dict[str, list[tuple[str, Call]]] = {}
-        for move, subject in self.schedule.options().items():
+        for move, subject in () if self.schedule.violated else self.schedule.options().items():
             if move[0] != "fire":
                 button = move[0].capitalize() + " again" * (move in self.schedule.moves), move
             else:

@@ -18,7 +18,7 @@ Move = tuple[Any, ...]
 
 
 class Schedule:
-    """The steps taken so far, from the model's initial state. It ends when a property is violated."""
+    """The steps taken so far, from the model's initial state."""
 
     def __init__(self, model: Model) -> None:
         self.model = model
@@ -29,8 +29,6 @@ class Schedule:
     def take(self, method: str, *arguments: Any) -> None:
         """Take one step. If it is not possible, raise ValueError and change nothing."""
         move = (method, *arguments)
-        if self.violated:
-            raise ValueError("the schedule has already violated a property; undo a step to try another")
         if move not in list(self.options()):  # a list, since a mistaken argument may be unhashable
             raise ValueError("that step is not possible now; print the question to see the possible steps")
         self._session.act(Action(method, arguments))
@@ -63,8 +61,6 @@ class Schedule:
 
         A delivered message can be delivered again, as a duplicate. A dropped one is gone.
         """
-        if self.violated:
-            return {}
         found: dict[Move, str] = {}
         for action in self._session.options():
             if action.method == "fire":

@@ -85,6 +85,19 @@ def test_a_harmless_change_is_also_harmless_in_a_larger_setup(name, title, monke
     assert shortest_violations(bank.load(name).changes[title].model) == {}
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "title", "lengths"),
+    [
+        ("exam/paxos", "use late promises", {"One value per ballot": 15, "Agreement": 17}),
+        ("exam/quorum", "store any other version", {"Durable write": 11, "Fresh read": 16}),
+        ("exam/primary_backup", "the primary executes duplicates", {"No lost write": 14, "Fresh read": 16}),
+    ],
+)
+def test_the_search_continues_past_the_violation_of_another_property(name, title, lengths):
+    assert {violated: len(moves) for violated, moves in solutions(name, title).items()} == lengths
+
+
 def test_an_incomplete_search_does_not_count_as_safe(monkeypatch):
     monkeypatch.setattr(checking, "STATES_MAX", 50)
     with pytest.raises(ValueError, match="more than 50 states"):
@@ -124,7 +137,7 @@ def test_the_printed_schedules_violate_the_printed_code_at_their_last_step(name,
         for violated, lines in schedules:
             state = model.start
             for line in lines.splitlines():
-                assert model.violated(state) == []
+                assert violated not in model.violated(state)
                 state = model.after(state, model.parse(line))
             assert violated in model.violated(state)
 
