@@ -76,7 +76,8 @@ def _exam(given: argparse.Namespace) -> int:
         raise earlier.refusal(folder)
 
     only, excluded, weights = _items(given.kinds), _items(given.exclude), _weights(given.weights)
-    own = tuple(question for path in given.append for question in read_questions(path))
+    paths = {path.resolve(): path for path in given.append}.values()  # a repeated file counts once
+    own = tuple(question for path in paths for question in read_questions(path))
     allowed = eligible(labs, only, excluded, weights)
     kinds = choose_kinds(allowed, labs, given.minutes, sum(question.minutes for question in own))
     names, seed = [kind.name for kind in kinds], partial(settings.seed, "exam", name, ",".join(labs))
@@ -141,10 +142,11 @@ def _summarize(version: Version, duration: int, allowed: Sequence[Kind]) -> None
 def _items(texts: Sequence[str]) -> list[str]:
     """Split an option's values at commas.
 
-    >>> _items(["raft_commit, Hash-Ring", "schedules"])
+    >>> _items(["raft_commit, Hash-Ring,", "schedules"])
     ['raft_commit', 'hash_ring', 'schedules']
     """
-    return [item.strip().lower().replace("-", "_") for text in texts for item in text.split(",")]
+    items = (item.strip() for text in texts for item in text.split(","))
+    return [item.lower().replace("-", "_") for item in items if item]
 
 
 def _weights(texts: Sequence[str]) -> dict[str, int]:

@@ -65,6 +65,8 @@ def _part(table: Any, where: str) -> Part:
         return Part(prompt, "text", answer.strip(), explanation, points=points)
     if not all(isinstance(option, str) for option in options) or len(set(options)) < max(2, len(options)):
         raise CourseError(f"{where} needs 'options' as a list of at least two different strings.")
+    if any(not option.strip() or (is_subset and option.strip().lower() == "none") for option in options):
+        raise CourseError(f'{where} has a blank option, or "none", which a multiple selection adds itself.')
     if any(one not in options for one in (answer if is_subset else [answer])):
         raise CourseError(f"{where} has an answer that is not one of its options.")
     return (subset if is_subset else choice)(prompt, options, answer, [explanation], points)

@@ -52,7 +52,8 @@ def eligible(
             )
         return [name]
 
-    for name, weight in (weights or {}).items():
+    # A weight for one kind takes precedence over the weight for its family.
+    for name, weight in sorted((weights or {}).items(), key=lambda item: item[0] != REASONING_GROUP):
         kinds |= {one: replace(kinds[one], weight=weight) for one in named(name)}
     wanted = {one for name in only or kinds for one in named(name)}
     wanted -= {one for name in excluded for one in named(name)}

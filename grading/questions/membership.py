@@ -55,8 +55,9 @@ def swim_updates(draw: Draw) -> Draft | None:
             f"incarnation {start['n2']}, and that n3 is alive in incarnation {start['n3']}. It receives "
             "these updates in order, and none of its timers fires.",
             numbered(["update", "about", "status", "incarnation"], updates),
-            "As in the lab, an update with a higher incarnation overrides even the status dead. A member "
-            "increments its own incarnation by 1, and only when it must.",
+            "As in the lab, an update with a higher incarnation overrides even the status dead, and one "
+            "with a lower incarnation is always ignored. A member increments its own incarnation by 1, and "
+            "only when it must.",
             Rule(
                 "An update about another member overrides the table's entry if it has a higher incarnation, "
                 "or the same incarnation and a worse status. Dead is worse than suspect, which is worse than "

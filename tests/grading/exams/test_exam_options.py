@@ -54,6 +54,12 @@ def test_the_criteria_of_a_weighted_question_add_up_to_its_points(exam):
     assert headings()[0][1] == 5 * KINDS["raft_schedule"].points
 
 
+@pytest.mark.parametrize("weights", ["raft_schedule=2,schedules=5,", "schedules=5,raft_schedule=2"])
+def test_a_weight_for_one_kind_takes_precedence_over_its_family(exam, weights):
+    exam("--kinds", "schedules", "--weights", weights)
+    assert headings()[0][1] == 2 * KINDS["raft_schedule"].points
+
+
 def test_unused_kinds_and_unused_time_are_reported(exam):
     assert "There was no time for" in exam("--minutes", 10)
     assert "No further question" in exam("--minutes", 60, "--kinds", "raft_commit", "--name", "long")
@@ -81,7 +87,7 @@ def test_a_question_has_all_of_its_data_without_its_rules(kind):
 
 def test_own_questions_end_every_version_and_take_their_share_of_the_time(exam):
     Path("own.toml").write_text(OWN.replace("Leases", "<Leases>"), encoding="utf-8")
-    printed = exam("--append", "own.toml", "--minutes", 22, "--versions", 2)
+    printed = exam("--append", "own.toml", "./own.toml", "--minutes", 22, "--versions", 2)
     assert "estimated 19 of its 22 minutes" in printed
     written = files(EXAM)
     for letter in "AB":
@@ -104,8 +110,9 @@ def test_own_questions_end_every_version_and_take_their_share_of_the_time(exam):
         ('answer = "no"', 'answer = "never"', "part 1 has an answer that is not one of its options"),
         ('["yes", "no"]', '["no", "no"]', "two different strings"),
         ('["yes", "no"]', '[["yes"], "no"]', "two different strings"),
+        ('["yes", "no"]', '[" ", "no"]', "has a blank option"),
     ],
-    ids=range(10),
+    ids=range(11),
 )
 def test_a_mistake_in_own_questions_is_located(tmp_path, old, new, message):
     (path := tmp_path / "own.toml").write_text(OWN.replace(old, new), encoding="utf-8")
@@ -117,6 +124,9 @@ def test_a_list_as_the_answer_asks_for_all_options_that_apply(tmp_path):
     (path := tmp_path / "own.toml").write_text(OWN.replace('answer = "no"', 'answer = ["no", "yes"]'))
     part = read_questions(path)[0].parts[0]
     assert (part.type, part.answer) == ("subset", ("yes", "no"))
+    path.write_text(path.read_text().replace('"yes"', '"None"'))
+    with pytest.raises(CourseError, match="adds itself"):
+        read_questions(path)
 
 
 def test_the_answer_sheet_has_a_row_for_each_short_question(exam):
