@@ -12,7 +12,7 @@ from typing import Any
 from labkit.notebook.course.lab import CourseError, Lab, is_strict, load_lab
 from labkit.notebook.study.practice_display import Mark, as_html, as_text, widget_state
 from labkit.notebook.study.practice_history import QuestionSequence
-from labkit.notebook.study.practice_puzzles import SchedulePractice, has_puzzles
+from labkit.notebook.study.practice_puzzles import FOR_PROJECTS, SchedulePractice, has_puzzles
 from labkit.notebook.study.question_format import (
     PRACTICE_FILE,
     Part,
@@ -126,7 +126,7 @@ def _questions(lab: Lab) -> list[Question]:
     except FileNotFoundError:
         raise CourseError(
             f"lab {lab.id} has no practice questions. Labs 01 to 13 and 27 have them, in {PRACTICE_FILE}; "
-            "if that file is missing, run labkit lab to update the course"
+            f"if that file is missing, run labkit lab to update the course. {FOR_PROJECTS}"
         ) from None
     except OSError as error:
         raise CourseError(f"{error.filename} cannot be read: {error.strerror}") from None

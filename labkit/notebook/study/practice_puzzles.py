@@ -24,6 +24,7 @@ from labkit.notebook.study.practice_schedule import Schedule
 from labkit.notebook.study.question_format import Block, Table
 
 PUZZLE_FILE = "practice_schedules.json"
+FOR_PROJECTS = "For project 24, practise labs 01 and 04; for project 25, lab 09; for project 26, lab 12."
 TASK = "Build a schedule that violates a property, or decide that the changed protocol is still safe."
 
 Call = tuple[Any, ...]
@@ -60,7 +61,7 @@ def read_puzzles(lab: Lab) -> list[Puzzle]:
     if not has_puzzles(lab):
         raise CourseError(
             f"lab {lab.id} has no schedule questions. Labs 01, 04, 05, 08, 09, 12 and 27 have them, in "
-            f"{PUZZLE_FILE}; if that file is missing, run labkit lab to update the course"
+            f"{PUZZLE_FILE}; if that file is missing, run labkit lab to update the course. {FOR_PROJECTS}"
         )
     try:
         stored = json.loads(zlib.decompress(base64.b64decode(json.loads(path.read_bytes())["puzzles"])))
@@ -144,7 +145,10 @@ class SchedulePractice(QuestionSequence):
     def _take(self, *move: Any) -> Self:
         if self.schedule.violated:
             raise ValueError("the schedule has already violated a property; undo a step to try another")
-        self.schedule.take(*move)
+        try:
+            self.schedule.take(*move)
+        except ValueError as error:
+            raise ValueError(f"{error}. {self._calls()}") from None
         self.feedback = ""
         if self.schedule.violated:
             steps = f"The shortest violation takes {len(self.question.solution)} steps."

@@ -30,7 +30,7 @@ class Schedule:
         """Take one step. If it is not possible, raise ValueError and change nothing."""
         move = (method, *arguments)
         if move not in list(self.options()):  # a list, since a mistaken argument may be unhashable
-            raise ValueError("that step is not possible now; print the question to see the possible steps")
+            raise ValueError("that step is not possible now")
         self._session.act(Action(method, arguments))
         self.moves.append(move)
 

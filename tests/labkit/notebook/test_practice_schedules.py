@@ -76,7 +76,7 @@ def test_undo_returns_to_the_earlier_state_and_allows_another_branch():
 def test_an_impossible_step_is_refused_and_changes_nothing(call):
     q = puzzle().fire("C1", "call").fire("C1", "call").drop(1).deliver(2)
     before = repr(q)
-    with pytest.raises(ValueError, match="not possible now"):
+    with pytest.raises(ValueError, match=r"(?s)not possible now.*q\.crash\('S1'\).*q\.deliver\(2\)"):
         getattr(q, call[0])(*call[1:])
     assert repr(q) == before
 
@@ -129,5 +129,5 @@ def test_mistaken_calls_and_damaged_files_are_explained(file):
     with pytest.raises(CourseError, match="is damaged"):
         puzzle()
     file.unlink()
-    with pytest.raises(CourseError, match="lab 09 has no schedule questions"):
+    with pytest.raises(CourseError, match="lab 09 has no schedule questions.*for project 25, lab 09"):
         puzzle()
