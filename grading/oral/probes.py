@@ -12,7 +12,7 @@ import ast
 from collections import defaultdict
 from collections.abc import Mapping
 
-from grading.authoring.mutants import Mutant, Source, Span, Trigger, When
+from grading.authoring.mutants import Kind, Mutant, Source, Span, Trigger, When
 
 MARK = "labkit-probe-"
 """The start of a probe's output. The probe's name follows."""
@@ -39,11 +39,17 @@ def announcing(source: str, mutant: Mutant) -> str:
     A changed condition is evaluated in both forms. If it has side effects, the result can therefore behave
     differently from the plain mutant, and the caller has to test for that.
     """
-    report = f"print({TAKES_EFFECT!r})"
+    text, span, report = Source(source), mutant.span, f"print({TAKES_EFFECT!r})"
+    if mutant.kind == Kind.SAVE_DELAYED:
+        # Report where the save used to be, because a crash after the send cuts off any later output.
+        save = mutant.trigger.span
+        condition = text.at(Span(span.line, span.column, save.line, save.column))
+        indent = text.at(Span(span.line, 0, span.line, span.column))
+        return text.replaced(span, f"{condition}{report}\n{indent}{mutant.after}")
     if mutant.trigger.is_statement:
-        return Source(source).replaced(mutant.span, f"{mutant.after}; {report}")
+        return text.replaced(span, f"{report}; {mutant.after}")
     compare = f"lambda new, old: ((not new) == (not old) or {report}, new)[-1]"
-    return Source(source).replaced(mutant.span, f"({compare})(({mutant.after}), ({mutant.before}))")
+    return text.replaced(span, f"({compare})(({mutant.after}), ({mutant.before}))")
 
 
 class _Instrumenter(ast.NodeTransformer):

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import ast
 import itertools
+from types import SimpleNamespace
 
 import pytest
 
+from grading.authoring.mutants import Kind
 from grading.oral.candidates import candidates_in, with_probes
 from grading.oral.probes import MARK, TAKES_EFFECT
 from labkit.loading.bundle import Bundle, Section
@@ -65,6 +67,18 @@ def test_every_announced_change_to_a_statement_is_valid_python():
     texts = [one.announced_in(program).sections[0].source for one in candidates_in(program)]
     assert len(texts) == 7
     assert all(TAKES_EFFECT in ast.unparse(ast.parse(text)) for text in texts)
+
+
+@pytest.mark.parametrize(("granted", "effects"), [(True, [TAKES_EFFECT, "send", "save"]), (False, ["send"])])
+def test_a_moved_save_is_announced_before_the_send_at_which_a_node_may_crash(granted, effects):
+    source = "def vote(self, granted):\n    if granted:\n        self.storage.save('save')\n"
+    source += "    self.send('send')\n"
+    program, done = Bundle("", (Section("raft.py", source),)), []
+    (moved,) = (one for one in candidates_in(program) if one.mutant.kind == Kind.SAVE_DELAYED)
+    namespace = {"print": done.append}
+    exec(moved.announced_in(program).sections[0].source, namespace)
+    namespace["vote"](SimpleNamespace(send=done.append, storage=SimpleNamespace(save=done.append)), granted)
+    assert done == effects
 
 
 @pytest.mark.parametrize("padding", [0, 10])
