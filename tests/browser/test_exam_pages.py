@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 import pytest
 
 from grading.exams.paper import Version
 from grading.exams.printing import MAX_SHEET_ROWS, pages
 from grading.questions.catalog import KINDS, generate
+from grading.schedules import bank
 from tests.browser.harness import chromium
 
 pytestmark = pytest.mark.browser
@@ -34,3 +36,26 @@ def test_no_question_spills_onto_another_page():
             page.set_content(html[name])
             for paper in ("A4", "Letter"):
                 assert len(re.findall(rb"/Type /Page\b", page.pdf(format=paper))) == count, (name, paper)
+
+
+VISIBLE_LINES = """areas => areas.map(area => [...area.children].filter(
+    line => line.getBoundingClientRect().bottom <= area.getBoundingClientRect().bottom).length)"""
+LONGEST_SCHEDULE = 17
+A4_TEXT_WIDTH = 688  # in CSS pixels, and narrower than that of US Letter
+
+
+def test_every_change_leaves_a_line_for_the_property_and_for_each_step_of_the_longest_schedule():
+    question = generate("paxos_schedule", 0)
+    changes = {
+        (name, title): replace(question, body=tuple(change.model.statement()))
+        for name in bank.protocol_names("exam")
+        for title, change in bank.load(name).changes.items()
+    }
+    html = pages([Version("A", tuple(changes.values()))], "Final exam", 180)["exam-A.html"]
+    with chromium() as browser:
+        page = browser.new_page(viewport={"width": A4_TEXT_WIDTH, "height": 1000})
+        page.emulate_media(media="print")
+        page.set_content(html)
+        counts = page.eval_on_selector_all(".answer.text", VISIBLE_LINES)
+    lines = dict(zip(changes, counts, strict=True))
+    assert {change: count for change, count in lines.items() if count < 1 + LONGEST_SCHEDULE} == {}
