@@ -131,8 +131,8 @@ def _stalled(operation: Operation, path: Sequence[RunStep]) -> str:
     ending = "its messages were lost" if last.lost else "it sent nothing" if not last.deliveries else ""
     delivered = sum(step.event.kind == "deliver" for step in path)
     return (
-        f"{call}, invoked at {milliseconds(operation.invoked_us)}, got no result. It led to "
-        f"{counted(delivered, 'message')} delivered and {lost} lost. "
+        f"{call}, invoked at {milliseconds(operation.invoked_us)}, got no result. "
+        f"Its first attempt led to {counted(delivered, 'message')} delivered and {lost} lost. "
         + (
             f"The last step was at {last.node}, at {milliseconds(last.event.time_us)}: {ending}"
             if ending
