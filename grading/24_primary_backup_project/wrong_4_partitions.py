@@ -275,3 +275,54 @@ bug(
         "unusual": [("if update.is_complete:", "if False:")],
     },
 )
+bug(
+    "24.4",
+    misconception="a message from an earlier view shows which acknowledgements the primary has received",
+    rejected_by="old_messages",
+    edits={
+        "reference": [
+            (
+                "        self.view = INITIAL_VIEW\n",
+                "        self.view = INITIAL_VIEW\n        self.owes_ack = False\n",
+            ),
+            ("    request: Request\n\n", "    request: Request\n    confirmed: int\n\n"),
+            (
+                "    def on_message(self, source: NodeId, message: Any) -> None:\n",
+                "    def on_message(self, source: NodeId, message: Any) -> None:\n        if isinstance(message, Forward) and message.confirmed >= self.executed:\n            self.owes_ack = False\n",
+            ),
+            (
+                "index, request))\n\n    def retransmit",
+                "index, request, self.executed))\n\n    def retransmit",
+            ),
+            ("index, request))\n\n    def on_ack", "index, request, self.executed))\n\n    def on_ack"),
+            (
+                "            self.execute(self.log.pop(self.executed))\n",
+                "            self.execute(self.log.pop(self.executed))\n            self.owes_ack = True\n        if not self.owes_ack:\n            return\n",
+            ),
+        ],
+        "pipelined": [
+            (
+                "        self.view = INITIAL_VIEW\n",
+                "        self.view = INITIAL_VIEW\n        self.owes_ack = False\n",
+            ),
+            (
+                "    requests: tuple[Request, ...]\n",
+                "    requests: tuple[Request, ...]\n    confirmed: int\n",
+            ),
+            (
+                "    def on_message(self, source: NodeId, message: Any) -> None:\n",
+                "    def on_message(self, source: NodeId, message: Any) -> None:\n        if isinstance(message, Forward) and message.confirmed >= self.applied:\n            self.owes_ack = False\n",
+            ),
+            ("number, (request,))", "number, (request,), self.applied)"),
+            ("first, tuple(self.log))", "first, tuple(self.log), self.applied)"),
+            (
+                "            self.applied = 0\n",
+                "            self.applied = 0\n        self.owes_ack = True\n",
+            ),
+            (
+                "            self.execute(self.buffer.pop(self.applied))\n",
+                "            self.execute(self.buffer.pop(self.applied))\n            self.owes_ack = True\n        if not self.owes_ack:\n            return\n",
+            ),
+        ],
+    },
+)

@@ -107,3 +107,100 @@ bug(
         ],
     },
 )
+bug(
+    "25.3",
+    misconception="new entries can be saved first, and the rest of a conflicting log dropped in a second save",
+    rejected_by="durable_entries",
+    edits={
+        "reference": [
+            (
+                "        self.log = self.log[: index - self.snapshot.index] + entries\n",
+                "        kept = self.log[: index - self.snapshot.index] + entries\n        if len(kept) < len(self.log):\n            self.storage.save(log=kept + self.log[len(kept) :])\n        self.log = kept\n",
+            )
+        ],
+        "pipelined": [
+            (
+                "        self.storage.save(**fields)\n",
+                "        self.storage.save(**{key: entry for key, entry in fields.items() if entry})\n        if None in fields.values():\n            self.storage.save(**fields)\n",
+            )
+        ],
+    },
+)
+bug(
+    "25.3",
+    misconception="a term that is learnt from a reply need not be saved",
+    rejected_by="durable_votes",
+    edits={
+        "reference": [
+            (
+                "self.adopt_term(message.term)",
+                "self.adopt_term(message.term, not isinstance(message, AppendEntriesReply))",
+            ),
+            ("def adopt_term(self, term: int)", "def adopt_term(self, term: int, saves: bool)"),
+            (
+                "        self.storage.save(current_term=term, voted_for=None)\n",
+                "        if saves:\n            self.storage.save(current_term=term, voted_for=None)\n",
+            ),
+        ],
+        "read_index": [
+            (
+                "            self.storage.save(term=self.term, voted_for=None)\n",
+                "            if not isinstance(message, AppendEntriesReply):\n                self.storage.save(term=self.term, voted_for=None)\n",
+            )
+        ],
+    },
+)
+bug(
+    "25.5",
+    misconception="an InstallSnapshot from an older term restarts the election timeout",
+    rejected_by="snapshot_transfers",
+    edits={
+        "reference": [
+            (
+                "            self.send(source, InstallSnapshotReply(self.current_term))\n",
+                "            if self.role is not Role.LEADER:\n                self.reset_election_timer()\n            self.send(source, InstallSnapshotReply(self.current_term))\n",
+            )
+        ],
+        "pipelined": [
+            (
+                "                self.send(source, InstallSnapshotReply(self.term))\n",
+                '                if self.role != "leader":\n                    self.reset_election_timer()\n                self.send(source, InstallSnapshotReply(self.term))\n',
+            )
+        ],
+    },
+)
+bug(
+    "25.1",
+    misconception="a leader that steps down through CheckQuorum may forget its vote",
+    rejected_by="votes_and_terms",
+    edits={
+        "pipelined": [
+            (
+                "    def on_message(self, source: NodeId, message: Any) -> None:\n",
+                '    def on_message(self, source: NodeId, message: Any) -> None:\n        if self.role == "leader" and isinstance(message, AppendEntriesReply | InstallSnapshotReply):\n            self.responsive.add(source)\n',
+            ),
+            (
+                '            self.cancel_timer("election")\n',
+                '            self.cancel_timer("election")\n            self.responsive = set()\n            self.set_timer("quorum", 500)\n',
+            ),
+            (
+                '        if name == "election":\n',
+                '        if name == "quorum":\n            if self.role == "leader" and 2 * len(self.responsive) < len(self.peers):\n                self.step_down(self.term)\n            elif self.role == "leader":\n                self.responsive = set()\n                self.set_timer("quorum", 500)\n        elif name == "election":\n',
+            ),
+        ],
+        "stop_and_wait": [
+            (
+                "    def on_message(self, source: NodeId, message: Any) -> None:\n",
+                '    def on_message(self, source: NodeId, message: Any) -> None:\n        if self.role == "leader" and isinstance(message, AppendEntriesReply | InstallSnapshotReply):\n            self.responsive.add(source)\n',
+            ),
+            (
+                '            self.cancel_timer("election")\n',
+                '            self.cancel_timer("election")\n            self.responsive = set()\n            self.set_timer("quorum", 500)\n',
+            ),
+            (
+                '        if name == "election":\n',
+                '        if name == "quorum":\n            if self.role == "leader" and 2 * len(self.responsive) < len(self.peers):\n                self.enter_term(self.term, None)\n            elif self.role == "leader":\n                self.responsive = set()\n                self.set_timer("quorum", 500)\n        elif name == "election":\n',
+            ),
+        ],
+    },
+)

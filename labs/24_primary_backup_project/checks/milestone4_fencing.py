@@ -20,6 +20,8 @@ BELIEVERS = WRITERS[:3]
 """The clients that still believe in a deposed primary."""
 ISOLATIONS = ("view service", "all servers", "pause", "slow clock", "fast clock", "restart")
 MOMENTS = ("before the view", "before the transfer", "after the transfer", "during an operation")
+UNCONFIRMED = "while the backup's answers are lost"
+"""A further moment: the backup has an operation, and the primary does not know that yet."""
 
 
 def suspect(driver: Driver, id: NodeId) -> Rule:
@@ -153,11 +155,21 @@ def replay_in_new_view(
             driver.wait(0, 30)
         elif moment == "during an operation":
             lost = driver.drop_link(primary, backup)
+        elif moment == UNCONFIRMED:
+            driver.recover()  # or else the answer to a later retry could confirm everything
+            lost = driver.drop_link(backup, primary)
         for client in WRITERS[2:]:
             driver.invoke(client, "append", "x")
         driver.wait(50)
         if moment == "during an operation":
             replay_through(driver, recording, lost)
+        elif moment == UNCONFIRMED:
+            lost.lift()
+            driver.replay(recording)
+            driver.wait(0)
+            driver.drop_link(backup, primary)  # an answer to an old message could repair its damage
+            driver.wait(30)
+            driver.recover()  # a failover would hide an operation that is stuck
         driver.wait(50, 150)
         driver.fail_over()
     driver.wait(20)
@@ -241,3 +253,5 @@ def old_messages(program: Program) -> None:
         with_partitions(
             program, previous_view, moment, cause, servers=2 if "restarts" in cause else 3, runs=2
         )
+    for replayed in "primary", "backup":
+        with_partitions(program, same_pair_again, UNCONFIRMED, replayed, servers=2, runs=4)

@@ -23,7 +23,7 @@ from labkit import Link, NodeId, Operation, Simulation, System, expect, lineariz
 from labkit.judging.driver import Condition
 from labkit.judging.verdict import NotExercised
 from labkit.nodes.program import Program
-from labkit.runs.interception import Predicate
+from labkit.runs.interception import Predicate, Rule
 
 MONITORS = {1: ElectionMonitor, 2: MachineMonitor, 3: MachineMonitor, 4: SessionMonitor, 5: SessionMonitor}
 """The invariants that apply in each milestone."""
@@ -131,6 +131,15 @@ class Driver(labkit.Driver):
             skew_ms += self.run.now_ms * (old_rate - rate) + 0.002  # rounding must not move it backwards
             self._clocks[id] = skew_ms, rate
             self.run.set_clock(id, skew_ms=skew_ms, drift_ppm=round((rate - 1) * 1_000_000))
+
+    def deliver_again(self, rule: Rule, wait_ms: float) -> Rule:
+        """Deliver the messages that `rule` holds, and wait. Return a lifted rule with copies of them."""
+        held = list(rule.messages)
+        copies = self.run.hold(lambda *sent: sent in held, "the late messages", copy=True)
+        rule.release()
+        self.wait(wait_ms)
+        copies.lift()
+        return copies
 
     # -- leaders ---------------------------------------------------------------------------------
 

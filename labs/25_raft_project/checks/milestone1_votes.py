@@ -120,6 +120,40 @@ def request_after_defeat(driver: Driver) -> None:
     driver.require_leader([winner, loser, *voters], after="the last fault")
 
 
+def request_after_victory(driver: Driver) -> None:
+    """A candidate wins, and then hears nothing but a rival's request for that term, again and again.
+
+    A leader with CheckQuorum steps down meanwhile, without a change of term.
+    """
+    winner, rival, voter = driver.others()
+    candidates, monitor = [winner, rival], driver.monitor
+
+    def is_late(source: NodeId, to: NodeId, message: Any) -> bool:
+        return (source, to) == (rival, winner) and isinstance(message, RequestVote) and message.term == 1
+
+    driver.set_clock_rate(voter, 0.2)
+    late = driver.hold(where=is_late, what=f"{rival}'s RequestVote of term 1 to {winner}")
+    request = driver.hold(winner, voter, kinds=RequestVote)
+    driver.drop(rival, voter, kinds=RequestVote)
+    driver.drop(candidates, candidates, where=lambda *sent: not is_late(*sent))
+    driver.wait(1)
+    driver.set_clock_rate(winner, 0.5)  # if it campaigns first, it stays in that term for longer
+    driver.reach(
+        "two servers are candidates in the same term",
+        lambda: late.messages and (winner, 1) in monitor.candidates,
+    )
+    driver.run.crash(rival)
+    request.release()
+    driver.until(lambda: monitor.leaders, 200)
+    for id in winner, voter:
+        driver.set_clock_rate(id, 1)
+    unheard = driver.drop(voter, winner)
+    for _ in range(15):
+        late = driver.deliver_again(late, 100)
+    unheard.lift()
+    driver.require_leader([winner, voter], after="the last fault")
+
+
 def outdated_requests(driver: Driver) -> None:
     """A voter gets a candidate's requests late, while a server with a fast clock keeps raising its term."""
     candidate, voter, hasty = driver.others()
@@ -178,6 +212,7 @@ def votes_and_terms(program: Program) -> None:
     drive(program, 1, outdated_requests, runs=6)
     drive(program, 1, term_in_replies_only, runs=2)
     drive(program, 1, request_after_defeat, servers=(5, 7), runs=3)
+    drive(program, 1, request_after_victory, runs=3)
 
 
 @checks(

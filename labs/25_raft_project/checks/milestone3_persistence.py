@@ -216,6 +216,41 @@ def new_term_then_crash(driver: Driver) -> None:
     driver.require_progress(when="after the last fault")
 
 
+def term_from_reply_then_crash(driver: Driver) -> None:
+    """A deposed leader learns the new term from a reply, sends it, crashes, and hears its predecessor."""
+    first = driver.require_leader()
+    oldest = driver.hold(first, kinds=AppendEntries, copy=True)
+    driver.wait(90)
+    oldest.lift()
+    driver.connect(driver.others(first))
+    second = driver.require_leader(driver.others(first), after="the leader was cut off")
+    term = driver.monitor.term[second]
+    requests = driver.hold(second, kinds=AppendEntries, copy=True)
+    driver.wait(90)
+    requests.lift()
+    driver.connect(driver.others(second))
+    driver.require_leader(driver.others(second), after="the next leader was cut off")
+    crash = driver.run.crash_after_sending(
+        second, lambda _s, _d, message: type(message) in RAFT_MESSAGES and message.term > term
+    )
+    only_replies = driver.drop(
+        to=second, where=lambda *sent: not isinstance(sent[2], TO_LEADER), what=f"requests to {second}"
+    )
+    driver.run.heal()
+    requests.release()  # with CheckQuorum, it has stopped sending
+    driver.wait(40)
+    only_replies.lift()
+    driver.reach("a deposed leader crashes right after it sends a new term", lambda: crash.node)
+    only_oldest = driver.drop(
+        to=second, where=lambda *sent: sent not in oldest.messages, what=f"new messages to {second}"
+    )
+    driver.run.restart(second)
+    oldest.release()
+    driver.wait(30)
+    only_oldest.lift()
+    driver.require_progress(when="after the last fault")
+
+
 @checks(
     "25.3",
     "a restarted server remembers its term and its vote",
@@ -228,6 +263,7 @@ def durable_votes(program: Program) -> None:
         drive(program, 3, partial(vote_then_crash, knows_term=knows_term, torn=torn), servers=(5,), runs=2)
     drive(program, 3, campaign_then_crash, runs=2)
     drive(program, 3, new_term_then_crash, servers=(5,), runs=2)
+    drive(program, 3, term_from_reply_then_crash, runs=3)
 
 
 def crash_on_acknowledgement(driver: Driver, follower: NodeId, beyond: int) -> Any:
@@ -286,8 +322,11 @@ def overwrite_then_crash(driver: Driver, *, extra: int) -> None:
     driver.require_progress(driver.others(new), f"after {old} restarted")
 
 
-def short_overwrite_then_crash(driver: Driver, *, stale: int, fresh: int) -> None:
-    """A deposed leader replaces `stale` entries with the first `fresh` ones of a new term, and crashes."""
+def short_overwrite_then_crash(driver: Driver, *, stale: int, fresh: int, saves: int = 0) -> None:
+    """A deposed leader replaces `stale` entries with the first `fresh` ones of a new term, and crashes.
+
+    With `saves`, it also crashes and restarts before that, if one handler saves more often than this.
+    """
     driver.require_progress()
     old, monitor = driver.require_leader(), driver.monitor
     others, known = driver.others(old), max(monitor.leaders)
@@ -304,6 +343,12 @@ def short_overwrite_then_crash(driver: Driver, *, stale: int, fresh: int) -> Non
     crash = crash_on_acknowledgement(driver, old, monitor.inherited[term].place + fresh - 1)
     driver.connect([old, new])
     silence.lift()
+    if saves:
+        torn = driver.run.crash_between_saves(old, saves)
+        driver.until(lambda: torn.node or crash.node, 1_000)
+        torn.lift()
+        if not crash.node:
+            driver.run.restart(old)
     driver.reach("a follower crashes right after it replaces entries", lambda: crash.node)
     driver.run.crash(new)
     driver.wait(12)
@@ -326,6 +371,9 @@ def durable_entries(program: Program) -> None:
         drive(program, 3, partial(overwrite_then_crash, extra=extra), clients="c1 o1", runs=3)
     for stale, fresh in (1, 1), (2, 1), (1, 2), (2, 2):
         scenario = partial(short_overwrite_then_crash, stale=stale, fresh=fresh)
+        drive(program, 3, scenario, clients="c1 o1", runs=2)
+    for saves in 1, 2:
+        scenario = partial(short_overwrite_then_crash, stale=4, fresh=1, saves=saves)
         drive(program, 3, scenario, clients="c1 o1", runs=2)
 
 

@@ -8,6 +8,7 @@ from given import ClientRequest, InstallSnapshot
 
 from checks.driver import Driver, drive
 from checks.election_invariants import FROM_LEADER
+from checks.limits import PROGRESS_MS
 from checks.milestone3_persistence import crash_on_acknowledgement
 from checks.milestone5_snapshots import (
     learn_commit_in_next_term,
@@ -15,7 +16,8 @@ from checks.milestone5_snapshots import (
     require_restored,
     set_threshold,
 )
-from labkit import NodeId, checks
+from checks.uptime import MajorityUptime
+from labkit import NodeId, checks, expect
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
 
@@ -164,6 +166,40 @@ def snapshot_from_a_later_leader(driver: Driver) -> None:
     require_restored(driver, [behind], "missed many entries")
 
 
+def snapshots_of_a_deposed_leader(driver: Driver) -> None:
+    """Duplicates of a deposed leader's snapshots keep reaching both other servers, which need an election."""
+    set_threshold(driver, 2)
+    old = driver.require_leader()
+    group = sorted(driver.others(old))
+    late = driver.hold(old, kinds=InstallSnapshot, copy=True)
+    for id in group:
+        driver.run.crash(id)
+        change_every_key(driver)
+        driver.run.restart(id)
+        driver.require_progress(when=f"after {id} returned")
+    late.lift()
+    driver.reach("both followers get a snapshot", lambda: {to for _, to, _ in late.messages} == set(group), 0)
+    driver.run.crash(old)
+    driver.wait(12)
+    driver.require_progress(group, f"after {old} failed")
+    driver.reboot(*group)
+    driver.wait(12)
+    row, end_ms = len(driver.run.trace), driver.run.now_ms + PROGRESS_MS
+    while driver.run.now_ms < end_ms:
+        late = driver.deliver_again(late, 100)
+        if driver.leader_of(group, row):
+            return
+    uptime = MajorityUptime(driver.run, row)
+    driver.reach("a majority stays connected", lambda: uptime.is_healthy(group, despite=[old]), 0)
+    expect(
+        any(driver.monitor.heard[id][1] >= row for id in group),  # a leader that did not last also counts
+        f"{', '.join(group)} are a connected majority, but they elected no leader in {PROGRESS_MS:,} ms, "
+        f"while duplicates of InstallSnapshot from the deposed {old} kept arriving",
+        "whether an InstallSnapshot from an older term restarts the election timeout",
+        about=group,
+    )
+
+
 @checks(
     "25.5",
     "an interrupted or overtaken transfer still installs the right snapshot",
@@ -181,3 +217,4 @@ def snapshot_transfers(program: Program) -> None:
     drive(program, 5, unreliable_transfer, runs=4)
     for first_part in True, False:
         drive(program, 5, partial(complementary_parts, first_part=first_part), clients="c1 c2", runs=2)
+    drive(program, 5, snapshots_of_a_deposed_leader, runs=2)
