@@ -98,12 +98,15 @@ class Lab:
     def stray_given_files(self) -> list[Path]:
         """Return the files that are named like given code, but did not come with the lab. They are ignored.
 
-        Only a course folder that ``labkit lab`` created has a record of the files that came with it.
+        Only a course folder that ``labkit lab`` created has a record of the files that came with it. That
+        record is outdated if a newer lab was copied in by hand, so a file that ``given.py`` imports is kept.
         """
         with suppress(OSError, ValueError, LookupError, TypeError):
             released, lab = json.loads((self.root / RECORD).read_bytes())["known"], f"labs/{self.folder.name}"
             if f"{lab}/given.py" in released:
-                return [one for one in files_of(self.folder, "given") if f"{lab}/{one.name}" not in released]
+                new = [one for one in files_of(self.folder, "given") if f"{lab}/{one.name}" not in released]
+                text = (self.folder / "given.py").read_text(encoding="utf-8") if new else ""
+                return [one for one in new if f"from {one.stem} import" not in text]
         return []
 
     def questions(self) -> list[str]:
