@@ -246,3 +246,35 @@ bug(
         ],
     },
 )
+bug(
+    "26.3",
+    misconception="unbounded backoff happens to retransmit a shard just after an outage of 30 s",
+    rejected_by="lost_migration_messages",
+    edits={
+        "reference": [
+            (
+                "        self.group = group_of(self.id)\n",
+                "        self.group = group_of(self.id)\n        self.attempts = {}\n",
+            ),
+            (
+                "            if shard not in locked:\n",
+                "            move = shard, self.config.number\n"
+                "            self.attempts[move] = self.attempts.get(move, 0) + 1\n"
+                "            if shard not in locked and self.attempts[move] in [1, *(5 * 2**n for n in range(20))]:\n",
+            ),
+        ],
+        "linear_commit": [
+            (
+                "        self.group = group_of(self.id)\n",
+                "        self.group = group_of(self.id)\n        self.attempts = Counter()\n",
+            ),
+            (
+                "        for _, parcel in sorted(self.outbox.items()):\n            self.ship(parcel)\n",
+                "        for move, parcel in sorted(self.outbox.items()):\n"
+                "            self.attempts[move] += 1\n"
+                "            if self.attempts[move].bit_count() == 1:\n"
+                "                self.ship(parcel)\n",
+            ),
+        ],
+    },
+)

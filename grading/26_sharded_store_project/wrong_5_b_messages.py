@@ -356,3 +356,82 @@ bug(
         ],
     },
 )
+bug(
+    "26.5",
+    misconception="a prepared participant gives up after 25 s",
+    rejected_by="lost_commit_messages",
+    edits={
+        "reference": [
+            (
+                "            self.prepared[id] = keys\n",
+                "            self.prepared[id] = keys\n"
+                '            self.set_timer(f"expire {client} {sequence}", 25_000)\n',
+            ),
+            (
+                '        self.set_timer("tick", TICK_MS)\n        if self.log.is_leader:\n',
+                '        if name.startswith("expire"):\n'
+                "            id = name.split()[1], int(name.split()[2])\n"
+                "            if id in self.prepared and id not in self.coordinating:\n"
+                "                self.log.submit(Decision(id, self.group, ()))\n"
+                "            return\n"
+                '        self.set_timer("tick", TICK_MS)\n'
+                "        if self.log.is_leader:\n",
+            ),
+        ],
+        "linear_commit": [
+            (
+                "@message\nclass Receipt:",
+                "@message\nclass Expire:\n    shard: int\n    lock: Acquire\n\n\n@message\nclass Receipt:",
+            ),
+            (
+                "            actor.lock = Acquire(txn, hop + 1, values)\n",
+                "            actor.lock = Acquire(txn, hop + 1, values)\n"
+                '            self.set_timer(f"expire {shard}", 25_000)\n',
+            ),
+            (
+                '        self.set_timer("tick", TICK_MS)\n        if not self.log.is_leader:\n',
+                '        if name.startswith("expire"):\n'
+                "            shard = int(name.split()[1])\n"
+                "            if shard in self.actors and self.actors[shard].lock:\n"
+                "                self.log.submit(Expire(shard, self.actors[shard].lock))\n"
+                "            return\n"
+                '        self.set_timer("tick", TICK_MS)\n'
+                "        if not self.log.is_leader:\n",
+            ),
+            (
+                "    def apply_receipt(",
+                "    def apply_expire(self, expire):\n"
+                "        actor = self.actors.get(expire.shard)\n"
+                "        if actor and actor.lock == expire.lock:\n"
+                "            actor.lock = None\n"
+                "            self.wake(expire.shard)\n"
+                "\n"
+                "    def apply_receipt(",
+            ),
+        ],
+    },
+)
+bug(
+    "26.5",
+    misconception="a local transfer that is not covered leaves no record in the session",
+    rejected_by="late_commit_messages",
+    edits={
+        "reference": [
+            (
+                "            self.conclude(command, ClientReply(command.sequence, self.store.execute(command)))\n",
+                "            reply = ClientReply(command.sequence, self.store.execute(command))\n"
+                "            if reply.result == (False,):\n"
+                "                self.answer(command.client, reply)\n"
+                "            else:\n"
+                "                self.conclude(command, reply)\n",
+            ),
+        ],
+        "linear_commit": [
+            (
+                "        self.actors[shard].sessions[txn.client] =",
+                "        if outcome[1] or len(route(txn)) > 1:\n"
+                "            self.actors[shard].sessions[txn.client] =",
+            ),
+        ],
+    },
+)

@@ -14,6 +14,7 @@ from checks.deposed_leaders import LEASE_SCHEDULES, Schedule
 from checks.driver import ADMIN, Driver, drive
 from checks.faults import random_faults
 from checks.limits import PROGRESS_MS
+from checks.lost_entries import retry_lost_command
 from checks.retries import EVENTS, SNAPSHOT_DUE_MS, Call, old_requests, retry_after
 from labkit import Link, checks, expect
 from labkit.nodes.program import Program
@@ -185,6 +186,12 @@ def stale_controller(program: Program) -> None:
         drive(program, scenario, groups=(), controller=3, clients="c1 c2 c3")
 
 
+def lost_move(driver: Driver) -> None:
+    driver.join("g1")
+    retry_lost_command(driver, CONTROLLER, ("move", 0, "g1"))
+    query_all(driver)
+
+
 def commands_under_faults(driver: Driver, *, rounds: int) -> None:
     def queue_commands() -> None:
         for client in ADMIN, *driver.clients:
@@ -201,3 +208,4 @@ def commands_under_faults(driver: Driver, *, rounds: int) -> None:
 def controller_under_faults(program: Program) -> None:
     scenario = partial(commands_under_faults, rounds=6)
     drive(program, scenario, groups=(), controller=3, clients="c1 c2", runs=4)
+    drive(program, lost_move, groups=(), controller=3)

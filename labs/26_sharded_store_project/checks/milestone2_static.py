@@ -10,6 +10,7 @@ from checks.deposed_leaders import LEASE_SCHEDULES, Schedule
 from checks.driver import ADMIN, Driver, drive
 from checks.faults import expect_fast, expect_idle, queue_operations, random_faults
 from checks.limits import ATTRIBUTE_GROWTH_BYTES, IDLE_MS, PROGRESS_MS, STORAGE_GROWTH_BYTES, text_of
+from checks.lost_entries import retry_lost_command
 from checks.milestone1_controller import DUPLICATING, SESSIONS
 from checks.retries import EVENTS, SNAPSHOT_DUE_MS, Call, old_requests, retry_after
 from checks.slow_commits import await_step, commit_behind
@@ -228,6 +229,13 @@ def slow_first_join(driver: Driver, *, group: GroupId, step: int) -> None:
     driver.read_back()
 
 
+def lost_append(driver: Driver) -> None:
+    driver.join("g1")
+    driver.call("append", "x1")
+    retry_lost_command(driver, "g1", ("append", "x1", None))
+    driver.read_back()
+
+
 @checks("26.2", "the store is linearizable under random faults", points=2, source="26.2.1 and 26.2.3")
 def store_under_faults(program: Program) -> None:
     scenario = partial(operations_under_faults, rounds=7)
@@ -236,3 +244,4 @@ def store_under_faults(program: Program) -> None:
         for step in range(steps):
             scenario = partial(slow_first_join, group=group, step=step)
             drive(program, scenario, groups=(3,), controller=3, clients="c1 c2 c3 c4 c5 c6")
+    drive(program, lost_append, groups=(3,))

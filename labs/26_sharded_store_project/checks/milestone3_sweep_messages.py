@@ -20,6 +20,8 @@ MESSAGES_MAX, CONTROLLER_MESSAGES_MAX = 5, 2
 """How many distinct messages a sweep covers in each direction. The controller also gets polls."""
 DISTURBANCE_MS = 450
 OUTAGE_MS = 30_000
+SHORTER_OUTAGE_MS = 20_000
+"""A retry interval that doubles without a limit cannot end just after both outages."""
 
 Fate = Callable[[Handover, Predicate, str], None]
 """Disturbs the messages that a predicate selects, and ends with the shard back at its old owner."""
@@ -113,19 +115,21 @@ def message_sweep(driver: Driver, fate: Fate, by_leave: bool = False) -> None:
     sweep_messages(Handover(driver, by_leave=by_leave), fate)
 
 
-def long_outage(handover: Handover, source: GroupId, to: GroupId) -> None:
+def long_outage(handover: Handover, source: GroupId, to: GroupId, duration_ms: int = OUTAGE_MS) -> None:
     """One direction fails for so long that any timeout expires. That must not end or undo the move."""
     driver = handover.driver
     rule = driver.drop(source, to)
     handover.start()
-    driver.wait(OUTAGE_MS)
+    driver.wait(duration_ms)
     handover.probe()
     rule.lift()
-    handover.complete_and_return(f"after messages from {source} to {to} were lost for {OUTAGE_MS // 1000} s")
+    handover.complete_and_return(
+        f"after messages from {source} to {to} were lost for {duration_ms // 1000} s"
+    )
 
 
-def outage(driver: Driver, source: GroupId, to: GroupId) -> None:
-    long_outage(Handover(driver), source, to)
+def outage(driver: Driver, source: GroupId, to: GroupId, duration_ms: int = OUTAGE_MS) -> None:
+    long_outage(Handover(driver), source, to, duration_ms)
 
 
 @checks(
@@ -140,3 +144,4 @@ def lost_migration_messages(program: Program) -> None:
     drive(program, partial(message_sweep, fate=lost, by_leave=True), clients=CLIENTS)
     for source, to in (OLD, NEW), (NEW, OLD):
         drive(program, partial(outage, source=source, to=to), clients=CLIENTS)
+    drive(program, partial(outage, source=OLD, to=NEW, duration_ms=SHORTER_OUTAGE_MS), clients=CLIENTS)

@@ -8,6 +8,7 @@ from functools import partial
 from given import CONTROLLER, GroupId
 
 from checks.driver import ADMIN, Driver, drive
+from checks.lost_entries import WHEN, lead_again, strand_leader
 from checks.milestone3_handover import (
     CLIENTS,
     COMMIT_MS,
@@ -160,6 +161,18 @@ def restarts_during_migration(program: Program) -> None:
     drive(program, partial(backlog, route=("g2", "g3"), retired="g3", restart=True), groups=(1, 1, 1))
 
 
+def lost_migration_entries(driver: Driver, group: GroupId) -> None:
+    """The other group's first messages about a move reach a leader that cannot commit them."""
+    handover = Handover(driver)
+    with no_transfers(driver):
+        handover.start()
+        driver.wait(2 * HEAD_START_MS)
+    strand_leader(driver, group)
+    with no_transfers(driver):
+        lead_again(driver, group)
+    handover.complete_and_return(WHEN)
+
+
 @checks(
     "26.3",
     "a migration survives a change of leader at any step",
@@ -171,3 +184,5 @@ def failover_during_migration(program: Program) -> None:
     for fault in depose_leader, crash_leader:
         drive_sweeps(program, fault, 3)
     drive(program, partial(step_sweep, group=CONTROLLER, fault=crash_leader), controller=3, clients=CLIENTS)
+    for group, sizes in (OLD, (3, 1)), (NEW, (1, 3)):
+        drive(program, partial(lost_migration_entries, group=group), groups=sizes, clients=CLIENTS)

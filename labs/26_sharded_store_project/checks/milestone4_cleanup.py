@@ -8,7 +8,15 @@ from given import SHARDS, GroupId, group_of
 
 from checks.driver import ADMIN, Driver, drive
 from checks.guarantees import Guarantees
-from checks.milestone3_handover import CLIENTS, NEW, OLD, SNAPSHOT_WAIT_MS, Handover, require_arrival
+from checks.milestone3_handover import (
+    CLIENTS,
+    NEW,
+    OLD,
+    SNAPSHOT_WAIT_MS,
+    Handover,
+    no_transfers,
+    require_arrival,
+)
 from checks.milestone3_sweep_messages import Fate, long_outage, lost, sweep_messages
 from checks.milestone3_sweep_steps import (
     Fault,
@@ -124,6 +132,24 @@ def absent_replica(driver: Driver) -> None:
     driver.read_back()
 
 
+def deposed_receiver(driver: Driver) -> None:
+    """A leader receives shards that it cannot commit, and catches up from a snapshot. Then they move on."""
+    marked = MarkedShards(driver, OLD, NEW)
+    with no_transfers(driver):
+        driver.leave(OLD)
+        driver.wait(SNAPSHOT_WAIT_MS)
+    driver.depose(NEW)
+    require_arrival(driver)
+    driver.wait(2 * SNAPSHOT_WAIT_MS)
+    driver.repair()
+    driver.wait(SNAPSHOT_WAIT_MS)
+    driver.join(OLD)
+    driver.leave(NEW)
+    require_arrival(driver)
+    marked.require_deletion(f"after {NEW} left, whose leader had been deposed while shards arrived")
+    driver.read_back()
+
+
 @checks(
     "26.4",
     "no server keeps a shard that has moved away",
@@ -133,6 +159,7 @@ def absent_replica(driver: Driver) -> None:
 def moved_shards_are_deleted(program: Program) -> None:
     drive(program, joins_and_leaves, groups=(1, 1, 1))
     drive(program, absent_replica, groups=(3, 3))
+    drive(program, deposed_receiver, groups=(1, 3))
 
 
 def marked_handover(driver: Driver, by_leave: bool = False) -> Handover:

@@ -8,10 +8,12 @@ from functools import partial
 from checks.driver import ADMIN, Driver, drive
 from checks.faults import expect_idle
 from checks.limits import CONTENTION_MS, PROGRESS_MS
+from checks.milestone3_sweep_messages import OUTAGE_MS
 from checks.milestone5_steps import (
     HOP_MS,
     QUIET_MS,
     STEPS_MAX,
+    STEPS_MS,
     append_to_each,
     audit,
     complete,
@@ -75,6 +77,21 @@ def long_outage(driver: Driver, *, duration_ms: int = CONTENTION_MS + 1_000) -> 
         expect_total(driver, accounts)
 
 
+def writes_during_outage(driver: Driver) -> None:
+    """A link fails at each step of a transaction. Much later, other clients write the keys that it locked."""
+    keys = start(driver, settle=True)
+    when = f"after a link between two groups was down for over {OUTAGE_MS // 1000} s"
+    for cut in sweep_messages(driver, partial(transact, driver, "c1", each("append", keys)), stops="link"):
+        with stopped(driver):
+            driver.wait(OUTAGE_MS + STEPS_MS if cut.messages else 0)
+            append_to_each(driver, keys)
+            driver.repair()
+            complete(driver, *driver.clients[1:], when=when)
+            audit(driver, keys, when)
+        complete(driver, when=when)
+    driver.read_back()
+
+
 @checks(
     "26.5",
     "two-phase commit survives the loss of any message, and of its client",
@@ -86,6 +103,7 @@ def lost_commit_messages(program: Program) -> None:
     drive(program, partial(one_late_message, client_stops=True), groups=(1, 1, 1))
     drive(program, partial(one_late_message, client_stops=False, first=1))
     drive(program, long_outage, clients="c1 c2 c3")
+    drive(program, writes_during_outage, clients="c1 c2 c3")
 
 
 def old_messages(driver: Driver, *, age_ms: int) -> None:
@@ -189,6 +207,28 @@ def finished_out_of_order(driver: Driver) -> None:
     audit(driver, keys + others, when)
 
 
+def refused_transfers(driver: Driver) -> None:
+    """A transfer returns False and writes nothing. Its messages arrive again once the source covers it.
+
+    The accounts are in one shard, in two shards of one group, and in two groups.
+    """
+    start(driver)
+    first, second = driver.shards_of("g1")[:2]
+    other = driver.shards_of("g2")[0]
+    for source, target in (
+        (f"a{first}", f"b{first}"),
+        (f"c{first}", f"d{second}"),
+        (f"e{first}", f"f{other}"),
+        (f"g{other}", f"h{first}"),
+    ):
+        accounts = source, target
+        copies = record(driver, "c1", [("transfer", source, (target, 1))])
+        open_accounts(driver, accounts)
+        replay(driver, copies)
+        driver.wait(QUIET_MS)
+        expect_total(driver, accounts)
+
+
 @checks(
     "26.5",
     "a duplicated or late message affects no transaction twice, and no other one",
@@ -207,3 +247,4 @@ def late_commit_messages(program: Program) -> None:
         drive(program, partial(overtaken, nth=nth), groups=(1, 1, 1))
     drive(program, finished_out_of_order)
     drive(program, partial(old_read, restart=False))
+    drive(program, refused_transfers)

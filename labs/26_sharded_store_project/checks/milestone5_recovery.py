@@ -10,6 +10,7 @@ from given import GroupId
 from checks.deposed_leaders import LEASE_SCHEDULES, Schedule
 from checks.driver import Driver, drive
 from checks.limits import PROGRESS_MS
+from checks.lost_entries import WHEN, lead_again, strand_leader
 from checks.milestone5_messages import old_read
 from checks.milestone5_steps import (
     HOP_MS,
@@ -260,6 +261,19 @@ def former_leader_resumes(driver: Driver, *, group: GroupId) -> None:
         audit(driver, keys, when)
 
 
+def lost_commit_entries(driver: Driver, *, group: GroupId) -> None:
+    """Each message of a transaction in turn reaches a leader that cannot commit it."""
+    keys = start(driver)
+    for cut in sweep_messages(driver, partial(transact, driver, "c1", each("append", keys)), stops="link"):
+        cut.lift()
+        strand_leader(driver, group)
+        separate(driver)
+        lead_again(driver, group)
+        driver.repair()
+        complete(driver, when=WHEN)
+        audit(driver, keys, WHEN)
+
+
 @checks(
     "26.5",
     "a new leader finishes the transactions of the old one",
@@ -280,3 +294,5 @@ def commit_failover(program: Program) -> None:
     for schedule, size in product(LEASE_SCHEDULES, (1, 2)):
         reading = partial(transaction_under_lease, schedule=schedule, size=size)
         drive(program, reading, groups=(3, 1), clients="c1 c2 c3")
+    for group, sizes in ("g1", (3, 1)), ("g2", (1, 3)):
+        drive(program, partial(lost_commit_entries, group=group), groups=sizes)
