@@ -81,6 +81,11 @@ class Trigger(NamedTuple):
     when: When
 
 
+NOWHERE = Span(0, 0, 0, 0)
+NEVER = Trigger(NOWHERE, is_statement=True, when=When.EXECUTED)
+"""The defaults for a ``Mutant`` that is built from only its four released fields."""
+
+
 class Change(NamedTuple):
     """A range of a solution, and the text that replaces it."""
 
@@ -98,10 +103,10 @@ class Mutant:
     line: int
     before: str
     after: str
-    kind: Kind
-    function: str
-    span: Span
-    trigger: Trigger
+    kind: Kind = Kind.OTHER
+    function: str = ""
+    span: Span = NOWHERE
+    trigger: Trigger = NEVER
 
 
 def survivors(lab: CourseLab, exercise: str, host: str, budget: str) -> Iterator[Mutant]:

@@ -45,6 +45,7 @@ CONSTRUCTED = {"Link", "Bounds", "Stage", "Walk", "Violation", "System", "Simula
 HELPERS = {
     "nodes.node": "NodeRandom Storage make_node",
     "nodes.message": "NodeId canonical classes_of decode encode is_message plain",
+    "nodes.classes": "program_classes",
     "nodes.program": "Program LocalProgram ProgramError Unwritten",
     "nodes.handle": "Handle LocalHandle hashed is_given",
     "nodes.trace": "Trace Event event_of TIME KIND NODE PEER DATA ID HANDLERS ENDS",

@@ -10,7 +10,7 @@ from grading.classroom.report import replacing
 from grading.oral.bank import Question
 from grading.oral.preparation import Prepared
 from grading.teaching.feedback import failures_of
-from grading.teaching.pages import render
+from grading.teaching.pages import render_from
 from labkit.figures.assets import stylesheet
 
 TEMPLATES = Path(__file__).with_name("templates")
@@ -47,10 +47,10 @@ def write_sheets(
         for one in prepared["changes"]
     ]
     shown = {"name": name, "lab": lab, "changes": changes, "questions": [one.text for one in questions]}
-    student = render("student.html", TEMPLATES, **shown)
-    examiner = render(
-        "examiner.html",
+    student = render_from(TEMPLATES, "student.html", **shown)
+    examiner = render_from(
         TEMPLATES,
+        "examiner.html",
         **shown,
         prepared=prepared,
         failures=[next(failures_of([one["check"]])) for one in prepared["changes"]],

@@ -12,7 +12,12 @@ import jinja2
 TEMPLATES = Path(__file__).with_name("templates")
 
 
-def render(template: str, folder: Path = TEMPLATES, /, **values: Any) -> str:
+def render(template: str, **values: Any) -> str:
+    """Render one of this package's templates."""
+    return render_from(TEMPLATES, template, **values)
+
+
+def render_from(folder: Path, template: str, /, **values: Any) -> str:
     """Render a template from `folder`. It may extend one from this package's ``templates/``."""
     return _environment(folder).get_template(template).render(**values)
 

@@ -19,9 +19,8 @@ def imports_of(source):
     """Yield (module, name) for each use of the kit. For an imported module, yield the attributes used."""
     for path, names in IMPORT.findall(source):
         for alias in ast.parse(f"from labkit import {names}").body[0].names:
-            if ismodule(
-                getattr(import_module(path), alias.name, None) or import_module(f"{path}.{alias.name}")
-            ):
+            parent = import_module(path)
+            if not hasattr(parent, alias.name) or ismodule(getattr(parent, alias.name)):
                 module = import_module(f"{path}.{alias.name}")
                 used = re.findall(rf"\b{alias.asname or alias.name}\.(\w+)", source)
                 yield from ((module.__name__, name) for name in used if hasattr(module, name))
