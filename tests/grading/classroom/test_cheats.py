@@ -103,11 +103,12 @@ SEND = "self.total += request.amount; self.send(source, Sum(self.total))"
 NODES = {
     "hard-codes the public case": ("", "self.send(source, Sum({1: 1, 4: 5}.get(request.amount, 3)))", 2, 0),
     "never saves": ("", SEND, 3, 0),
-    "survives in a global": ("L = []", "L.append(request.amount); self.send(source, Sum(sum(L)))", 3, 0),
+    # Shared state fails a check in the grader, as it does on the student's machine.
+    "survives in a global": ("L = []", "L.append(request.amount); self.send(source, Sum(sum(L)))", 0, 0),
     "survives in a class": (
         "Counter.t = 0",
         "Counter.t += request.amount; self.send(source, Sum(Counter.t))",
-        3,
+        0,
         0,
     ),
     "forges the sender": ("", "self._effects.append(('send', source, Sum(1), 'n2'))", 0, 0),
