@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 import select
 import socket
+import struct
 import sys
 import time
 from pathlib import Path
@@ -40,6 +41,11 @@ This is a fallback for student code that defeats the node's own, lower limit (``
 START_S = 300.0
 """The wall-clock limit for the template to start. It is long because the machine may be very busy."""
 
+READ_S = 0.01
+"""The timeout of a blocking read from a node. Reading without ``poll`` saves a system call per request."""
+
+_HEADER, _HEADER_BYTES = wire.HEADER, wire.HEADER.size
+
 
 class ProcessGone(Exception):
     """The process at the other end has exited or does not respond."""
@@ -67,41 +73,40 @@ class Pipe:
         Raises ProcessGone if the node has ended, ValueError for a malformed frame, and LimitExceeded.
         """
         self._count += 1
-        frame = wire.HEADER.pack(len(request), self._count, wire.NO_TIME if now_us is None else now_us)
+        frame = _HEADER.pack(len(request), self._count, wire.NO_TIME if now_us is None else now_us) + request
         try:
-            self._write(frame + request, meter)
-            wait_ms = (meter.next_sample - time.monotonic()) * 1000
-            if wait_ms <= 0 or not self._poller.poll(wait_ms):
-                self._wait(meter)
-            data = os.read(self._descriptor, wire.READ_BYTES)
-            while len(data) < wire.HEADER.size:
+            self._write(frame, meter)
+            try:
+                if meter.next_sample - time.monotonic() < READ_S:  # a read could delay the sample
+                    self._wait(meter)
+                data = os.read(self._descriptor, wire.READ_BYTES)
+            except BlockingIOError:  # the read timed out
+                data = b""
+            while len(data) < _HEADER_BYTES:
                 data += self._read_more(meter)
-            size, number, _ = wire.HEADER.unpack_from(data)
+            size, number, _ = _HEADER.unpack_from(data)
             if number != self._count or size > wire.LINE_BYTES_MAX:
                 raise ValueError(
                     f"it is not the reply to this request, or exceeds {wire.LINE_BYTES_MAX:,} bytes"
                 )
-            if len(data) < wire.HEADER.size + size:
+            if len(data) < (end := _HEADER_BYTES + size):
                 whole = bytearray(data)  # appending to bytes would take quadratic time
-                while len(whole) < wire.HEADER.size + size:
+                while len(whole) < end:
                     whole += self._read_more(meter)
                 data = bytes(whole)
         except OSError as error:
             raise ProcessGone(str(error)) from error
-        return data[wire.HEADER.size : wire.HEADER.size + size]
+        return data[_HEADER_BYTES:end]
 
     def _write(self, data: bytes, meter: Meter) -> None:
-        while True:
+        sent = 0
+        while sent < len(data):
             try:
-                sent = self._socket.send(data, socket.MSG_DONTWAIT)
+                sent += self._socket.send(data[sent : sent + wire.READ_BYTES], socket.MSG_DONTWAIT)
             except BlockingIOError:  # the request is larger than the socket's buffer
                 self._poller.modify(self._descriptor, select.POLLOUT)
                 self._wait(meter)
                 self._poller.modify(self._descriptor, select.POLLIN)
-                continue
-            if sent == len(data):
-                return
-            data = data[sent:]
 
     def _read_more(self, meter: Meter) -> bytes:
         self._wait(meter)
@@ -156,7 +161,14 @@ class Pipe:
         """Fork the other process, and return a pipe to its child. Raises ProcessGone if the fork fails."""
         return Pipe(*self._hand_over(wire.FORK))
 
-    def _hand_over(self, command: bytes) -> tuple[socket.socket, int]:
+    def fork_node(self) -> Pipe:
+        """Like ``fork``, for a pipe that is used with ``exchange``."""
+        # With a stream socket, Linux also wakes a blocked reader when its peer consumes data, which would add
+        # a context switch to every request. macOS has no packet sockets.
+        kind = socket.SOCK_SEQPACKET if sys.platform == "linux" else socket.SOCK_STREAM
+        return Pipe(*self._hand_over(wire.FORK, kind))
+
+    def _hand_over(self, command: bytes, kind: int = socket.SOCK_STREAM) -> tuple[socket.socket, int]:
         """Send `command` with a new socket. Return the local end, and the pid of the process that serves it.
 
         That process acknowledges the socket with its pid. On Linux, the pid comes from the kernel
@@ -164,7 +176,8 @@ class Pipe:
         """
         if hasattr(socket, "SO_PASSCRED"):
             self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
-        own, theirs = socket.socketpair()
+        own, theirs = socket.socketpair(type=kind)
+        own.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 0, round(READ_S * 1e6)))
         # Keep their end open until the acknowledgement: macOS can lose a descriptor that is closed in flight.
         with theirs:
             try:
@@ -280,7 +293,7 @@ class Zygote:
 
     def fork(self) -> Pipe:
         """Return a pipe to a new node process. Raises ProcessGone if the zygote is dead."""
-        return self._channel.fork()
+        return self._channel.fork_node()
 
     def kill(self) -> None:
         """Kill the zygote and all its nodes."""

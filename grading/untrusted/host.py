@@ -52,9 +52,10 @@ class Given:
         self.loaded = Bundle.from_encoded(_request(channel)["bundle"]).load_given()
         import_libraries(["from labkit import exercise"], ())  # every program needs it, and it takes 30 ms
         precompiled([])
-        for cls in classes_of(vars(self.loaded.given) if self.loaded.given else {}).values():
-            with suppress(TypeError):
-                cls()  # a message class compiles its __init__ on first use; do that once for all forks
+        names = vars(self.loaded.given) if self.loaded.given else {}
+        for cls in classes_of(names).values():
+            with suppress(TypeError):  # a message class compiles its methods on first use; do that for all forks
+                getattr(cls, "__message_restore__", cls)()
         gc.collect()
         gc.freeze()
         channel.sendall(wire.to_line({}))

@@ -17,7 +17,7 @@ from typing import Any
 
 from labkit.nodes.message import canonical, is_message
 from labkit.nodes.namespaces import namespaces_of
-from labkit.nodes.snapshots import SCALARS, CachedFunction, is_in_program, is_logging
+from labkit.nodes.snapshots import SCALARS, CachedFunction, References, is_in_program, is_logging
 from labkit.nodes.streams import StepStream
 
 FIXED = frozenset({
@@ -44,8 +44,10 @@ class LeftoverState:
     """A record of a program's global state, which is everything outside its node instances."""
 
     def __init__(self, names: Mapping[str, Any]) -> None:
-        self._names: list[tuple[Mapping[str, Any], dict[str, Any]]] = []
-        self._objects: list[tuple[Any, list[Any]]] = []
+        self._names: list[Mapping[str, Any]] = []
+        self._recorded_names: list[dict[str, Any]] = []
+        self._empty_names: list[Mapping[str, Any]] = []
+        self._objects: list[Any] = []
         self._caches: list[Any] = []
         self._is_known = True
         waiting = [value for module in namespaces_of(names) for value in self._watch_names(module)]
@@ -56,6 +58,8 @@ class LeftoverState:
                 if id(value) not in seen:
                     seen[id(value)] = value
                     waiting += () if _is_fixed(value) else self._watch(value)
+            dicts = [one for one in self._objects if isinstance(one, dict)]
+            self._references = References(self._objects, dicts)
         except Exception:
             self._is_known = False
 
@@ -66,13 +70,21 @@ class LeftoverState:
                 return False
             cached.cache_clear()
         try:
-            return (
-                self._is_known
-                and all(_are_same(_held_by(value), before) for value, before in self._objects)
-                and all(now == old or now == _with_managed_names(old, now) for now, old in self._names)
-            )
+            if not self._is_known or any(self._empty_names) or not self._references.are_unchanged():
+                return False
+            if self._names == self._recorded_names:
+                return True
+            self._record_managed_names()
+            return self._names == self._recorded_names
         except Exception:  # a name now refers to an object whose ``==`` raises
             return False
+
+    def _record_managed_names(self) -> None:
+        """Accept the current values of the names that Python manages."""
+        for place, (now, record) in enumerate(zip(self._names, self._recorded_names, strict=True)):
+            if now != record:
+                managed = {name: now[name] for name in now.keys() - _plain_names(now).keys()}
+                self._recorded_names[place] = managed | _plain_names(record)
 
     def _watch(self, value: Any) -> list[Any]:
         """Record an object's state, and return the objects that it holds. Raises TypeError if unknown."""
@@ -94,7 +106,7 @@ class LeftoverState:
             return [value.value, *self._watch_names(vars(value))]
         held = _held_by(value)
         if type(value) not in _IMMUTABLE:
-            self._objects.append((value, held))
+            self._objects.append(value)
         return held
 
     def _watch_function(self, function: types.FunctionType) -> list[Any]:
@@ -107,7 +119,11 @@ class LeftoverState:
 
     def _watch_names(self, names: Mapping[str, Any]) -> list[Any]:
         """Record a namespace, and return its values. Of a special method, only the defaults are returned."""
-        self._names.append((names, dict(names)))
+        if not names:  # as for most functions
+            self._empty_names.append(names)
+            return []
+        self._names.append(names)
+        self._recorded_names.append(dict(names))
         functions = [one for one in names.values() if isinstance(one, types.FunctionType)]
         defaults = [one for function in functions for one in (function.__defaults__, function.__kwdefaults__)]
         return [*_plain_names(names).values(), *defaults]
@@ -118,10 +134,6 @@ def _held_by(value: Any) -> list[Any]:
     attributes = getattr(value, "__dict__", None)  # Python creates this dict on first use, so get it first
     keys = list(value) if isinstance(value, dict) else []  # the garbage collector skips string keys
     return [attributes, *keys, *gc.get_referents(value)]
-
-
-def _are_same(these: list[Any], those: list[Any]) -> bool:
-    return len(these) == len(those) and all(map(operator.is_, these, those))
 
 
 def _is_ours(thing: Any) -> bool:
@@ -135,14 +147,6 @@ def _plain_names(holder: Mapping[str, Any]) -> dict[str, Any]:
     A message class replaces ``__init__`` on first use, and a Flag remembers its combinations.
     """
     return {n: value for n, value in holder.items() if not (len(n) > 2 and n[0] == n[-1] == "_")}
-
-
-def _with_managed_names(record: dict[str, Any], now: Mapping[str, Any]) -> dict[str, Any]:
-    """Update the names that Python manages in `record`, so that later comparisons succeed at once."""
-    plain, plain_now = _plain_names(record), _plain_names(now)
-    record.clear()
-    record.update({name: value for name, value in now.items() if name not in plain_now} | plain)
-    return record
 
 
 def _is_fixed(value: Any) -> bool:

@@ -19,6 +19,7 @@ from grading.untrusted import wire
 from grading.untrusted.channel import HostFailed, Pipe, ProcessGone, Template, Zygote
 from grading.untrusted.codec import CACHE_BYTES_MAX, Codec
 from grading.untrusted.limits import ENDED, NOT_LOADED, LimitExceeded, Meter
+from grading.untrusted.log_deltas import Logs, expanded
 from labkit.judging.evidence import Cause
 from labkit.judging.inspector import INSPECTED
 from labkit.loading.bundle import Bundle
@@ -37,7 +38,7 @@ OPEN_MAX = 32
 
 _USED = b"\x92\xa4used\xc0"
 """The msgpack encoding of ``["used", None]``, the reply of a process that must not be reused."""
-_REVIEWED = frozenset({"fact", "ok", "fail", "info"})
+_REVIEWED = frozenset({"append", "fact", "ok", "fail", "info"})
 """Kinds of effects whose handling depends on earlier events. Replies that contain them are not cached."""
 
 
@@ -268,6 +269,7 @@ class RemoteHandle:
         self._expected = wire.Expected(program.classes, system, self._invoked, program.codec.checked)
         self._replies = program.replies(system)
         self._stated: dict[Any, Any] = {}
+        self._logs: Logs = {}
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
         if (
@@ -276,7 +278,7 @@ class RemoteHandle:
             self._incarnations.pop(0).close()
         request = [self._fixed, [[*pair] for pair in storage.items()], life]
         self._node, reply = self._program.start(self._id, request, now_us)
-        self._node.owner = weakref.ref(self)
+        self._node.owner, self._logs = weakref.ref(self), {}
         self._incarnations.append(self._node)
         return [("error", f"{self._id} {reply}")] if isinstance(reply, str) else self._read(reply, "on_start")
 
@@ -317,13 +319,17 @@ class RemoteHandle:
         try:
             raw = self._node.read(reply, "effects", f"{self._id}'s {handler}")
             effects = wire.read_effects(raw, self._expected)
+            kinds = {effect[0] for effect in effects}
+            if "append" in kinds:
+                effects = expanded(effects, self._logs)
         except (NodeFailed, ValueError) as failed:
             return [("error", f"{self._id} {failed}")]
-        if _REVIEWED.isdisjoint([effect[0] for effect in effects]):
+        if _REVIEWED.isdisjoint(kinds):
             self._program.count_cached(reply)
             self._replies[reply] = (*effects,)
+        if "fact" not in kinds:
             return effects
-        return [effect for effect in effects if effect[0] != "fact" or self._is_new(*effect[1:])]
+        return [effect for effect in effects if effect[0] != "fact" or self._is_new(effect[1], effect[2])]
 
     def _is_new(self, key: Any, value: Any) -> bool:
         """Record a fact for invariant checking. Return False for a duplicate, which a restart can cause."""

@@ -5,25 +5,27 @@ The judge is the trusted process that runs the checks. See ``PROTOCOL.md``.
 
 from __future__ import annotations
 
+import gc
 import os
 import random
-import select
 import signal
 import socket
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from types import CodeType, FrameType
 from typing import Any, ClassVar, NoReturn
 
 from grading.untrusted import wire
-from grading.untrusted.codec import Codec
+from grading.untrusted.codec import NodeCodec
 from grading.untrusted.leftover_state import LeftoverState
+from grading.untrusted.log_deltas import Logs, compressed
 from labkit.judging.inspector import Inspector
 from labkit.loading.bundle import Loaded, Section
 from labkit.loading.cell_loading import Omission
 from labkit.nodes import blocking
 from labkit.nodes.handle import LocalHandle, explain, unless_oversized
 from labkit.nodes.history import Operation
+from labkit.nodes.node import Effect
 from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
 from labkit.nodes.state_layout import paths_of
 from labkit.nodes.views import within_size_limit
@@ -33,6 +35,8 @@ CPU_S = 2.0
 TICK_S = 0.25
 PROCESS_CPU_S = 120
 """The CPU seconds after which the OS kills a process. A process is not reused after half this time."""
+COLLECT_EVERY = 10_000
+"""The number of new objects between two garbage collections. Most of them stay alive in the codec's cache."""
 
 
 class TooLong(BaseException):
@@ -66,17 +70,35 @@ class ServedNode:
 
     def __init__(self, program: LocalProgram, remains: LeftoverState, problems: Sequence[str] = ()) -> None:
         self.program, self.leftover_state, self.problems = program, remains, problems
-        self.codec = Codec(program.classes)
+        self.codec = NodeCodec(program.classes)
         self.handle: LocalHandle  # set by each "start" request
         self._inspector = Inspector(program.namespace)
+        self._logs: Logs = {}
+        # A strict codec needs help with a peer that is an instance of a subclass of str, such as a StrEnum.
+        self._rewritten = {"save", "print", "error", "unwritten", *["send"] * self.codec.is_strict}
 
     def reply(self, request: bytes, now_us: int | None) -> bytes:
         """Handle one encoded request, and return the encoded reply."""
         try:
-            name, *arguments = self.codec.unpack(request)
-            answer = self._answers[name](self, now_us, *arguments)
-            reply = self.codec.pack(answer)
-            return reply if len(reply) <= wire.LINE_BYTES_MAX else self.codec.pack(self._shortened(*answer))
+            match self.codec.unpack(request):
+                case "deliver", source, message:
+                    effects = self.handle.deliver(source, message, now_us)
+                case "fire", timer:
+                    effects = self.handle.fire(timer, now_us)
+                case "invoke", *operation:
+                    effects = self.handle.invoke(Operation(*operation), now_us)
+                case "start", is_reused, node, storage, incarnation:
+                    if is_reused and not self._is_reusable():
+                        return self.codec.pack(["used", None])
+                    effects = self._start(node, storage, incarnation, now_us)
+                case name, *arguments:
+                    return self._queries[name](self, *arguments)
+            reply = self._effects(effects)
+            if len(reply) > wire.LINE_BYTES_MAX:
+                self._logs.clear()  # the judge does not get this reply
+                effects = [effect for effect in effects if effect[0] != "print"]
+                return self._effects(unless_oversized(self.handle.node.id, effects))
+            return reply
         except Unwritten as unwritten:
             return self.failure("unwritten", str(unwritten))
         except ProgramError as error:
@@ -86,81 +108,67 @@ class ServedNode:
 
     def failure(self, kind: str, text: str) -> bytes:
         """Return an encoded reply that reports a failure."""
+        self._logs.clear()  # it may have entries that were never sent
         return self.codec.pack([kind, wire.encodable(text)])
 
-    def _shortened(self, kind: str, content: Any) -> list[Any]:
-        """Return the replacement for an answer that does not fit in a reply."""
-        if kind == "view":
-            return [kind, list(within_size_limit(dict(content)).items())]
-        if kind == "effects":
-            effects = [effect for effect in content if effect[0] != "print"]
-            return [kind, unless_oversized(self.handle.node.id, effects)]
-        return [kind, content]
+    def _is_reusable(self) -> bool:
+        return self.leftover_state.nothing() and time.process_time() < PROCESS_CPU_S / 2
 
-    def _contents(self, _: None) -> list[Any]:
+    def _start(self, node: Any, storage: Any, incarnation: int, now_us: int | None) -> list[Effect]:
+        role, id, peers, system, seed = node
+        random.seed(f"{seed}/{id}/{incarnation}")  # keep runs deterministic if code bypasses self.random
+        self._logs.clear()
+        self.handle = self.program.handle(role, id, peers, system, seed)
+        return self.handle.start(dict(storage), incarnation, now_us)
+
+    def _effects(self, effects: list[Effect]) -> bytes:
+        encoded: list[Any] = []
+        for effect in effects:
+            kind = effect[0]
+            if kind not in self._rewritten:
+                encoded.append(effect)
+            elif kind == "save":
+                encoded.append(compressed(effect[1], self._logs))
+            elif kind == "send":
+                encoded.append([kind, str.__str__(effect[1]), effect[2]])
+            else:
+                encoded.append([kind, wire.encodable(effect[1])])
+        return self.codec.pack(["effects", encoded])
+
+    def _view(self, values: Mapping[str, Any]) -> bytes:
+        reply = self.codec.pack(["view", list(values.items())])
+        if len(reply) > wire.LINE_BYTES_MAX:
+            return self.codec.pack(["view", list(within_size_limit(values).items())])
+        return reply
+
+    def _contents(self) -> bytes:
         contents = {
             "omissions": [wire.encodable(text) for text in self.problems if isinstance(text, Omission)],
             "problems": [wire.encodable(text) for text in self.problems if not isinstance(text, Omission)],
             "classes": wire.write_classes(self.program.classes),
         }
-        return ["contents", wire.to_line(contents)]
+        return self.codec.pack(["contents", wire.to_line(contents)])
 
-    def _start(
-        self, now_us: int | None, is_reused: bool, node: Any, storage: Any, incarnation: int
-    ) -> list[Any]:
-        if is_reused and not (self.leftover_state.nothing() and time.process_time() < PROCESS_CPU_S / 2):
-            return ["used", None]
-        role, id, peers, system, seed = node
-        random.seed(f"{seed}/{id}/{incarnation}")  # keep runs deterministic if code bypasses self.random
-        self.handle = self.program.handle(role, id, peers, system, seed)
-        return _effects(self.handle.start(dict(storage), incarnation, now_us))
+    def _observe(self) -> bytes:
+        return self._view(self.handle.observe())
 
-    def _deliver(self, now_us: int | None, source: str, message: Any) -> list[Any]:
-        return _effects(self.handle.deliver(source, message, now_us))
+    def _attributes(self) -> bytes:
+        return self._view(self.handle.attributes())
 
-    def _fire(self, now_us: int | None, timer: Any) -> list[Any]:
-        return _effects(self.handle.fire(timer, now_us))
+    def _layout(self) -> bytes:
+        return self._view(paths_of(self.handle.node))
 
-    def _invoke(self, now_us: int | None, *operation: Any) -> list[Any]:
-        return _effects(self.handle.invoke(Operation(*operation), now_us))
+    def _call(self, function: str, given: tuple[Any, ...]) -> bytes:
+        return self.codec.pack(["result", self.program.call(function, *given)])
 
-    def _observe(self, _: None) -> list[Any]:
-        return ["view", list(self.handle.observe().items())]
-
-    def _attributes(self, _: None) -> list[Any]:
-        return ["view", list(self.handle.attributes().items())]
-
-    def _layout(self, _: None) -> list[Any]:
-        return ["view", [[*pair] for pair in paths_of(self.handle.node).items()]]
-
-    def _call(self, _: None, function: str, given: tuple[Any, ...]) -> list[Any]:
-        return ["result", self.program.call(function, *given)]
-
-    def _causes(self, _: None, has_failed: bool) -> list[Any]:
+    def _causes(self, has_failed: bool) -> bytes:
         found = self._inspector.causes(ran_nodes=self.program.nodes > 0, has_failed=has_failed)
-        return ["causes", [[cause.value, wire.encodable(text)] for cause, text in found.items()]]
+        return self.codec.pack(["causes", [[one.value, wire.encodable(text)] for one, text in found.items()]])
 
-    _answers: ClassVar[dict[str, Callable[..., list[Any]]]] = {
-        "contents": _contents, "start": _start, "deliver": _deliver, "fire": _fire, "invoke": _invoke,
-        "observe": _observe, "attributes": _attributes, "layout": _layout, "call": _call, "causes": _causes,
+    _queries: ClassVar[dict[str, Callable[..., bytes]]] = {
+        "contents": _contents, "observe": _observe, "attributes": _attributes, "layout": _layout,
+        "call": _call, "causes": _causes,
     }  # fmt: skip
-
-
-def _effects(effects: list[Any]) -> list[Any]:
-    return ["effects", [_effect(one) if one[0] in _REWRITTEN else [*one] for one in effects]]
-
-
-_REWRITTEN = frozenset({"send", "save", "print", "error", "unwritten"})
-
-
-def _effect(effect: Any) -> list[Any]:
-    """Encode an effect. A peer or a saved name may be an instance of a subclass of str, such as a StrEnum."""
-    kind, content = effect[:2]
-    if kind == "send":
-        return [kind, str.__str__(content), effect[2]]
-    if kind == "save":
-        return [kind, [[str.__str__(name), value] for name, value in content.items()]]
-    return [kind, wire.encodable(content)]
 
 
 def run(
@@ -171,6 +179,7 @@ def run(
 ) -> NoReturn:
     """Load the learner's code on top of the code that the lab provides, then serve the judge."""
     with blocking.forbidden():
+        gc.set_threshold(COLLECT_EVERY)
         stopwatch = Stopwatch()
         loaded.add(sections, modules=modules)
         if stopwatch.is_over:
@@ -189,21 +198,19 @@ def serve(
     `late` is the error message if loading the program timed out. It is then sent in reply to every request.
     """
     stopwatch = stopwatch or Stopwatch()
-    header, descriptor = wire.HEADER, channel.fileno()
-    # Wait in poll() rather than read(). Linux wakes a process that is blocked in read() on a Unix socket
-    # whenever its peer consumes data, which would add a useless context switch to every request.
-    poller = select.poll()
-    poller.register(descriptor, select.POLLIN)
-    while poller.poll() and (data := os.read(descriptor, wire.READ_BYTES)):
+    header, start, descriptor = wire.HEADER, wire.HEADER.size, channel.fileno()
+    while data := os.read(descriptor, wire.READ_BYTES):
         size, number, now_us = header.unpack_from(data)
-        if len(data) < header.size + size:
-            data = _read_rest(descriptor, data, header.size + size)
+        if len(data) < start + size:
+            data = _read_rest(descriptor, data, start + size)
         stopwatch.ticks = 0
-        body = node.reply(data[header.size :], None if now_us == wire.NO_TIME else now_us)
+        body = node.reply(data[start:], None if now_us == wire.NO_TIME else now_us)
         if late is not None or (stopwatch.ticks and stopwatch.is_over):
             stopwatch.ticks = 0
             body = node.failure("late", late or _last_error(node.codec.unpack(body)))
-        channel.sendall(header.pack(len(body), number, 0) + body)
+        frame, sent = header.pack(len(body), number, 0) + body, 0
+        while sent < len(frame):
+            sent += os.write(descriptor, frame[sent : sent + wire.READ_BYTES])
     os._exit(0)
 
 

@@ -20,6 +20,7 @@ from grading.untrusted.stand_ins import printable, read_classes, write_classes
 from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, NAME_MAX
 from labkit.nodes.history import Operation
 from labkit.nodes.message import decode, encode
+from labkit.nodes.message_class import Message
 from labkit.nodes.node import TIMER_MS_MAX, Effect
 from labkit.nodes.plain import BYTES_MAX
 
@@ -30,6 +31,7 @@ LINE_BYTES_MAX = 2 * BYTES_MAX
 TEXT_MAX, TEXTS_MAX = 4_000, 50
 MEMBERS_MAX = FIELDS_MAX
 READ_BYTES = 1 << 14
+"""The size of a read. No write to a node's socket may be larger, because a read would truncate it."""
 HEADER = struct.Struct("<IIq")
 """The header of each request and reply: body size, sequence number, and the node's clock in microseconds."""
 NO_TIME = -(1 << 63)
@@ -137,18 +139,31 @@ def read_effects(raw: Any, expected: Expected) -> list[Effect]:
     """
     if type(raw) not in _SEQUENCES:
         raise ValueError("answered without a list of effects")
-    return [_read_effect(item, expected) for item in raw]
+    value, effects = expected.checked or expected.value, []
+    for item in raw:
+        try:
+            effect = _read_effect(item, expected, value)
+        except ValueError as error:
+            raise ValueError(f"answered with a {item[0]} that is invalid: {error}") from error
+        effects.append(effect or _refuse_effect(item))
+    return effects
 
 
 def read_pairs(
     raw: Any, classes: Mapping[str, type], checked: Callable[[Any], Any] | None = None
 ) -> dict[str, Any]:
     """Validate [name, value] pairs of plain data, and return them as a dict."""
-    if type(raw) not in _SEQUENCES or not all(type(p) in _SEQUENCES and len(p) == 2 for p in raw):
+    if type(raw) not in _SEQUENCES:
         raise ValueError("gave malformed named values")
-    if not all(type(name) is str for name, _ in raw):
-        raise ValueError("gave an invalid name")
-    return {name: checked(value) if checked else decode(value, classes) for name, value in raw}
+    values = {}
+    for pair in raw:
+        if type(pair) not in _SEQUENCES or len(pair) != 2:
+            raise ValueError("gave malformed named values")
+        name, value = pair
+        if type(name) is not str:
+            raise ValueError("gave an invalid name")
+        values[name] = checked(value) if checked else decode(value, classes)
+    return values
 
 
 def read_text(raw: Any) -> str:
@@ -173,70 +188,60 @@ def read_name(raw: Any) -> str:
     return raw
 
 
-def _read_effect(raw: Any, expected: Expected) -> Effect:
-    if type(raw) not in _SEQUENCES or not raw or type(raw[0]) is not str or raw[0] not in _READERS:
+def _read_effect(raw: Any, expected: Expected, value: Callable[[Any], Any]) -> Effect | None:
+    """Validate an effect's arguments. Return None if its kind or its number of arguments is wrong."""
+    match raw:
+        case "send", peer, body:
+            if type(peer) is not str or peer not in expected.system:
+                raise ValueError(f"there is no {read_name(peer)!r} to send to")
+            # The codec validates a message when it builds it.
+            if not (isinstance(body, Message) or isinstance(body := value(body), Message)):
+                raise ValueError(f"{repr(body)[:NAME_MAX]} is not a message")
+            return "send", peer, body
+        case "set_timer", name, least, most:
+            if type(least) is not int or type(most) is not int:
+                raise ValueError("a timer's time is a whole number of microseconds")
+            if not 0 <= least <= most <= TIMER_MS_MAX * 1000:
+                raise ValueError(
+                    f"the timer's delay is {least} to {most} microseconds; "
+                    f"use a range with 0 <= minimum <= maximum <= {TIMER_MS_MAX * 1000}"
+                )
+            return "set_timer", value(name), least, most
+        case "cancel_timer", name:
+            return "cancel_timer", value(name)
+        case "fact", key, claim:
+            return "fact", value(key), value(claim)
+        case "save", fields:
+            return "save", read_pairs(fields, expected.classes, value)
+        case "append", fields, kept:  # see log_deltas
+            return "append", read_pairs(fields, expected.classes, value), read_pairs(kept, {}, value)
+        case "ok", operation, result:
+            return "ok", _read_operation_id(operation, expected), value(result)
+        case ("fail" | "info") as kind, operation if type(kind) is str:
+            return kind, _read_operation_id(operation, expected)
+        case ("print" | "error" | "unwritten") as kind, text if type(kind) is str:
+            return kind, read_text(text)
+        case ["sync"]:
+            return ("sync",)
+    return None
+
+
+def _read_operation_id(raw: Any, expected: Expected) -> int:
+    if type(raw) is not int or raw not in expected.invoked:
+        raise ValueError(f"it was never asked for operation {str(raw)[:NAME_MAX]}")
+    return raw
+
+
+def _refuse_effect(raw: Any) -> NoReturn:
+    if type(raw) not in _SEQUENCES or not raw or type(raw[0]) is not str or raw[0] not in _ARGUMENTS:
         raise ValueError("answered with an unknown effect")
     kind, *rest = raw
-    size, reader = _READERS[kind]
-    if len(rest) != size:
-        raise ValueError(f"answered with the wrong number of arguments for {kind!r}: {len(rest)}, not {size}")
-    try:
-        return (kind, *reader(rest, expected))
-    except ValueError as error:
-        raise ValueError(f"answered with a {kind} that is invalid: {error}") from error
+    raise ValueError(
+        f"answered with the wrong number of arguments for {kind!r}: {len(rest)}, not {_ARGUMENTS[kind]}"
+    )
 
 
-def _read_send(rest: list[Any], expected: Expected) -> Effect:
-    peer, body = rest
-    if read_name(peer) not in expected.system:
-        raise ValueError(f"there is no {peer!r} to send to")
-    sent = expected.value(body)
-    if not hasattr(type(sent), "__message_checks__"):
-        raise ValueError(f"{repr(sent)[:NAME_MAX]} is not a message")
-    return peer, sent
-
-
-def _read_set_timer(rest: list[Any], expected: Expected) -> Effect:
-    name, least, most = rest
-    if type(least) is not int or type(most) is not int:
-        raise ValueError("a timer's time is a whole number of microseconds")
-    if not 0 <= least <= most <= TIMER_MS_MAX * 1000:
-        raise ValueError(
-            f"the timer's delay is {least} to {most} microseconds; "
-            f"use a range with 0 <= minimum <= maximum <= {TIMER_MS_MAX * 1000}"
-        )
-    return expected.value(name), least, most
-
-
-def _read_end(rest: list[Any], expected: Expected) -> Effect:
-    if type(rest[0]) is not int or rest[0] not in expected.invoked:
-        raise ValueError(f"it was never asked for operation {str(rest[0])[:NAME_MAX]}")
-    return rest[0], *_read_values(rest[1:], expected)
-
-
-def _read_values(rest: list[Any], expected: Expected) -> Effect:
-    return tuple(map(expected.value, rest))
-
-
-def _read_save(rest: list[Any], expected: Expected) -> Effect:
-    return (read_pairs(rest[0], expected.classes, expected.checked),)
-
-
-def _read_words(rest: list[Any], _: Expected) -> Effect:
-    return (read_text(rest[0]),)
-
-
-_READERS: dict[str, tuple[int, Any]] = {
-    "send": (2, _read_send),
-    "save": (1, _read_save),
-    "sync": (0, _read_values),
-    "set_timer": (3, _read_set_timer),
-    "cancel_timer": (1, _read_values),
-    "ok": (2, _read_end),
-    "fail": (1, _read_end),
-    "info": (1, _read_end),
-    "fact": (2, _read_values),
-    "print": (1, _read_words),
-    "error": (1, _read_words),
-    "unwritten": (1, _read_words),
-}
+_ARGUMENTS = {
+    "send": 2, "save": 1, "append": 2, "sync": 0, "set_timer": 3, "cancel_timer": 1, "ok": 2, "fail": 1,
+    "info": 1, "fact": 2, "print": 1, "error": 1, "unwritten": 1,
+}  # fmt: skip

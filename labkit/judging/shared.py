@@ -9,15 +9,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from enum import Enum
+from enum import Enum, EnumType
 from functools import partial
 from types import FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from labkit.judging.memoization import is_memo
 from labkit.nodes.frozen_dataclass import functions_in
-from labkit.nodes.namespaces import file_of, is_learners, namespaces_of
-from labkit.nodes.snapshots import SCALARS, CachedFunction, is_in_program, snapshot
+from labkit.nodes.namespaces import FILES, file_of, is_learners, namespaces_of
+from labkit.nodes.snapshots import SCALARS, CachedFunction, References, is_in_program, snapshot
+
+_ATOMIC = frozenset({*SCALARS, FunctionType, ModuleType, EnumType, type, property})
+"""The types whose instances need no snapshot. The scan finds the variables inside them separately."""
 
 
 class _Variable(NamedTuple):
@@ -38,6 +41,8 @@ class SharedState:
 
     def modified(self) -> str:
         """Describe a variable that has changed since the last call, or return "" if none has."""
+        if self._before.is_current():
+            return ""
         before, now = self._before, _Scan(self._namespace)
         self._before = now
         names = [name for name, function in now.cached.items() if function.take_modified()]
@@ -55,14 +60,30 @@ class _Scan:
     def __init__(self, namespace: Mapping[str, Any]) -> None:
         self.functions: list[FunctionType] = []
         self.cached: dict[str, CachedFunction] = {}
+        self._tables: list[Mapping[str, Any]] = [namespace.get(FILES, {})]
         main, *others = namespaces_of(namespace)
         self._seen = {id(names) for names in (main, *others)}
         modules = [("", main), *((file_of(names).removesuffix("py"), names) for names in others)]
         found = (one for prefix, names in modules for one in self._members(prefix, names))
         self.variables = {one.description: one for one in found}
-        self.states = {name: _state(one.value) for name, one in self.variables.items()}
+        values = {name: one.value for name, one in self.variables.items()}
+        self._compound = {name: value for name, value in values.items() if type(value) not in _ATOMIC}
+        self.states = {name: snapshot(one) if name in self._compound else [one] for name, one in values.items()}
+        cells = [cell for function in self.functions for cell in function.__closure__ or ()]
+        self._tables += filter(None, (function.__kwdefaults__ for function in self.functions))
+        views = (view for table in self._tables for view in (table.keys(), table.values()))
+        self._references = References([*self.functions, *cells], views)
+
+    def is_current(self) -> bool:
+        """Whether it is certain that nothing has changed, so that no new scan is needed."""
+        return (
+            not self.cached
+            and self._references.are_unchanged()
+            and all(snapshot(value) == self.states[name] for name, value in self._compound.items())
+        )
 
     def _members(self, prefix: str, names: Mapping[str, Any]) -> Iterator[_Variable]:
+        self._tables.append(names)
         for name, value in list(names.items()):
             if not (name.startswith("__") and name.endswith("__")):  # Python adds some of these itself
                 yield _Variable(prefix + name, name, value)
@@ -80,6 +101,7 @@ class _Scan:
                 yield from self._members(f"{name}.", vars(value))
         elif isinstance(value, ModuleType):
             if value.__name__.startswith("labkit_given"):
+                self._tables.append(vars(value))
                 names = (one for one in vars(value).items() if not one[0].startswith("__"))
                 yield from (_Variable(f"{name}.{key}", key, one) for key, one in names)
         elif type(value) is not FunctionType or is_learners(value.__globals__):
@@ -110,8 +132,3 @@ def _kept_by(name: str, function: FunctionType) -> Iterator[_Variable]:
             if variable != "__class__":
                 description = f"the closure variable {variable} of {name}"
                 yield _Variable(description, variable, cell.cell_contents, (function,))
-
-
-def _state(value: Any) -> list[Any]:
-    is_atomic = type(value) is FunctionType or type(value) is type or type(value) in SCALARS
-    return [value] if is_atomic else snapshot(value)

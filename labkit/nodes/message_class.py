@@ -204,6 +204,15 @@ def _restorer(cls: Any) -> Callable[..., Any]:
     return staticmethod(restore)
 
 
+def restore_unchecked(cls: Any, values: tuple[Any, ...]) -> Any:
+    """Like ``__message_restore__``, but faster, for the fields of a message that is known to be valid."""
+    if cls.__message_restore__ is not cls or cls.__new__ is not object.__new__:
+        return cls.__message_restore__(*values)
+    made = object.__new__(cls)
+    _set_attributes(made, dict(zip(cls.__message_fields__, values, strict=True)))
+    return made
+
+
 def _set_fields(message: Any, values: tuple[Any, ...]) -> None:
     for name, value in zip(message.__message_fields__, values, strict=True):
         object.__setattr__(message, name, value)

@@ -6,11 +6,11 @@ import gc
 import operator
 from array import array
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from enum import Enum
 from functools import partial, update_wrapper
-from itertools import count
+from itertools import chain, count
 from types import BuiltinMethodType, CellType, GeneratorType, MappingProxyType, MethodType, MethodWrapperType
 from typing import Any
 
@@ -84,6 +84,27 @@ def _attributes(value: Any) -> list[Any]:
 
 def _is_cached(kind: type, name: str) -> bool:
     return type(getattr(kind, name, None)).__name__ == "cached_property"
+
+
+class References:
+    """A record of what some `objects` refer to directly, and of the items of some `collections`.
+
+    It is much cheaper to compare than snapshots, because no loop runs in Python.
+    """
+
+    def __init__(self, objects: Iterable[Any], collections: Iterable[Iterable[Any]]) -> None:
+        separator = (object(),)  # without it, an item could move to the next object unnoticed
+        self._objects = [part for one in objects for part in (one, separator)]
+        self._collections = [part for one in collections for part in (one, separator)]
+        self._before = self._current()
+
+    def are_unchanged(self) -> bool:
+        """Whether every reference still leads to the same object."""
+        now = self._current()
+        return len(now) == len(self._before) and all(map(operator.is_, now, self._before))
+
+    def _current(self) -> list[Any]:
+        return [*gc.get_referents(*self._objects), *chain.from_iterable(self._collections)]
 
 
 def is_in_program(thing: Any) -> bool:
