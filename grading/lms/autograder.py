@@ -32,7 +32,7 @@ from grading.untrusted.limits import Limits
 from labkit.command.update.folder import learners_files
 from labkit.notebook.course.lab import PACKED, CourseError
 
-PACKAGES = ("altair", "cryptography", "msgpack", "nbformat", "pandas", "pyyaml", "tzdata")
+PACKAGES = ("altair", "cryptography", "greenlet", "msgpack", "nbformat", "pandas", "pyyaml", "tzdata")
 SETUP = """\
 #!/usr/bin/env bash
 set -euo pipefail

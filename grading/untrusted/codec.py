@@ -11,8 +11,7 @@ import gc
 import math
 from collections.abc import Mapping, Sequence
 from enum import Enum
-from functools import partial
-from itertools import repeat
+from functools import cache, partial
 from typing import Any
 
 import msgpack
@@ -27,6 +26,7 @@ MESSAGE, ENUM, SET, BIG_INT = 1, 2, 3, 4
 CACHE_BYTES_MAX = 4 << 20
 _ENTRY_BYTES = 100
 """The assumed overhead of a cache entry, so that the size limit also bounds the number of tiny entries."""
+_SHORT_BYTES = 128
 _LEAVES = frozenset({type(None), bool, int, str, bytes})
 _TUPLES_AND_LEAVES = _LEAVES | {tuple}
 _NATIVE = (int, float, str, bytes, bytearray, tuple, list, dict)
@@ -48,7 +48,7 @@ class Codec:
         self._messages: dict[str, Any] = {n: cls for n, cls in classes.items() if issubclass(cls, Message)}
         self._packer = self._new_packer()
         self._spare_packers: list[msgpack.Packer] = []  # for nested values, because a packer is not reentrant
-        self._decoded: dict[tuple[int, bytes], Any] = {}
+        self._decoded = cache(self._decode)
         # The encodings are keyed by id(); storing the value prevents its id from being reused.
         self._encoded: dict[int, tuple[msgpack.ExtType, Any]] = {}
         self._depths: dict[int, int] = {}
@@ -87,7 +87,7 @@ class Codec:
 
     def _unpack(self, data: bytes) -> Any:
         return msgpack.unpackb(
-            data, use_list=False, ext_hook=self._decode, max_map_len=0, unicode_errors=_SURROGATES
+            data, use_list=False, ext_hook=self._decoded, max_map_len=0, unicode_errors=_SURROGATES
         )
 
     def _depth(self, values: Sequence[Any], above: int, allows_infinity: bool = False) -> int:
@@ -109,7 +109,9 @@ class Codec:
                     elif own := self._depths.get(id(value)):  # it was validated when it was decoded
                         if above + own > deepest:
                             deepest = above + own
-                    elif kind is not float or math.isnan(value) or (math.isinf(value) and not allows_infinity):
+                    elif (
+                        kind is not float or math.isnan(value) or (math.isinf(value) and not allows_infinity)
+                    ):
                         raise ValueError(f"a {kind.__name__} is not plain data")
                 if not tuples:
                     break
@@ -123,15 +125,6 @@ class Codec:
         return deepest
 
     def _decode(self, code: int, data: bytes) -> Any:
-        key = code, data
-        value = self._decoded.get(key)
-        if value is None:
-            value = self._decoded[key] = self._decode_new(code, data)
-            self._encoded[id(value)] = _extension(key), value
-            self._cached_bytes += len(data) + _ENTRY_BYTES
-        return value
-
-    def _decode_new(self, code: int, data: bytes) -> Any:
         self._decoding += 1
         if self._decoding > DECODED_NESTING_MAX // 2:  # each level takes tens of kilobytes of the C stack
             raise ValueError("a value is nested too deeply")
@@ -142,6 +135,7 @@ class Codec:
         depth = self._depth(parts, 2)  # validate first: building a set or message hashes the parts
         value = self._built(code, parts)
         self._depths[id(value)] = depth
+        self._remember(value, code, data)
         return value
 
     def _built(self, code: int, parts: tuple[Any, ...]) -> Any:
@@ -162,10 +156,13 @@ class Codec:
         kind = type(value)
         if kind is tuple:
             return list(value)
-        if known := self._encoded.get(address := id(value)):
+        if known := self._encoded.get(id(value)):
             return known[0]
+        parts: list[Any]
         if issubclass(kind, Message):
-            code, parts = MESSAGE, [name_of(kind), *map(getattr, repeat(value), kind.__message_fields__)]
+            code, parts = MESSAGE, [name_of(kind)]
+            for name in kind.__message_fields__:
+                parts.append(getattr(value, name))
         elif isinstance(value, Enum):
             # A class's description lists only its named members, so a combination of flags describes itself.
             key = member_key(value)
@@ -176,9 +173,12 @@ class Codec:
             code, parts = BIG_INT, [hex(value)]
         else:
             raise NotPlainData(refusal(value, "this value"))
-        data = self._nested(parts)
+        return self._remember(value, code, self._nested(parts))
+
+    def _remember(self, value: Any, code: int, data: bytes) -> Any:
+        """Cache and return the extension value that encodes `value`."""
         encoded = _extension((code, data))
-        self._encoded[address] = encoded, value
+        self._encoded[id(value)] = encoded, value
         self._cached_bytes += len(data) + _ENTRY_BYTES
         return encoded
 
@@ -194,8 +194,8 @@ class Codec:
         )
 
     def _clear(self) -> None:
-        self._decoded, self._encoded, self._depths, self._cached_bytes = {}, {}, {}, 0
-        self._spare_packers = []
+        self._decoded.cache_clear()
+        self._encoded, self._depths, self._spare_packers, self._cached_bytes = {}, {}, [], 0
 
 
 class NodeCodec(Codec):
@@ -210,17 +210,21 @@ class NodeCodec(Codec):
         self._requests: dict[bytes, Any] = {}
 
     def unpack(self, data: bytes) -> Any:
-        """Decode a request. The result is cached, because timers and heartbeats repeat."""
+        """Decode a request. Short ones are cached, because timers and heartbeats repeat."""
+        if len(data) > _SHORT_BYTES:
+            return self._unpack(data)
         request = self._requests.get(data)
         if request is None:
             request = self._requests[data] = self._unpack(data)
             self._cached_bytes += len(data) + _ENTRY_BYTES
         return request
 
-    def _decode_new(self, code: int, data: bytes) -> Any:
+    def _decode(self, code: int, data: bytes) -> Any:
         parts = self._unpack(data)
         cls = self._messages.get(parts[0]) if code == MESSAGE else None
-        return self._built(code, parts) if cls is None else restore_unchecked(cls, parts[1:])
+        value = self._built(code, parts) if cls is None else restore_unchecked(cls, parts[1:])
+        self._remember(value, code, data)
+        return value
 
     def _clear(self) -> None:
         super()._clear()

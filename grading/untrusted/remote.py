@@ -93,14 +93,20 @@ class RemoteProgram:
             raise ProgramError(f"{function} gave no readable result: it {error}") from error
 
     def start(self, slot: str, request: list[Any], now_us: int | None) -> tuple[RemoteNode, bytes | str]:
-        """Start a node incarnation. Reuse an idle process if its global state is unchanged, or else fork.
+        """Start a node incarnation in a process from ``acquire``."""
+        return self.acquire(slot, "start", request, now_us)
+
+    def acquire(
+        self, slot: str, name: str, arguments: list[Any], now_us: int | None
+    ) -> tuple[RemoteNode, bytes | str]:
+        """Send the request `name` to an idle process whose global state is unchanged, or else to a new one.
 
         Returns the process and its reply, or the reason why there is no reply.
         """
         # Prefer the oldest processes: a small set stays warm, and few must be asked for causes.
         for node in [one for one in self._open if one.owner() is None]:
             with suppress(NodeFailed):
-                if (reply := node.ask(["start", True, *request], now_us)) != _USED:
+                if (reply := node.ask([name, True, *arguments], now_us)) != _USED:
                     self._ran[node] = None
                     return node, reply
                 if node in self._ran and Cause.SHARED_STATE not in self._causes:
@@ -109,7 +115,7 @@ class RemoteProgram:
         node = self.node(slot)
         self._ran[node] = None
         try:
-            return node, node.ask(["start", False, *request], now_us)
+            return node, node.ask([name, False, *arguments], now_us)
         except NodeFailed as failed:
             return node, str(failed)
 

@@ -22,7 +22,7 @@ from grading.untrusted.log_deltas import Logs, compressed
 from labkit.judging.inspector import Inspector
 from labkit.loading.bundle import Loaded, Section
 from labkit.loading.cell_loading import Omission
-from labkit.nodes import blocking
+from labkit.nodes import blocking, nondeterminism
 from labkit.nodes.handle import LocalHandle, explain, unless_oversized
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Effect
@@ -35,6 +35,8 @@ CPU_S = 2.0
 TICK_S = 0.25
 PROCESS_CPU_S = 120
 """The CPU seconds after which the OS kills a process. A process is not reused after half this time."""
+BATCH_BYTES = 1 << 20
+"""The size of the replies after which the rest of a batch is left to the next round trip."""
 COLLECT_EVERY = 10_000
 """The number of new objects between two garbage collections. Most of them stay alive in the codec's cache."""
 
@@ -66,14 +68,16 @@ class Stopwatch:
 
 
 class ServedNode:
-    """Handles requests for one incarnation of a node, or for calls to the program's top-level functions."""
+    """Handles requests for the nodes in this process, or for calls to the program's top-level functions."""
 
     def __init__(self, program: LocalProgram, remains: LeftoverState, problems: Sequence[str] = ()) -> None:
         self.program, self.leftover_state, self.problems = program, remains, problems
         self.codec = NodeCodec(program.classes)
-        self.handle: LocalHandle  # set by each "start" request
+        self.handle: Any = None  # set by each "start" request
         self._inspector = Inspector(program.namespace)
+        self.stopwatch: Stopwatch  # set by ``serve``
         self._logs: Logs = {}
+        self._hosted: dict[int, tuple[LocalHandle, Logs]] = {}  # the nodes of interleaved runs, by run number
         # A strict codec needs help with a peer that is an instance of a subclass of str, such as a StrEnum.
         self._rewritten = {"save", "print", "error", "unwritten", *["send"] * self.codec.is_strict}
 
@@ -88,8 +92,10 @@ class ServedNode:
                 case "invoke", *operation:
                     effects = self.handle.invoke(Operation(*operation), now_us)
                 case "start", is_reused, node, storage, incarnation:
-                    if is_reused and not self._is_reusable():
-                        return self.codec.pack(["used", None])
+                    if is_reused:
+                        self._hosted.clear()
+                        if not self._is_reusable():
+                            return self.codec.pack(["used", None])
                     effects = self._start(node, storage, incarnation, now_us)
                 case name, *arguments:
                     return self._queries[name](self, *arguments)
@@ -141,6 +147,23 @@ class ServedNode:
             return self.codec.pack(["view", list(within_size_limit(values).items())])
         return reply
 
+    def _batch(self, requests: Sequence[tuple[int, bytes, int | None]]) -> bytes:
+        """Serve the requests of interleaved runs. Stop early, so that each has its full time limit."""
+        replies, size = [], 0
+        for run, request, now_us in requests:
+            self.handle, self._logs = self._hosted.get(run) or (None, {})
+            replies.append(reply := self.reply(request, now_us))
+            self._hosted[run] = self.handle, self._logs
+            size += len(reply)
+            if self.stopwatch.ticks or size > BATCH_BYTES:
+                break
+        return self.codec.pack(["replies", replies])
+
+    def _audit(self, is_reused: bool) -> bytes:
+        """Report whether nodes have used global state, which includes the ``random`` module's generator."""
+        is_clean = not is_reused or (self._is_reusable() and not nondeterminism.observed)
+        return self.codec.pack(["clean" if is_clean else "used", None])
+
     def _contents(self) -> bytes:
         contents = {
             "omissions": [wire.encodable(text) for text in self.problems if isinstance(text, Omission)],
@@ -167,7 +190,7 @@ class ServedNode:
 
     _queries: ClassVar[dict[str, Callable[..., bytes]]] = {
         "contents": _contents, "observe": _observe, "attributes": _attributes, "layout": _layout,
-        "call": _call, "causes": _causes,
+        "call": _call, "causes": _causes, "batch": _batch, "audit": _audit,
     }  # fmt: skip
 
 
@@ -197,7 +220,7 @@ def serve(
 
     `late` is the error message if loading the program timed out. It is then sent in reply to every request.
     """
-    stopwatch = stopwatch or Stopwatch()
+    stopwatch = node.stopwatch = stopwatch or Stopwatch()
     header, start, descriptor = wire.HEADER, wire.HEADER.size, channel.fileno()
     while data := os.read(descriptor, wire.READ_BYTES):
         size, number, now_us = header.unpack_from(data)

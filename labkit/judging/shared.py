@@ -68,7 +68,9 @@ class _Scan:
         self.variables = {one.description: one for one in found}
         values = {name: one.value for name, one in self.variables.items()}
         self._compound = {name: value for name, value in values.items() if type(value) not in _ATOMIC}
-        self.states = {name: snapshot(one) if name in self._compound else [one] for name, one in values.items()}
+        self.states = {
+            name: snapshot(one) if name in self._compound else [one] for name, one in values.items()
+        }
         cells = [cell for function in self.functions for cell in function.__closure__ or ()]
         self._tables += filter(None, (function.__kwdefaults__ for function in self.functions))
         views = (view for table in self._tables for view in (table.keys(), table.values()))

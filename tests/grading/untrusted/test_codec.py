@@ -11,9 +11,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from grading.untrusted import codec, wire
-from grading.untrusted.codec import Codec
+from grading.untrusted.codec import Codec, NodeCodec
 from labkit.nodes.message import NotPlainData, encode, message
-from labkit.nodes.plain import DEPTH_MAX
+from labkit.nodes.plain import DECODED_NESTING_MAX, DEPTH_MAX
 
 
 @message
@@ -60,41 +60,22 @@ def test_values_round_trip_with_their_exact_types(cache_bytes, values):
     """1, 1.0, True and Level.LOW are equal, so a cache must not confuse them."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(codec, "CACHE_BYTES_MAX", cache_bytes)
-        sender, judge, receiver = Codec(CLASSES), Codec(CLASSES), Codec(CLASSES)
+        sender, judge, receiver = NodeCodec(CLASSES), Codec(CLASSES), NodeCodec(CLASSES)
         for value in values * 2:
             forwarded = judge.pack(received(judge, sender.pack(value)))
-            assert encode(received(receiver, forwarded)) == encode(value)
+            assert encode(receiver.unpack(forwarded)) == encode(value)
 
 
-@pytest.mark.parametrize("cache_bytes", [codec.CACHE_BYTES_MAX, 200])
-def test_a_log_round_trips_while_it_grows_and_is_overwritten(cache_bytes, monkeypatch):
-    monkeypatch.setattr(codec, "CACHE_BYTES_MAX", cache_bytes)
-    sender, judge, receiver = Codec(CLASSES), Codec(CLASSES), Codec(CLASSES)
-    log = (None, 1.5, (1, "a"), *map(Box, range(3 * codec.CHUNK)))
-    overwritten = (*log[:4], Box(True), *log[5:])  # equal to the log, because True == 1
-    for value in (*(log[:end] for end in range(len(log) + 1)), overwritten, log[1:], Box(log), (log, log)):
-        forwarded = judge.pack(received(judge, sender.pack(value)))
-        assert encode(received(receiver, forwarded)) == encode(value)
+@given(VALUES)
+def test_a_nodes_codec_encodes_like_the_judges(value):
+    """A program without an IntEnum or a StrEnum gets a packer that does not require exact types."""
+    data = Codec(CLASSES).pack(value)
+    classes = {name: cls for name, cls in CLASSES.items() if name.encode() in data}
+    assert NodeCodec(classes).pack(value) == data
+    assert encode(NodeCodec(classes).unpack(data)) == encode(value)
 
 
-def test_a_received_log_can_be_forwarded_inside_other_values():
-    sender, judge, receiver = Codec(CLASSES), Codec(CLASSES), Codec(CLASSES)
-    log = received(judge, sender.pack(tuple(map(Count, range(codec.CHUNK + 1)))))
-    for value in (log, Box(log), frozenset({log}), (log, *log, log, Box(log))):
-        assert encode(received(receiver, judge.pack(value))) == encode(value)
-
-
-def test_saving_a_log_again_encodes_only_its_last_entries(monkeypatch):
-    calls, extended = [], Codec._extended
-    monkeypatch.setattr(Codec, "_extended", lambda self, value: calls.append(value) or extended(self, value))
-    sender, log = Codec(CLASSES), tuple(map(Count, range(1000)))
-    sender.pack(log)
-    calls.clear()
-    sender.pack((*log, Count(0)))
-    assert len(calls) <= codec.CHUNK
-
-
-@given(VALUES | st.just(tuple(map(Count, range(codec.CHUNK + 1)))), st.data())
+@given(VALUES | st.just(tuple(map(Count, range(17)))), st.data())
 def test_damaged_bytes_give_plain_data_or_a_value_error(value, data):
     damaged = bytearray(Codec(CLASSES).pack(value))
     damaged[data.draw(st.integers(0, len(damaged) - 1))] = data.draw(st.integers(0, 255))
@@ -129,16 +110,9 @@ INVALID = {
     "a field of the wrong type": extension(codec.MESSAGE, "Count", True),
     "a huge integer": extension(codec.BIG_INT, "f" * 100_000),
     "an unknown extension": extension(9, "Box", 1),
-    "an empty log": extension(codec.LOG),
-    "a chunk that is not encoded": extension(codec.LOG, [1], []),
-    "a chunk that is not a list": extension(codec.LOG, msgpack.packb("abc"), []),
-    "a log that ends with a set": extension(codec.LOG, extension(codec.SET, 1)),
-    "infinity in a chunk": extension(codec.LOG, msgpack.packb([float("inf")]), []),
-    "a log in a log": extension(codec.LOG, [extension(codec.LOG, [])]),
-    "a log in a chunk": extension(codec.LOG, msgpack.packb([extension(codec.LOG, [])]), []),
-    "a chunked log in a message": extension(codec.MESSAGE, "Box", extension(codec.LOG, [])),
-    "deep logs": nested(lambda value: extension(codec.LOG, [value]), 2000),
-    "deep entries": [[nested(lambda value: extension(codec.MESSAGE, "Box", value), 80)] * (codec.CHUNK + 1)],
+    "infinity among tuples": [[1, ["a"]], [[float("inf")]]],
+    "a map beside a message": [[extension(codec.MESSAGE, "Count", 1)], [[{}]]],
+    "deep entries": [[nested(lambda value: extension(codec.MESSAGE, "Box", value), 80)] * 17],
     "deep tuples": nested(lambda value: [value], 200),
     "deep messages": nested(lambda value: extension(codec.MESSAGE, "Box", value), 2000),
 }
@@ -148,6 +122,16 @@ INVALID = {
 def test_invalid_encodings_are_rejected(name):
     with pytest.raises(ValueError):  # noqa: PT011  msgpack words some of them
         received(Codec(CLASSES), msgpack.packb(INVALID[name]))
+
+
+@pytest.mark.parametrize(("core", "levels"), [(0, 0), (1.5, 0), ([], 1), (extension(codec.SET, [1]), 3)])
+def test_the_depth_limit_is_exact(core, levels):
+    value = core
+    for _ in range(DECODED_NESTING_MAX - levels):
+        value = [value, "sibling"]
+    assert received(Codec(CLASSES), msgpack.packb(value))[1] == "sibling"
+    with pytest.raises(ValueError, match="nested too deeply"):
+        received(Codec(CLASSES), msgpack.packb([value]))
 
 
 def test_depth_cannot_be_built_up_through_the_cache():

@@ -39,6 +39,7 @@ CONSTANTS = {
 }  # fmt: skip
 STATE = {
     "nested list": ("X = {'a': ([],)}", "X['a'][0].append(1)"),
+    "item moved between lists": ("X = [1], []", "X[1].append(X[0].pop())"),
     "renamed key": ("X = {'a': 1}", "X['b'] = X.pop('a')"),
     "order of a dict": ("X = collections.OrderedDict(a=1, b=1)", "X.move_to_end('a')"),
     "defaultdict": ("X = collections.defaultdict(int)", "X['a']"),

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import closing
+
 import pytest
 
 from grading.classroom.grade import Grading
@@ -9,6 +11,8 @@ from grading.classroom.settings import Settings
 from grading.classroom.submissions import find_submissions
 from grading.untrusted import channel, limits
 from grading.untrusted.limits import LimitExceeded, Limits, Meter, Usage
+from grading.untrusted.programs import remote_program
+from labkit.loading.bundle import Bundle, Section
 from tests.grading.classroom.test_grade import FULL, lab, points, what  # noqa: F401
 from tests.tiny import ADD, DOUBLE, hand_in
 
@@ -84,3 +88,15 @@ def test_a_machine_that_cannot_start_processes_is_not_the_students_fault(lab, tm
     record = graded(lab, tmp_path, ex2=DOUBLE)
     assert (record["failed"], record["questions"]) == (True, {})
     assert "a process for the submission did not start" in record["flags"][0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sleep_s", [channel.READ_S / 3, channel.READ_S * 3])
+def test_sleeps_that_are_shorter_than_the_sampling_period_are_charged(sleep_s, monkeypatch):
+    monkeypatch.setattr(limits, "BLOCKED_S", 0.3)
+    source = f"import select\ndef nap(): select.select([], [], [], {sleep_s})"
+    with channel.Template() as host:
+        program = remote_program(host, Bundle("", (Section("cell 1", source),)), None)
+        with closing(program), pytest.raises(LimitExceeded, match="blocked"):  # noqa: PT012
+            for _ in range(round(20 / sleep_s)):
+                program.call("nap")

@@ -1,0 +1,125 @@
+"""Interleaving random schedules saves round trips, and changes no run and no verdict."""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+import pytest
+
+from grading.untrusted import channel, interleaving
+from grading.untrusted.programs import remote_program
+from labkit.judging.randomized_testing import walks
+from labkit.judging.verdict import Check, explained, run_check
+from labkit.loading.bundle import Bundle, Section
+from labkit.nodes.facts import Violation
+from labkit.nodes.system import System
+from labkit.runs.explorer import Walk
+from tests.grading.untrusted.test_process_reuse import host  # noqa: F401
+
+pytestmark = pytest.mark.slow
+SOURCE = """
+import os, random, resource, sys
+from labkit import Node, message
+
+SEEN = []
+
+@message
+class Ping:
+    value: int
+
+class Server(Node):
+    def on_start(self):
+        self.log = self.storage.get("log", (0,) * 8)
+        self.set_timer("ping", 10)
+        {start}
+
+    def on_timer(self, name):
+        self.broadcast(Ping(self.random.randrange(40)))
+        self.set_timer("ping", 10)
+
+    def on_message(self, source, message):
+        self.log += (message.value,)
+        {receive}
+        self.storage.save(log=self.log)
+"""
+LIMITS = Walk(steps_max=20, restarts=2, cuts=1, duplicates=True)
+
+
+def walked(host, *, interleaves=True, start="", receive="", count=40, limits=LIMITS, nodes=3):
+    """Return the verdict, and the trace and final states of each run that reached the check's judge."""
+    runs = {}
+
+    def judge(run):
+        logs = [run.observe(id)["log"] for id in run.system.node_ids]
+        runs.setdefault(run.seed, (run.trace.rows, logs))
+        return Violation("no entry is negative", "one is") if min(map(min, logs)) < 0 else None
+
+    def check(program):
+        walks(program, System.of(nodes, "Server"), count=count, limits=limits, judge=judge)
+
+    bundle = Bundle("", (Section("cell 1", SOURCE.format(start=start, receive=receive)),))
+    with closing(remote_program(host, bundle, None)) as program:
+        program.may_interleave = interleaves
+        verdict = run_check(Check("90.1", "a test", check), program)
+        verdict = explained(verdict, program.causes(has_failed=not verdict.passed))
+    example = verdict.counterexample and verdict.counterexample.encoded()
+    return (verdict.status, verdict.what, verdict.evidence, example), list(runs.values())
+
+
+PROGRAMS = {
+    "is correct": ("", "passed", ""),
+    "uses the random module": ("self.log += (random.randrange(99),)", "passed", ""),
+    "sends large replies": ("message.value == 7 and self.storage.save(x='x' * 600_000)", "passed", ""),
+    "violates a property": ("self.log += (-1,) * (message.value == 7)", "failed", "one is"),
+    "raises": ("1 / (message.value - 7)", "failed", "ZeroDivisionError"),
+    "is unwritten": ("raise NotImplementedError", "unwritten", ""),
+    "exits": ("message.value == 7 and os._exit(0)", "failed", "ended its process"),
+    "hangs": ("while message.value == 7: pass", "failed", "on_message does not return"),
+    "modifies a global": ("SEEN.append(1); self.log += (len(SEEN),)", "failed", "a node modified SEEN"),
+}
+
+
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_the_runs_and_the_verdict_are_the_same_as_without_interleaving(host, name, monkeypatch):
+    monkeypatch.setattr(interleaving, "RUNS_MAX", 16)
+    receive, status, what = PROGRAMS[name]
+    verdict, runs = walked(host, receive=receive)
+    expected, expected_runs = walked(host, receive=receive, interleaves=False)
+    assert (verdict[0], what in verdict[1]) == (status, True)
+    assert verdict == expected
+    assert list(map(repr, runs)) == list(map(repr, expected_runs))
+
+
+def test_interleaving_saves_most_round_trips(host, monkeypatch):
+    trips, exchange = [], channel.Pipe.exchange
+    monkeypatch.setattr(channel.Pipe, "exchange", lambda *given: trips.append(1) or exchange(*given))
+    walked(host, interleaves=False)
+    sequential = len(trips)
+    trips.clear()
+    walked(host)
+    assert len(trips) < sequential / 3
+
+
+def test_the_nodes_and_incarnations_of_a_run_never_share_a_process(host):
+    _, runs = walked(host, start="print(os.getpid())")
+    pids = [[row[4] for row in rows if row[1] == "print"] for rows, _ in runs]
+    assert max(map(len, pids)) == 6
+    assert all(len(set(own)) == len(own) for own in pids)
+
+
+def test_each_event_of_a_batch_has_its_own_time_limit(host):
+    used = "sum(resource.getrusage(resource.RUSAGE_SELF)[:2])"
+    start = f"end = {used} + 0.1\n        while {used} < end: pass"
+    verdict, runs = walked(host, start=start, limits=Walk(steps_max=1), nodes=1)
+    assert (verdict[0], len(runs)) == ("passed", 40)
+
+
+def test_a_program_passes_if_only_one_of_its_nodes_fits_in_a_process(host):
+    verdict, runs = walked(host, start="self._big = bytes(250 << 20)", limits=Walk(steps_max=1), count=8)
+    assert (verdict[0], len(runs)) == ("passed", 8)
+
+
+def test_a_failure_that_only_interleaving_causes_does_not_count(host):
+    """The audit does not look for state in a library."""
+    verdict, runs = walked(host, start="sys.node = self", receive="assert sys.node is self")
+    assert (verdict[0], len(runs)) == ("passed", 40)
