@@ -195,17 +195,9 @@ def _read_effect(raw: Any, expected: Expected, value: Callable[[Any], Any]) -> E
             if type(peer) is not str or peer not in expected.system:
                 raise ValueError(f"there is no {read_name(peer)!r} to send to")
             # The codec validates a message when it builds it.
-            if not (isinstance(body, Message) or isinstance(body := value(body), Message)):
-                raise ValueError(f"{repr(body)[:NAME_MAX]} is not a message")
-            return "send", peer, body
+            return "send", peer, body if isinstance(body, Message) else _as_message(value(body))
         case "set_timer", name, least, most:
-            if type(least) is not int or type(most) is not int:
-                raise ValueError("a timer's time is a whole number of microseconds")
-            if not 0 <= least <= most <= TIMER_MS_MAX * 1000:
-                raise ValueError(
-                    f"the timer's delay is {least} to {most} microseconds; "
-                    f"use a range with 0 <= minimum <= maximum <= {TIMER_MS_MAX * 1000}"
-                )
+            _check_delay(least, most)
             return "set_timer", value(name), least, most
         case "cancel_timer", name:
             return "cancel_timer", value(name)
@@ -224,6 +216,22 @@ def _read_effect(raw: Any, expected: Expected, value: Callable[[Any], Any]) -> E
         case ["sync"]:
             return ("sync",)
     return None
+
+
+def _as_message(value: Any) -> Message:
+    if not isinstance(value, Message):
+        raise ValueError(f"{repr(value)[:NAME_MAX]} is not a message")
+    return value
+
+
+def _check_delay(least: Any, most: Any) -> None:
+    if type(least) is not int or type(most) is not int:
+        raise ValueError("a timer's time is a whole number of microseconds")
+    if not 0 <= least <= most <= TIMER_MS_MAX * 1000:
+        raise ValueError(
+            f"the timer's delay is {least} to {most} microseconds; "
+            f"use a range with 0 <= minimum <= maximum <= {TIMER_MS_MAX * 1000}"
+        )
 
 
 def _read_operation_id(raw: Any, expected: Expected) -> int:
