@@ -164,7 +164,7 @@ class Pipe:
     def fork_node(self) -> Pipe:
         """Like ``fork``, for a pipe that is used with ``exchange``."""
         # With a stream socket, Linux also wakes a blocked reader when its peer consumes data, which would add
-        # a context switch to every request. macOS has no packet sockets.
+        # a context switch to every request. macOS has no SOCK_SEQPACKET.
         kind = socket.SOCK_SEQPACKET if sys.platform == "linux" else socket.SOCK_STREAM
         return Pipe(*self._hand_over(wire.FORK, kind))
 

@@ -54,9 +54,8 @@ class Given:
         precompiled([])
         names = vars(self.loaded.given) if self.loaded.given else {}
         for cls in classes_of(names).values():
-            with suppress(
-                TypeError
-            ):  # a message class compiles its methods on first use; do that for all forks
+            # A message class compiles its methods on first use. Do that once for all forks.
+            with suppress(TypeError):
                 getattr(cls, "__message_restore__", cls)()
         gc.collect()
         gc.freeze()

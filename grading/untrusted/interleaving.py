@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 
 from greenlet import getcurrent, greenlet
 
+from grading.untrusted.limits import LimitExceeded
 from grading.untrusted.remote import NodeFailed, RemoteNode, RemoteProgram
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.program import ProgramError
@@ -39,50 +40,59 @@ class InterleavingProgram(RemoteProgram):
     """False after the first interference, since a program that causes one is likely to cause more."""
 
     def interleave(self, function: Callable[[str], T], seeds: Sequence[str]) -> Generator[T, None, None]:
-        """Yield ``function(seed)`` for each seed in order, or for only some of the first seeds.
+        """Yield ``function(seed)`` for a prefix of `seeds`: all of them, unless there is interference.
 
         `function` must perform one run, and have no side effects. The run's nodes can be inspected until the
-        next result is requested; that may raise Interference. The caller must close the generator.
+        next result is requested; that may raise Interference. The caller must close the generator, which
+        discards the remaining runs.
         """
-        hosts: list[_Host] = []
-        had_ended_process = self.has_ended_process
+        workers: list[_Worker] = []
+        had_ended_process, roll_back = self.has_ended_process, self.meter.checkpoint()
+        is_complete = False
         try:
             for first in range(0, len(seeds) if self.may_interleave else 0, RUNS_MAX):
                 group = enumerate(seeds[first : first + RUNS_MAX])
-                runs = [_Run(function, seed, number, hosts) for number, seed in group]
-                _complete(runs, hosts)
+                runs = [_Run(function, seed, number, workers) for number, seed in group]
+                _complete(runs, workers)
                 yield from (run.result for run in runs)
-        except Interference:
+            is_complete = True
+        except (Interference, LimitExceeded):
             self.may_interleave = False
         finally:
-            self.has_ended_process = had_ended_process  # only a run that is not interleaved can fail a check
-            self.rest(host.process for host in hosts)
+            self.rest(worker.process for worker in workers)
+            if not is_complete:  # nothing that a discarded run did may affect the verdict
+                self.has_ended_process = had_ended_process
+                roll_back()
+                for worker in workers:
+                    worker.process.close()
 
     def start(self, slot: str, request: list[Any], now_us: int | None) -> tuple[RemoteNode, bytes | str]:
         run = getcurrent()
         if not isinstance(run, _Run):
             return super().start(slot, request, now_us)
-        if run.starts == len(run.hosts):
-            run.hosts.append(_Host(self, self.acquire(slot, "audit", [], None)[0]))
-        node = _HostedNode(self, run.hosts[run.starts], run.number)
+        if run.starts == len(run.workers):
+            run.workers.append(_Worker(self, self.acquire(slot, "audit", [], None)[0]))
+        node = _HostedNode(self, run.workers[run.starts], run.number)
         run.starts += 1
         return node, node.ask(["start", False, *request], now_us)
 
 
 class _Run(greenlet):
-    """One run in flight. Its `number` identifies its node in each of the `hosts`."""
+    """One run in flight. Its `number` identifies its node in each of the `workers`."""
 
-    def __init__(self, function: Callable[[str], Any], seed: str, number: int, hosts: list[_Host]) -> None:
+    def __init__(
+        self, function: Callable[[str], Any], seed: str, number: int, workers: list[_Worker]
+    ) -> None:
         super().__init__()
         self.gr_context = copy_context()
-        self.function, self.seed, self.number, self.hosts = function, seed, number, hosts
+        self.function, self.seed, self.number, self.workers = function, seed, number, workers
         self.scheduler, self.starts = getcurrent(), 0
 
     def run(self) -> None:
         self.result = self.function(self.seed)
 
 
-class _Host:
+class _Worker:
     """A process that hosts one node of each run."""
 
     def __init__(self, program: RemoteProgram, process: RemoteNode) -> None:
@@ -92,14 +102,14 @@ class _Host:
         process.owner = weakref.ref(self)
 
     def exchange(self, requests: list[list[Any]]) -> Sequence[bytes]:
-        """Return the replies to the first one or more requests. Raises Interference or LimitExceeded."""
+        """Return the replies to a non-empty prefix of `requests`. Raises Interference or LimitExceeded."""
         try:
             match self._codec.unpack(self.process.ask(["batch", requests], None)):
                 case "replies", tuple(replies) if {*map(type, replies)} == {bytes}:
                     return replies[: len(requests)]
         except (NodeFailed, ValueError) as error:
             raise Interference(f"a node {error}") from error
-        raise Interference("a node did not reply")
+        raise Interference("a node timed out, or modified global state")
 
     def is_clean(self) -> bool:
         """Whether the process reports that its nodes have used no global state."""
@@ -112,14 +122,14 @@ class _Host:
 class _HostedNode(RemoteNode):
     """The node of run `number` in a shared process."""
 
-    def __init__(self, program: RemoteProgram, host: _Host, number: int) -> None:
-        self._program, self._host, self._number = program, host, number
+    def __init__(self, program: RemoteProgram, worker: _Worker, number: int) -> None:
+        self._program, self._worker, self._number = program, worker, number
 
     def ask(self, request: list[Any], now_us: int | None) -> bytes:
         entry, run = [self._number, self._program.codec.pack(request), now_us], getcurrent()
         if not isinstance(run, _Run):  # the check is inspecting a finished run
-            return self._host.exchange([entry])[0]
-        self._host.waiting.append(entry)
+            return self._worker.exchange([entry])[0]
+        self._worker.waiting.append(entry)
         reply: bytes = run.scheduler.switch()
         return reply
 
@@ -128,19 +138,19 @@ class _HostedNode(RemoteNode):
 
 
 @without_collection()
-def _complete(runs: Sequence[_Run], hosts: Sequence[_Host]) -> None:
+def _complete(runs: Sequence[_Run], workers: Sequence[_Worker]) -> None:
     """Advance all runs to their end. Always serve the longest queue, to keep the batches large."""
     try:
         for run in runs:
             run.switch()
-        while hosts and (host := max(hosts, key=lambda host: len(host.waiting))).waiting:
-            requests = host.waiting
-            replies = host.exchange(requests)
-            host.waiting = requests[len(replies) :]
+        while workers and (worker := max(workers, key=lambda worker: len(worker.waiting))).waiting:
+            requests = worker.waiting
+            replies = worker.exchange(requests)
+            worker.waiting = requests[len(replies) :]
             for request, reply in zip(requests, replies, strict=False):
                 runs[request[0]].switch(reply)
     finally:
         for run in runs:
             run.throw()  # unwinds a suspended run, which the garbage collector cannot free
-    if not all(host.is_clean() for host in hosts):
+    if not all(worker.is_clean() for worker in workers):
         raise Interference("the nodes of different runs may have shared state")

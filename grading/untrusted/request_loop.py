@@ -37,8 +37,9 @@ PROCESS_CPU_S = 120
 """The CPU seconds after which the OS kills a process. A process is not reused after half this time."""
 BATCH_BYTES = 1 << 20
 """The size of the replies after which the rest of a batch is left to the next round trip."""
-COLLECT_EVERY = 10_000
-"""The number of new objects between two garbage collections. Most of them stay alive in the codec's cache."""
+AUDIT_EVERY = 8
+"""The number of interleaved requests between two comparisons of the global state, which a later event may
+restore. Without interleaving, it is compared once per run."""
 
 
 class TooLong(BaseException):
@@ -78,7 +79,8 @@ class ServedNode:
         self.stopwatch: Stopwatch  # set by ``serve``
         self._logs: Logs = {}
         self._hosted: dict[int, tuple[LocalHandle, Logs]] = {}  # the nodes of interleaved runs, by run number
-        # A strict codec needs help with a peer that is an instance of a subclass of str, such as a StrEnum.
+        self._batched = 0
+        # For a strict codec, a peer that is a StrEnum member or of another subclass is converted to str.
         self._rewritten = {"save", "print", "error", "unwritten", *["send"] * self.codec.is_strict}
 
     def reply(self, request: bytes, now_us: int | None) -> bytes:
@@ -92,10 +94,8 @@ class ServedNode:
                 case "invoke", *operation:
                     effects = self.handle.invoke(Operation(*operation), now_us)
                 case "start", is_reused, node, storage, incarnation:
-                    if is_reused:
-                        self._hosted.clear()
-                        if not self._is_reusable():
-                            return self.codec.pack(["used", None])
+                    if is_reused and not self._prepare_for_reuse():
+                        return self.codec.pack(["used", None])
                     effects = self._start(node, storage, incarnation, now_us)
                 case name, *arguments:
                     return self._queries[name](self, *arguments)
@@ -119,6 +119,13 @@ class ServedNode:
 
     def _is_reusable(self) -> bool:
         return self.leftover_state.nothing() and time.process_time() < PROCESS_CPU_S / 2
+
+    def _prepare_for_reuse(self) -> bool:
+        """Free the memory of interleaved nodes, and return whether this process can host a new node."""
+        if self._hosted:
+            self._hosted.clear()
+            gc.collect()  # a node that stores one of its own methods is in a reference cycle
+        return self._is_reusable()
 
     def _start(self, node: Any, storage: Any, incarnation: int, now_us: int | None) -> list[Effect]:
         role, id, peers, system, seed = node
@@ -155,6 +162,9 @@ class ServedNode:
             replies.append(reply := self.reply(request, now_us))
             self._hosted[run] = self.handle, self._logs
             size += len(reply)
+            self._batched += 1
+            if self._batched % AUDIT_EVERY == 0 and not self.leftover_state.nothing():
+                return self.codec.pack(["used", None])
             if self.stopwatch.ticks or size > BATCH_BYTES:
                 break
         return self.codec.pack(["replies", replies])
@@ -202,7 +212,6 @@ def run(
 ) -> NoReturn:
     """Load the learner's code on top of the code that the lab provides, then serve the judge."""
     with blocking.forbidden():
-        gc.set_threshold(COLLECT_EVERY)
         stopwatch = Stopwatch()
         loaded.add(sections, modules=modules)
         if stopwatch.is_over:

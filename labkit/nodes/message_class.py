@@ -209,7 +209,7 @@ def restore_unchecked(cls: Any, values: tuple[Any, ...]) -> Any:
     if cls.__message_restore__ is not cls or cls.__new__ is not object.__new__:
         return cls.__message_restore__(*values)
     made = object.__new__(cls)
-    _set_attributes(made, dict(zip(cls.__message_fields__, values)))  # noqa: B905 - a keyword is slow
+    _set_attributes(made, dict(zip(cls.__message_fields__, values)))  # noqa: B905 - strict=True is slower
     return made
 
 

@@ -12,13 +12,14 @@ from labkit.judging.randomized_testing import walks
 from labkit.judging.verdict import Check, explained, run_check
 from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.facts import Violation
+from labkit.nodes.handle import hashed
 from labkit.nodes.system import System
 from labkit.runs.explorer import Walk
 from tests.grading.untrusted.test_process_reuse import host  # noqa: F401
 
 pytestmark = pytest.mark.slow
 SOURCE = """
-import os, random, resource, sys
+import os, random, resource, select, sys, time
 from labkit import Node, message
 
 SEEN = []
@@ -62,8 +63,9 @@ def walked(host, *, interleaves=True, start="", receive="", count=40, limits=LIM
         program.may_interleave = interleaves
         verdict = run_check(Check("90.1", "a test", check), program)
         verdict = explained(verdict, program.causes(has_failed=not verdict.passed))
+    causes = verdict.causes, program.meter.exceeded, program.has_ended_process
     example = verdict.counterexample and verdict.counterexample.encoded()
-    return (verdict.status, verdict.what, verdict.evidence, example), list(runs.values())
+    return (verdict.status, verdict.what, verdict.evidence, example, *causes), list(runs.values())
 
 
 PROGRAMS = {
@@ -76,6 +78,7 @@ PROGRAMS = {
     "exits": ("message.value == 7 and os._exit(0)", "failed", "ended its process"),
     "hangs": ("while message.value == 7: pass", "failed", "on_message does not return"),
     "modifies a global": ("SEEN.append(1); self.log += (len(SEEN),)", "failed", "a node modified SEEN"),
+    "restores a global": ("SEEN[:] = [1] * (message.value < 4)", "failed", "a node modified SEEN"),
 }
 
 
@@ -88,6 +91,16 @@ def test_the_runs_and_the_verdict_are_the_same_as_without_interleaving(host, nam
     assert (verdict[0], what in verdict[1]) == (status, True)
     assert verdict == expected
     assert list(map(repr, runs)) == list(map(repr, expected_runs))
+
+
+@pytest.mark.parametrize(
+    "later", ["SEEN.append(1)", "self.t = time.time()", "select.select([], [], [], 60)", "os._exit(0)"]
+)
+def test_a_run_after_the_first_failure_does_not_change_the_report(host, later):
+    start = f"assert not self.random.seed_text.startswith({hashed('public/1/0')!r}); {later}"
+    verdict, _ = walked(host, start=start)
+    assert "AssertionError" in verdict[1]
+    assert verdict == walked(host, start=start, interleaves=False)[0]
 
 
 def test_interleaving_saves_most_round_trips(host, monkeypatch):
@@ -117,6 +130,18 @@ def test_each_event_of_a_batch_has_its_own_time_limit(host):
 def test_a_program_passes_if_only_one_of_its_nodes_fits_in_a_process(host):
     verdict, runs = walked(host, start="self._big = bytes(250 << 20)", limits=Walk(steps_max=1), count=8)
     assert (verdict[0], len(runs)) == ("passed", 8)
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        {"start": "self._big, self._cycle = bytes(8 << 20), self.on_timer"},
+        {"receive": "garbage = [bytes(2 << 20)]; garbage.append(garbage)"},
+    ],
+)
+def test_reference_cycles_do_not_exhaust_a_shared_process(host, code):
+    verdict, runs = walked(host, count=200, **code)
+    assert (verdict[:2], len(runs)) == (("passed", ""), 200)
 
 
 def test_a_failure_that_only_interleaving_causes_does_not_count(host):
