@@ -24,27 +24,28 @@ from labkit.nodes.program import ProgramError
 T = TypeVar("T")
 
 RUNS_MAX = 64
-"""The number of runs in flight."""
+"""The number of runs in flight. They form a *group*."""
+GROUP_BYTES_MAX = 16 << 20
+"""The limit for the replies of a group, since the judge holds the traces of all its runs at once."""
+GROUP_TIME_SHARE = 1 / 30
+"""The share of a check's time limit that a group may use. It bounds the work that may have to be repeated."""
 _CLEAN = b"\x92\xa5clean\xc0"
 """The msgpack encoding of ``["clean", None]``, the reply of a process whose nodes have shared no state."""
 
 
 class Interference(ProgramError):
-    """A process that hosts several runs has failed, or has state that they share."""
+    """A group is too expensive, or a process that hosts it has failed or has state that its runs share."""
 
 
 class InterleavingProgram(RemoteProgram):
     """A remote program that can interleave runs."""
-
-    may_interleave = True
-    """False after the first interference, since a program that causes one is likely to cause more."""
 
     def interleave(self, function: Callable[[str], T], seeds: Sequence[str]) -> Generator[T, None, None]:
         """Yield ``function(seed)`` for a prefix of `seeds`: all of them, unless there is interference.
 
         `function` must perform one run, and have no side effects. The run's nodes can be inspected until the
         next result is requested; that may raise Interference. The caller must close the generator, which
-        discards the remaining runs.
+        discards the remaining runs. Once any run has been discarded, the program is not interleaved again.
         """
         workers: list[_Worker] = []
         had_ended_process, roll_back = self.has_ended_process, self.meter.checkpoint()
@@ -53,15 +54,15 @@ class InterleavingProgram(RemoteProgram):
             for first in range(0, len(seeds) if self.may_interleave else 0, RUNS_MAX):
                 group = enumerate(seeds[first : first + RUNS_MAX])
                 runs = [_Run(function, seed, number, workers) for number, seed in group]
-                _complete(runs, workers)
+                self._complete(runs, workers)
                 yield from (run.result for run in runs)
             is_complete = True
         except (Interference, LimitExceeded):
-            self.may_interleave = False
+            return
         finally:
             self.rest(worker.process for worker in workers)
             if not is_complete:  # nothing that a discarded run did may affect the verdict
-                self.has_ended_process = had_ended_process
+                self.may_interleave, self.has_ended_process = False, had_ended_process
                 roll_back()
                 for worker in workers:
                     worker.process.close()
@@ -75,6 +76,31 @@ class InterleavingProgram(RemoteProgram):
         node = _HostedNode(self, run.workers[run.starts], run.number)
         run.starts += 1
         return node, node.ask(["start", False, *request], now_us)
+
+    @without_collection()
+    def _complete(self, runs: Sequence[_Run], workers: Sequence[_Worker]) -> None:
+        """Advance all runs to their end. Always serve the longest queue, to keep the batches large."""
+        deadline_s = self.meter.used_s + self.meter.limits.check_s * GROUP_TIME_SHARE
+        self.received_bytes = 0
+        try:
+            for run in runs:
+                run.switch()
+            while workers and (worker := max(workers, key=lambda worker: len(worker.waiting))).waiting:
+                if self.meter.used_s > deadline_s:
+                    raise Interference("the runs are too slow to risk repeating them")
+                requests = worker.waiting
+                replies = worker.exchange(requests)
+                worker.waiting = requests[len(replies) :]
+                for request, reply in zip(requests, replies, strict=False):
+                    self.received_bytes += len(reply)
+                    if self.received_bytes > GROUP_BYTES_MAX:
+                        raise Interference("the runs are too large to keep in memory together")
+                    runs[request[0]].switch(reply)
+        finally:
+            for run in runs:
+                run.throw()  # unwinds a suspended run, which the garbage collector cannot free
+        if not all(worker.is_clean() for worker in workers):
+            raise Interference("the nodes of different runs may have shared state")
 
 
 class _Run(greenlet):
@@ -135,22 +161,3 @@ class _HostedNode(RemoteNode):
 
     def close(self) -> None:
         """Do nothing, because other runs use the process."""
-
-
-@without_collection()
-def _complete(runs: Sequence[_Run], workers: Sequence[_Worker]) -> None:
-    """Advance all runs to their end. Always serve the longest queue, to keep the batches large."""
-    try:
-        for run in runs:
-            run.switch()
-        while workers and (worker := max(workers, key=lambda worker: len(worker.waiting))).waiting:
-            requests = worker.waiting
-            replies = worker.exchange(requests)
-            worker.waiting = requests[len(replies) :]
-            for request, reply in zip(requests, replies, strict=False):
-                runs[request[0]].switch(reply)
-    finally:
-        for run in runs:
-            run.throw()  # unwinds a suspended run, which the garbage collector cannot free
-    if not all(worker.is_clean() for worker in workers):
-        raise Interference("the nodes of different runs may have shared state")

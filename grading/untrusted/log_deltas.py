@@ -34,8 +34,11 @@ def compressed(fields: Mapping[str, Any], logs: Logs) -> list[Any]:
     return ["append", pairs, kept] if kept else ["save", pairs]
 
 
-def expanded(effects: list[Effect], logs: Logs) -> list[Effect]:
-    """Replace each append in one reply with the full save, and update `logs`. Raises ValueError."""
+def expanded(effects: list[Effect], logs: Logs) -> tuple[list[Effect], int]:
+    """Replace each append in one reply with the full save, and update `logs`. Raises ValueError.
+
+    Returns the effects, and the number of entries that were copied from `logs`.
+    """
     found, entries = [], 0
     for effect in effects:
         if effect[0] != "append":
@@ -51,4 +54,4 @@ def expanded(effects: list[Effect], logs: Logs) -> list[Effect]:
                 raise ValueError(f"saved more than {LINE_BYTES_MAX:,} log entries in one call of a handler")
             fields[name] = logs[name] = old[:count] + new
         found.append(("save", fields))
-    return found
+    return found, entries

@@ -38,6 +38,7 @@ OPEN_MAX = 32
 
 _USED = b"\x92\xa4used\xc0"
 """The msgpack encoding of ``["used", None]``, the reply of a process that must not be reused."""
+_POINTER_BYTES = 8
 _REVIEWED = frozenset({"append", "fact", "ok", "fail", "info"})
 """Kinds of effects whose handling depends on earlier events. Replies that contain them are not cached."""
 
@@ -59,11 +60,15 @@ class RemoteProgram:
         self._replies: dict[frozenset[str], dict[bytes, Any]] = {}
         self._lost = self._cached_bytes = 0
         self.has_ended_process = False  # whether a node's process has exited instead of replying
+        self.received_bytes = 0
+        """An estimate of the memory for interleaved replies and rebuilt logs, which a run's trace keeps."""
         self.codec = Codec({})
         try:
             first = self.node("")
             contents = wire.from_line(first.read(first.ask(["contents"], None), "contents", "loading"))
             classes = wire.read_classes(contents.get("classes"), given)
+            self.may_interleave = contents.get("may_interleave") is True
+            """Whether the nodes of different runs may share a process. See ``interleaving``."""
             omissions = map(Omission, wire.read_texts(contents.get("omissions", [])))
             self.problems = [*omissions, *wire.read_texts(contents.get("problems"))]
         except (NodeFailed, ProgramError, ValueError, AttributeError) as error:
@@ -327,7 +332,8 @@ class RemoteHandle:
             effects = wire.read_effects(raw, self._expected)
             kinds = {effect[0] for effect in effects}
             if "append" in kinds:
-                effects = expanded(effects, self._logs)
+                effects, entries = expanded(effects, self._logs)
+                self._program.received_bytes += _POINTER_BYTES * entries
         except (NodeFailed, ValueError) as failed:
             return [("error", f"{self._id} {failed}")]
         if _REVIEWED.isdisjoint(kinds):

@@ -171,7 +171,8 @@ class ServedNode:
 
     def _audit(self, is_reused: bool) -> bytes:
         """Report whether nodes have used global state, which includes the ``random`` module's generator."""
-        is_clean = not is_reused or (self._is_reusable() and not nondeterminism.observed)
+        is_deterministic = not nondeterminism.observed and nondeterminism.RANDOM not in nondeterminism.called
+        is_clean = not is_reused or (self._is_reusable() and is_deterministic)
         return self.codec.pack(["clean" if is_clean else "used", None])
 
     def _contents(self) -> bytes:
@@ -179,6 +180,7 @@ class ServedNode:
             "omissions": [wire.encodable(text) for text in self.problems if isinstance(text, Omission)],
             "problems": [wire.encodable(text) for text in self.problems if not isinstance(text, Omission)],
             "classes": wire.write_classes(self.program.classes),
+            "may_interleave": self.leftover_state.allows_sharing,
         }
         return self.codec.pack(["contents", wire.to_line(contents)])
 

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from contextlib import closing
+from dataclasses import replace
 
 import pytest
 
 from grading.untrusted import channel, interleaving
+from grading.untrusted.limits import Limits, Meter
 from grading.untrusted.programs import remote_program
 from labkit.judging.randomized_testing import walks
 from labkit.judging.verdict import Check, explained, run_check
@@ -19,7 +21,7 @@ from tests.grading.untrusted.test_process_reuse import host  # noqa: F401
 
 pytestmark = pytest.mark.slow
 SOURCE = """
-import os, random, resource, select, sys, time
+import functools, os, random, resource, select, sys, time
 from labkit import Node, message
 
 SEEN = []
@@ -29,6 +31,8 @@ class Ping:
     value: int
 
 class Server(Node):
+    {member}
+
     def on_start(self):
         self.log = self.storage.get("log", (0,) * 8)
         self.set_timer("ping", 10)
@@ -46,7 +50,9 @@ class Server(Node):
 LIMITS = Walk(steps_max=20, restarts=2, cuts=1, duplicates=True)
 
 
-def walked(host, *, interleaves=True, start="", receive="", count=40, limits=LIMITS, nodes=3):
+def walked(
+    host, *, interleaves=True, member="", start="", receive="", count=40, limits=LIMITS, nodes=3, meter=None
+):
     """Return the verdict, and the trace and final states of each run that reached the check's judge."""
     runs = {}
 
@@ -58,9 +64,9 @@ def walked(host, *, interleaves=True, start="", receive="", count=40, limits=LIM
     def check(program):
         walks(program, System.of(nodes, "Server"), count=count, limits=limits, judge=judge)
 
-    bundle = Bundle("", (Section("cell 1", SOURCE.format(start=start, receive=receive)),))
-    with closing(remote_program(host, bundle, None)) as program:
-        program.may_interleave = interleaves
+    bundle = Bundle("", (Section("cell 1", SOURCE.format(member=member, start=start, receive=receive)),))
+    with closing(remote_program(host, bundle, None, meter)) as program:
+        program.may_interleave &= interleaves
         verdict = run_check(Check("90.1", "a test", check), program)
         verdict = explained(verdict, program.causes(has_failed=not verdict.passed))
     causes = verdict.causes, program.meter.exceeded, program.has_ended_process
@@ -91,6 +97,89 @@ def test_the_runs_and_the_verdict_are_the_same_as_without_interleaving(host, nam
     assert (verdict[0], what in verdict[1]) == (status, True)
     assert verdict == expected
     assert list(map(repr, runs)) == list(map(repr, expected_runs))
+
+
+RESAVE = "for _ in range(9): self.storage.save(long=self.storage.get('long') + (0,))"
+STALE = "self.log += (-1,) * (len(self.log) - self.length() >= 4)"
+HELPERS = {
+    "a stale cache": ("@functools.cache\n    def length(self): return len(self.log)", STALE, "failed"),
+    "a stale cache with one entry": (
+        "@functools.lru_cache(maxsize=1)\n    def length(self): return len(self.log)",
+        STALE,
+        "failed",
+    ),
+    "a cached random draw": (
+        "@functools.cache\n    def token(self): return self.random.randrange(99)",
+        "self.log += (self.token(),)",
+        "passed",
+    ),
+    "unseeded randomness in a call that looks like output": (
+        "def write(self, value): self.log += (value,)",
+        "self.write(random.randrange(99))",
+        "passed",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", HELPERS)
+def test_runs_do_not_affect_each_other_through_a_cache_or_the_random_module(host, name):
+    member, receive, status = HELPERS[name]
+    options = {"member": member, "receive": receive, "limits": replace(LIMITS, steps_max=40, timers=12)}
+    verdict, runs = walked(host, count=60, **options)
+    assert verdict[0] == status
+    assert repr((verdict, runs)) == repr(walked(host, count=60, interleaves=False, **options))
+
+
+@pytest.fixture
+def batches(monkeypatch):
+    """The total size of the replies to each batch."""
+    sizes, exchange = [], interleaving._Worker.exchange
+
+    def recorded(worker, requests):
+        replies = exchange(worker, requests)
+        sizes.append(sum(map(len, replies)))
+        return replies
+
+    monkeypatch.setattr(interleaving._Worker, "exchange", recorded)
+    return sizes
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        {"receive": "self.storage.save(text='x' * 10_000)"},
+        {"start": "self.storage.save(long=(0,) * 300)", "receive": RESAVE},
+    ],
+    ids=["large replies", "long logs"],
+)
+def test_large_runs_are_not_kept_in_memory_together(host, code, batches, monkeypatch):
+    walked(host, **code)
+    complete = len(batches)
+    batches.clear()
+    monkeypatch.setattr(interleaving, "GROUP_BYTES_MAX", 200_000)
+    verdict, runs = walked(host, **code)
+    assert (verdict[0], len(runs)) == ("passed", 40)
+    assert 0 < len(batches) < complete / 2
+
+
+def test_a_slow_group_is_abandoned_long_before_the_time_limit(host, batches):
+    class Slow(Meter):
+        """Charges a second for each batch."""
+
+        used_s = property(lambda _: len(batches))
+
+    verdict, runs = walked(host, meter=Slow(Limits(check_s=300)))
+    assert (verdict[0], len(runs), len(batches)) == ("passed", 40, 11)
+
+
+def test_a_program_is_not_interleaved_again_after_a_discarded_run(host, batches):
+    bundle = Bundle("", (Section("cell 1", SOURCE.format(member="", start="1 / 0", receive="")),))
+    check = Check("90.1", "a test", lambda program: walks(program, System.of(3, "Server"), count=9))
+    with closing(remote_program(host, bundle, None)) as program:
+        first, count = run_check(check, program), len(batches)
+        second = run_check(check, program)
+    assert (first.status, second.what) == ("failed", first.what)
+    assert 0 < count == len(batches)
 
 
 @pytest.mark.parametrize(
