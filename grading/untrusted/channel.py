@@ -35,7 +35,7 @@ CALL_S = 10.0
 COMPUTED_S = 3.0
 """The CPU time after which the judge kills a node that has not replied.
 
-This is a fallback for student code that defeats the node's own, lower limit (``served.CPU_S``).
+This is a fallback for student code that defeats the node's own, lower limit (``request_loop.CPU_S``).
 """
 
 START_S = 300.0
@@ -166,7 +166,9 @@ class Pipe:
         # With a stream socket, Linux also wakes a blocked reader when its peer consumes data, which would add
         # a context switch to every request. macOS has no SOCK_SEQPACKET.
         kind = socket.SOCK_SEQPACKET if sys.platform == "linux" else socket.SOCK_STREAM
-        return Pipe(*self._hand_over(wire.FORK, kind))
+        own, pid = self._hand_over(wire.FORK, kind)
+        own.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 0, round(READ_S * 1e6)))
+        return Pipe(own, pid)
 
     def _hand_over(self, command: bytes, kind: int = socket.SOCK_STREAM) -> tuple[socket.socket, int]:
         """Send `command` with a new socket. Return the local end, and the pid of the process that serves it.
@@ -177,7 +179,6 @@ class Pipe:
         if hasattr(socket, "SO_PASSCRED"):
             self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
         own, theirs = socket.socketpair(type=kind)
-        own.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 0, round(READ_S * 1e6)))
         # Keep their end open until the acknowledgement: macOS can lose a descriptor that is closed in flight.
         with theirs:
             try:

@@ -210,7 +210,7 @@ def _shrink_and_fail(scenario: _Scenario, run: Simulation, violation: Violation,
 
 
 def _is_local(scenario: _Scenario) -> bool:
-    """Whether the nodes run in this process, where events run 20 times as fast as in the sandbox."""
+    """Whether the nodes run in this process, where events run several times as fast as in the sandbox."""
     return isinstance(scenario.current.program or scenario.experiment.program, LocalProgram)
 
 

@@ -37,7 +37,7 @@ BUDGETS = {"soak": 0.02, "small": 0.25, "public": 1.0, "hidden": 0.5}
 """The factor by which each budget scales a check's number of runs. Budgets are never measured in time.
 
 ``soak`` is for trying many base seeds, with about one run each. ``hidden`` is for nodes in separate
-processes, where a step costs twenty times as much; grading also uses secret seeds and additional checks.
+processes, where a step costs several times as much; grading also uses secret seeds and additional checks.
 """
 
 
