@@ -36,7 +36,7 @@ from grading.untrusted.judge import HOSTS
 from labkit.judging.verdict import BUDGETS
 from labkit.notebook.course.changes import CHANGED, RELAXED, REWORDED, Change
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.display.console import print_anything
+from labkit.notebook.display.console import print_anything, until_pipe_closes
 
 HOST_HELP = "run answers in a sandbox, in separate processes (the default), or locally in this process"
 
@@ -47,7 +47,7 @@ def main(argv: Sequence[str]) -> int:
     given = _parser().parse_args(argv)
     try:
         require_matching_kit()
-        return int(given.run(given))
+        return until_pipe_closes(lambda: int(given.run(given)))
     except (AnswersError, CourseError, HostFailed, SourceError) as error:
         print(error, file=sys.stderr)
         return 2

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import os
 import re
 import shlex
 import sys
@@ -18,6 +17,7 @@ from labkit.judging.verdict import Check, Verdict
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.runner import Executor, in_process, in_workers, replaying
 from labkit.notebook.course.lab import CourseError
+from labkit.notebook.display.console import until_pipe_closes
 from labkit.notebook.display.report import NOT_STARTED, Report, skipped_milestones
 from labkit.notebook.program.project import project_of
 
@@ -43,15 +43,10 @@ def main(argv: Sequence[str]) -> int:
     if options.replay is not None and (options.seed or options.keyword):
         parser.error("a counterexample has its own check and seed, so --replay takes neither -k nor --seed")
     try:
-        status = _execute(options)
-        sys.stdout.flush()
+        return until_pipe_closes(lambda: _execute(options))
     except KeyboardInterrupt:
         print("\nInterrupted.", file=sys.stderr)
         return 130
-    except BrokenPipeError:  # the reader has exited, as in: labkit check | head
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Python flushes again at exit
-        return 141
-    return status
 
 
 def _execute(options: argparse.Namespace) -> int:

@@ -1,10 +1,12 @@
-"""ASCII fallbacks for terminals that cannot encode the symbols that the kit prints."""
+"""Terminal output: ASCII fallbacks for the symbols that the kit prints, and a reader that exits early."""
 
 from __future__ import annotations
 
 import codecs
 import io
+import os
 import sys
+from collections.abc import Callable
 
 NEAREST = {"→": "->", "…": "...", **dict(zip("✓✗○●×·─┄│┊├┬└▶◀", "+xo*x.--||+++><", strict=True))}
 
@@ -15,6 +17,17 @@ def print_anything() -> None:
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="nearest")
+
+
+def until_pipe_closes(command: Callable[[], int]) -> int:
+    """Run a command and return its exit status, or 141 if the reader of its output exits, as `head` does."""
+    try:
+        status = command()
+        sys.stdout.flush()
+    except BrokenPipeError:
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Python flushes again at exit
+        return 141
+    return status
 
 
 def _nearest(error: UnicodeError) -> tuple[str | bytes, int]:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import csv
 import json
 import os
+import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -42,6 +44,19 @@ def points(record: dict[str, Any]) -> dict[str, float]:
 
 def what(record: dict[str, Any], question: str) -> str:
     return " ".join(check["what"] for check in record["questions"][question]["checks"])
+
+
+@pytest.mark.slow
+def test_a_closed_pipe_ends_the_command_quietly(lab: CourseLab, tmp_path: Path) -> None:
+    hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE)
+    reader, writer = os.pipe()
+    os.close(reader)
+    command = [sys.executable, "-m", "grading", "--root", str(lab.lab.root), "grade", str(tmp_path)]
+    command += ["--out", str(tmp_path / "out"), "--host", "process"]
+    done = subprocess.run(command, stdout=writer, stderr=subprocess.PIPE, text=True, check=False)
+    os.close(writer)
+    assert (done.returncode, "Error" in done.stderr) == (141, False)
+    assert points(grade(lab, tmp_path)["ada"]) == FULL
 
 
 def test_each_question_is_scored_separately(lab: CourseLab, tmp_path: Path) -> None:
