@@ -130,11 +130,17 @@ def _report(collection: Collection, given: argparse.Namespace) -> Iterator[str]:
         yield f"! {given.times} has times that match no submission: {'; '.join(unused)}"
     untimed = (path for path in collection.delivered if not (path / TIME).exists())
     if late := [path.parent.name for path in untimed if read_origin(path).marked_late]:
-        yield (
-            f"! Canvas marked these late, but gives no times: {', '.join(late)}. In your browser, save "
-            "/api/v1/courses/COURSE/assignments/ASSIGNMENT/submissions?per_page=100 from Canvas, "
-            "and pass that file as --times."
-        )
+        if given.times:
+            yield (
+                f"! Canvas marked these late, but {given.times} has no time for them: {', '.join(late)}. "
+                "Add them, and collect again. A list saved from Canvas may have further pages."
+            )
+        else:
+            yield (
+                f"! Canvas marked these late, but gives no times: {', '.join(late)}. In your browser, save "
+                "/api/v1/courses/COURSE/assignments/ASSIGNMENT/submissions?per_page=100 from Canvas, "
+                "and pass that file as --times."
+            )
     assignments = {path.name for path in collection.delivered}
     roster = collection.roster if len(assignments) == 1 and not given.student else None
     if roster and (absent := roster.absent(StudentFolders(given.to), *assignments)):

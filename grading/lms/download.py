@@ -213,7 +213,7 @@ def _in_home(home: Path, courses: Iterable[Path]) -> Iterator[File]:
 
 def _as_if_in_home(file: File, source: Path) -> File:
     """Use the file's ctime as its submission time, and warn that this time is wrong for a copied file."""
-    doubt = "its time is when the file was last written here, which is wrong for a copy; pass --times"
+    doubt = "its time is when the file was last written here, which is wrong for a copy; list it in --times"
     try:
         return replace(file, changed=_changed(source.joinpath(*file.parts)), doubt=doubt)
     except OSError:

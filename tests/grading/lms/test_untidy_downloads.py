@@ -260,6 +260,16 @@ def test_a_pattern_reads_an_unknown_layout(c):
         assert "The pattern" in c.instructor.run("collect", "in", "--pattern", pattern, status=2)
 
 
+def test_a_late_student_who_is_missing_from_the_times_file_is_named(c):
+    write(
+        {"course.toml": SETTINGS, "t.json": json.dumps([{"user_id": 1, "submitted_at": "2027-02-02T09:00Z"}])}
+    )
+    files = {"leeann_LATE_1_901_a.ipynb": c.full, "kimbo_LATE_2_902_a.ipynb": c.half}
+    printed = c.collect(files, "--times", "t.json")
+    assert "t.json has no time for them: kimbo_2." in printed
+    assert "--times" not in printed
+
+
 def test_canvas_times_come_from_its_list_of_submissions(c):
     pages = [[{"user_id": 1, "submitted_at": "2027-02-02T09:00:00Z"}], [{"user_id": 2, "submitted_at": None}]]
     write({"course.toml": SETTINGS, "t.json": "\n".join(f"while(1);{json.dumps(page)}" for page in pages)})
