@@ -48,20 +48,19 @@ def cpu_clock():
     return busy_s
 
 
-def grading_s(clock, code, course, id, folder):
+def grading_s(clock, code, course, id, folder, *options):
     """Grade a solved lab with the checkout `code`, assert full marks, and return the CPU seconds used."""
     command = [sys.executable, "-m", "grading", "--root", str(course), "grade", str(folder / "class")]
+    command += ["--lab", id, "--out", str(folder / "out"), *options]
     started = clock()
-    subprocess.run(
-        [*command, "--lab", id, "--out", str(folder / "out")], cwd=code, check=True, stdout=subprocess.DEVNULL
-    )
+    subprocess.run(command, cwd=code, check=True, stdout=subprocess.DEVNULL)
     used = clock() - started
     (record,) = json.loads((folder / "out" / "grades.json").read_text())
     assert record["score"] == record["max_score"], record["flags"]
     return used
 
 
-def solved_s(clock, code, course, id):
+def solved_s(clock, code, course, id, *options):
     """Return the CPU seconds that the grader in `code` takes to grade a solved lab of `course`."""
     lab = open_lab(id, course)
     with tempfile.TemporaryDirectory() as temporary:
@@ -69,7 +68,7 @@ def solved_s(clock, code, course, id):
         folder.mkdir(parents=True)
         for name, text in lab.notebooks(solved=True).items():
             (folder / name).write_text(text, encoding="utf-8")
-        return grading_s(clock, code, course, id, Path(temporary))
+        return grading_s(clock, code, course, id, Path(temporary), *options)
 
 
 @contextmanager

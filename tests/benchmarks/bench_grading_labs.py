@@ -4,8 +4,9 @@
 
 Each grader runs its own version of the lab, so checks that were added since count against the ratio. Machines
 vary, so the last column scales the ratio by the time that the release took on the reference machine. On that
-scale, the targets are 45 s for a guided lab and 90 s for a project. bench_grading.py describes how the time
-is counted.
+scale, the targets are 45 s for a guided lab and 90 s for a project. A lab that misses its target is also
+graded with ``--host local``, which shows what its checks cost without separate processes. bench_grading.py
+describes how the time is counted.
 """
 
 from __future__ import annotations
@@ -36,7 +37,10 @@ def main(labs):
         for id in labs:
             before, now = (solved_s(clock, root, root, id) for root in (old, ROOT))
             scaled, target = now / before * RELEASE_S[id], PROJECT_S if open_lab(id).project else GUIDED_S
-            missed = f"  misses the target of {target} s" if round(scaled) > target else ""
+            missed = ""
+            if round(scaled) > target:
+                local = solved_s(clock, ROOT, ROOT, id, "--host", "local") / before * RELEASE_S[id]
+                missed = f"  misses the target of {target} s; {local:.0f} s in one process"
             print(
                 f"{id}   {before:7.1f} s {now:7.1f} s  {now / before:5.2f} {scaled:7.0f} s{missed}",
                 flush=True,
