@@ -34,7 +34,7 @@ _CLEAN = b"\x92\xa5clean\xc0"
 
 
 class Interference(ProgramError):
-    """A group is too expensive, or a process that hosts it has failed or has state that its runs share."""
+    """A group of runs cannot continue, or its results cannot be trusted. The message gives the reason."""
 
 
 class InterleavingProgram(RemoteProgram):

@@ -63,14 +63,6 @@ class LeftoverState:
         except Exception:
             self._is_known = False
 
-    @property
-    def allows_sharing(self) -> bool:
-        """Whether several nodes may live in this process at once, as long as ``nothing()`` holds.
-
-        They must not share a ``functools`` cache: evicting or clearing its entries can hide a stale one.
-        """
-        return self._is_known and not self._caches
-
     def nothing(self) -> bool:
         """Whether the global state is unchanged, so that a new or restarted node can reuse this process.
 

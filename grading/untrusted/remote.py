@@ -61,7 +61,7 @@ class RemoteProgram:
         self._lost = self._cached_bytes = 0
         self.has_ended_process = False  # whether a node's process has exited instead of replying
         self.received_bytes = 0
-        """An estimate of the memory for interleaved replies and rebuilt logs, which a run's trace keeps."""
+        """The estimated size of the replies and rebuilt logs of the current group of interleaved runs."""
         self.codec = Codec({})
         try:
             first = self.node("")

@@ -10,6 +10,7 @@ import os
 import random
 import signal
 import socket
+import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from types import CodeType, FrameType
@@ -27,6 +28,7 @@ from labkit.nodes.handle import LocalHandle, explain, unless_oversized
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Effect
 from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
+from labkit.nodes.snapshots import CachedFunction
 from labkit.nodes.state_layout import paths_of
 from labkit.nodes.views import within_size_limit
 
@@ -171,8 +173,7 @@ class ServedNode:
 
     def _audit(self, is_reused: bool) -> bytes:
         """Report whether nodes have used global state, which includes the ``random`` module's generator."""
-        is_deterministic = not nondeterminism.observed and nondeterminism.RANDOM not in nondeterminism.called
-        is_clean = not is_reused or (self._is_reusable() and is_deterministic)
+        is_clean = not is_reused or (self._is_reusable() and _may_interleave())
         return self.codec.pack(["clean" if is_clean else "used", None])
 
     def _contents(self) -> bytes:
@@ -180,7 +181,7 @@ class ServedNode:
             "omissions": [wire.encodable(text) for text in self.problems if isinstance(text, Omission)],
             "problems": [wire.encodable(text) for text in self.problems if not isinstance(text, Omission)],
             "classes": wire.write_classes(self.program.classes),
-            "may_interleave": self.leftover_state.allows_sharing,
+            "may_interleave": self._is_reusable() and _may_interleave(),
         }
         return self.codec.pack(["contents", wire.to_line(contents)])
 
@@ -204,6 +205,16 @@ class ServedNode:
         "contents": _contents, "observe": _observe, "attributes": _attributes, "layout": _layout,
         "call": _call, "causes": _causes, "batch": _batch, "audit": _audit,
     }  # fmt: skip
+
+
+def _may_interleave() -> bool:
+    """Return False if the program has state that runs would share, and that ``LeftoverState`` cannot compare.
+
+    That is a global random number generator, or a ``functools`` cache. A program that has read the wall clock
+    is excluded too, so that its warning comes from a sequential run.
+    """
+    is_random = nondeterminism.RANDOM in nondeterminism.called or "numpy.random" in sys.modules
+    return not (is_random or CachedFunction.exists or nondeterminism.observed)
 
 
 def run(

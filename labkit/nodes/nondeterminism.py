@@ -31,7 +31,7 @@ _OUTPUT_CALLS = frozenset(
 observed: dict[str, str] = {}
 """Maps CLOCK, RANDOM or OTHER to a message about its first use in the running check."""
 called: set[str] = set()
-"""The kinds of all calls that handlers have made in this process, including those that were only printed."""
+"""The kinds of all watched calls in this process, even those outside a handler or in a print statement."""
 
 
 def watched_call(function: Callable[..., Any], name: str, kind: str) -> Callable[..., Any]:
@@ -48,9 +48,9 @@ def watched_call(function: Callable[..., Any], name: str, kind: str) -> Callable
 
 def note(call: str, kind: str) -> None:
     """Record a call by the running handler, unless its result is only printed or logged."""
+    called.add(kind)
     if running.node is None or kind in observed:
         return
-    called.add(kind)
     frame: FrameType | None = sys._getframe(1)
     while frame is not None and not is_learners(frame.f_globals):
         frame = frame.f_back

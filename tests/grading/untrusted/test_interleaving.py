@@ -108,6 +108,16 @@ HELPERS = {
         STALE,
         "failed",
     ),
+    "a stale cache on a special method": (
+        "@functools.lru_cache(maxsize=1)\n    def __len__(self): return len(self.log)",
+        STALE.replace("self.length()", "len(self)"),
+        "failed",
+    ),
+    "NumPy's global generator": (
+        "def draw(self): from numpy import random as r; self.is_seeded or r.seed(1); return r.randint(99)",
+        "self.is_seeded = hasattr(self, 'is_seeded'); self.log += (self.draw(),)",
+        "passed",
+    ),
     "a cached random draw": (
         "@functools.cache\n    def token(self): return self.random.randrange(99)",
         "self.log += (self.token(),)",
