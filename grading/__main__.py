@@ -44,10 +44,13 @@ HOST_HELP = "run answers in a sandbox, in separate processes (the default), or l
 def main(argv: Sequence[str]) -> int:
     """Run one command."""
     print_anything()
-    given = _parser().parse_args(argv)
+    return until_pipe_closes(lambda: _execute(_parser().parse_args(argv)))
+
+
+def _execute(given: argparse.Namespace) -> int:
     try:
         require_matching_kit()
-        return until_pipe_closes(lambda: int(given.run(given)))
+        return int(given.run(given))
     except (AnswersError, CourseError, HostFailed, SourceError) as error:
         print(error, file=sys.stderr)
         return 2

@@ -9,7 +9,7 @@ from importlib import import_module
 from pathlib import Path
 
 from labkit.notebook.course.lab import CourseError, course_around, renamed_course
-from labkit.notebook.display.console import print_anything
+from labkit.notebook.display.console import print_anything, until_pipe_closes
 
 OF_THEIR_OWN = {
     "lab": "labkit.command.open",
@@ -22,14 +22,17 @@ OF_THEIR_OWN = {
 def main(argv: Sequence[str] | None = None) -> int:
     """Run a subcommand. Return 0 on success, 1 if a check failed, 2 for a usage error or a bad notebook."""
     print_anything()
-    argv = sys.argv[1:] if argv is None else argv
     try:
-        if argv and argv[0] in OF_THEIR_OWN:
-            return int(import_module(OF_THEIR_OWN[argv[0]]).main(list(argv[1:])))
-        return _run(_parser().parse_args(argv))
+        return until_pipe_closes(lambda: _dispatch(sys.argv[1:] if argv is None else argv))
     except (CourseError, ValueError, OSError) as error:
         print(error, file=sys.stderr)
         return 2
+
+
+def _dispatch(argv: Sequence[str]) -> int:
+    if argv and argv[0] in OF_THEIR_OWN:
+        return int(import_module(OF_THEIR_OWN[argv[0]]).main(list(argv[1:])))
+    return _run(_parser().parse_args(argv))
 
 
 def _run(arguments: argparse.Namespace) -> int:

@@ -17,7 +17,6 @@ from labkit.judging.verdict import Check, Verdict
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.runner import Executor, in_process, in_workers, replaying
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.display.console import until_pipe_closes
 from labkit.notebook.display.report import NOT_STARTED, Report, skipped_milestones
 from labkit.notebook.program.project import project_of
 
@@ -43,7 +42,7 @@ def main(argv: Sequence[str]) -> int:
     if options.replay is not None and (options.seed or options.keyword):
         parser.error("a counterexample has its own check and seed, so --replay takes neither -k nor --seed")
     try:
-        return until_pipe_closes(lambda: _execute(options))
+        return _execute(options)
     except KeyboardInterrupt:
         print("\nInterrupted.", file=sys.stderr)
         return 130

@@ -1,4 +1,4 @@
-"""Terminal output: ASCII fallbacks for the symbols that the kit prints, and a reader that exits early."""
+"""Terminal output: ASCII fallbacks for the symbols that the kit prints, and handling of a closed pipe."""
 
 from __future__ import annotations
 
@@ -22,12 +22,15 @@ def print_anything() -> None:
 def until_pipe_closes(command: Callable[[], int]) -> int:
     """Run a command and return its exit status, or 141 if the reader of its output exits, as `head` does."""
     try:
-        status = command()
-        sys.stdout.flush()
+        try:
+            return command()
+        finally:
+            if sys.stdout is not None:
+                sys.stdout.flush()
     except BrokenPipeError:
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Python flushes again at exit
+        for stream in (sys.stdout, sys.stderr):  # Python flushes them again at exit
+            os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
         return 141
-    return status
 
 
 def _nearest(error: UnicodeError) -> tuple[str | bytes, int]:

@@ -7,6 +7,7 @@ import json
 import os
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -47,15 +48,18 @@ def what(record: dict[str, Any], question: str) -> str:
 
 
 @pytest.mark.slow
-def test_a_closed_pipe_ends_the_command_quietly(lab: CourseLab, tmp_path: Path) -> None:
+@pytest.mark.parametrize("unbuffered", ["", "1"])
+def test_a_closed_pipe_ends_the_command_quietly(lab: CourseLab, tmp_path: Path, unbuffered: str) -> None:
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE)
     reader, writer = os.pipe()
     os.close(reader)
     command = [sys.executable, "-m", "grading", "--root", str(lab.lab.root), "grade", str(tmp_path)]
     command += ["--out", str(tmp_path / "out"), "--host", "process"]
-    done = subprocess.run(command, stdout=writer, stderr=subprocess.PIPE, text=True, check=False)
+    run = partial(subprocess.run, stdout=writer, env=os.environ | {"PYTHONUNBUFFERED": unbuffered})
+    done = run(command, stderr=subprocess.PIPE)
+    both_closed = run([*command, "--lab", "77"], stderr=writer)
     os.close(writer)
-    assert (done.returncode, "Error" in done.stderr) == (141, False)
+    assert (done.returncode, b"Error" in done.stderr, both_closed.returncode) == (141, False, 141)
     assert points(grade(lab, tmp_path)["ada"]) == FULL
 
 
