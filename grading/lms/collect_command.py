@@ -132,8 +132,8 @@ def _report(collection: Collection, given: argparse.Namespace) -> Iterator[str]:
     if late := [path.parent.name for path in untimed if read_origin(path).marked_late]:
         if given.times:
             yield (
-                f"! Canvas marked these late, but {given.times} has no time for them: {', '.join(late)}. "
-                "Add them, and collect again. A list saved from Canvas may have further pages."
+                f"! Canvas marked these late, but {given.times} has no usable time for: {', '.join(late)}. "
+                "Add or correct their entries, and collect again. Canvas lists 100 submissions per page."
             )
         else:
             yield (

@@ -266,7 +266,7 @@ def test_a_late_student_who_is_missing_from_the_times_file_is_named(c):
     )
     files = {"leeann_LATE_1_901_a.ipynb": c.full, "kimbo_LATE_2_902_a.ipynb": c.half}
     printed = c.collect(files, "--times", "t.json")
-    assert "t.json has no time for them: kimbo_2." in printed
+    assert "t.json has no usable time for: kimbo_2." in printed
     assert "--times" not in printed
 
 
