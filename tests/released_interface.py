@@ -8,7 +8,6 @@ To record a release's interface, unpack the release into CHECKOUT and run:
 from __future__ import annotations
 
 import argparse
-import ast
 import importlib
 import inspect
 import json
@@ -23,6 +22,7 @@ from unittest.mock import patch
 PACKAGES = ("labkit", "grading")
 PROGRAMS = {"labkit": "labkit.__main__", "python -m grading": "grading.__main__"}
 IMPORT = re.compile(r"^\s*from ((?:labkit|grading)[\w.]*) import (\([^)]*\)|.*)", re.MULTILINE)
+HELPER_ROW = re.compile(r"^\| `?([\w.]*)`? \| (`.*?`) \|", re.MULTILINE)
 
 # -- names and signatures --------------------------------------------------------------------------
 
@@ -54,28 +54,17 @@ def imported_names(paths: Iterable[Path]) -> set[str]:
     return {name for name in names if name.split()[1].isidentifier() and " _" not in name}
 
 
-def grader_files(root: Path) -> list[Path]:
-    """Return the module files of ``grading`` and its subpackages, without JupyterHub's configuration."""
-    packages = [path.parent for path in root.glob("grading/**/__init__.py")]
-    return [path for folder in packages for path in folder.glob("*.py") if path.stem != "jupyterhub_config"]
-
-
-def grader_names(root: Path) -> Iterator[str]:
-    """Yield the name of every module in ``grading``, and every public name that those modules define."""
-    for path in grader_files(root):
-        module = ".".join(path.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
-        yield module
-        for statement in ast.parse(path.read_text(encoding="utf-8")).body:
-            targets = getattr(statement, "targets", [getattr(statement, "target", None)])
-            defined = [
-                node.id
-                for one in targets
-                for node in getattr(one, "elts", [one])
-                if isinstance(node, ast.Name)
-            ]
-            for name in [*defined, getattr(statement, "name", "_")]:
-                if not name.startswith("_") and name not in ("F", "T"):  # F and T are type variables
-                    yield f"{module} {name}"
+def documented_names(root: Path) -> Iterator[str]:
+    """Yield the helpers in the tables of ``docs/kit.md``, and the grader's modules that a page names."""
+    helpers = (
+        (root / "docs" / "kit.md").read_text(encoding="utf-8").partition("## Helpers for lab authors")[2]
+    )
+    module = ""
+    for source, calls in HELPER_ROW.findall(helpers.partition("## Aliases")[0]):
+        module = source or module
+        yield from (f"{module} {name}" for name in re.findall(r"(?:^|, )`(\w+)", calls))
+    for page in root.glob("docs/*.md"):
+        yield from re.findall(r"\bgrading(?:\.\w+){2,}", page.read_text(encoding="utf-8"))
 
 
 def members(name: str) -> Iterator[str]:
@@ -98,8 +87,11 @@ def parameters(function: Any) -> str:
 
 
 def names(root: Path) -> Iterator[str]:
-    """Yield the lines of ``names.txt``: a module, a name and, for a function or class, its parameters."""
-    of_labs = imported_names(
+    """Yield the lines of ``names.txt``: a module, a name and, for a function or class, its parameters.
+
+    A name that no lab, notebook or page uses is internal, and is left out so that it can change.
+    """
+    used = imported_names(
         path
         for pattern in (
             "labs/**/*.py",
@@ -110,11 +102,9 @@ def names(root: Path) -> Iterator[str]:
         )
         for path in root.glob(pattern)
     )
-    of_labs |= {f"labkit {name}" for name in resolve("labkit __all__")}
-    found = of_labs | {member for name in of_labs for member in members(name)}
-    found |= imported_names(grader_files(root)) | set(grader_names(root))
-    found |= {name for name in imported_names(root.glob("tests/**/*.py")) if name.startswith("labkit ")}
-    for name in sorted(found):
+    used |= {f"labkit {name}" for name in resolve("labkit __all__")} | set(documented_names(root))
+    used |= {member for name in used for member in members(name)}
+    for name in sorted(used):
         value = resolve(name)
         function = value.__init__ if inspect.isclass(value) else value
         has_signature = inspect.isroutine(function) and _is_ours(function)

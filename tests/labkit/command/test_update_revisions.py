@@ -149,12 +149,19 @@ def test_an_answer_outside_the_stub_still_gets_a_change_notice(course, tmp_path,
 
 
 def released_labs(commit, folder):
-    archives = {"8140140": "notebooks.tar.xz", "3aba0b96": "3aba0b96/notebooks.tar.xz"}
-    return unpack(RELEASED / archives.get(commit, f"{commit}/course.tar.xz"), folder) / "labs"
+    archives = {"8140140": "notebooks", "622ba01": "622ba01/course", "142a993": "142a993/course"}
+    return unpack(RELEASED / f"{archives.get(commit, f'{commit}/notebooks')}.tar.xz", folder) / "labs"
 
 
 @pytest.mark.parametrize(
-    "commit", ["8140140", "622ba01", "142a993", pytest.param("3aba0b96", marks=pytest.mark.slow)]
+    "commit",
+    [
+        "8140140",
+        "622ba01",
+        "142a993",
+        pytest.param("3aba0b96", marks=pytest.mark.slow),
+        pytest.param("eff5112a", marks=pytest.mark.slow),
+    ],
 )
 def test_every_released_stub_is_a_recorded_revision(commit, tmp_path):
     paths = released_labs(commit, tmp_path).glob("*/*.ipynb")
