@@ -49,7 +49,7 @@ def main(argv: Sequence[str]) -> int:
 
 
 def _execute(options: argparse.Namespace) -> int:
-    targets = _selected(targets_of(options.what), options.keyword)
+    targets = _selected(targets_of(options.what, needs_work=not options.list), options.keyword)
     if options.list:
         for check in (check for target in targets for check in target.checks):
             print(f"{check.exercise:<5} {check.name}: {check.title}")

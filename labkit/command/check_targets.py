@@ -3,17 +3,28 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from labkit.command.hand_in_notebooks import LabNotebooks
 from labkit.command.saved import SavedNotebook, asked_in
+from labkit.command.work_folder import NoWork, WorkFolder, work_folder
 from labkit.judging.verdict import Check
 from labkit.notebook.checking.runner import Executor
-from labkit.notebook.course.cells import read_notebook
-from labkit.notebook.course.lab import CourseError, Lab, course_root, load_lab
+from labkit.notebook.course.cells import Cell, lab_in, read_notebook
+from labkit.notebook.course.folder import lab_folders
+from labkit.notebook.course.lab import (
+    CourseError,
+    Lab,
+    current_lab_id,
+    installed_course,
+    lab_around,
+    load_lab,
+)
 from labkit.notebook.display.report import Report
+from labkit.notebook.program.earlier import with_earlier, with_unsaved_answers
 from labkit.notebook.program.project import project_of
 from labkit.notebook.program.project_file import saved_code
 from labkit.notebook.program.warnings import LOCAL_MODULE, local_imports
@@ -47,55 +58,82 @@ class Target:
         return self.notebook.report(self.exercise, budget, executor, seed=seed, names=self.names)
 
 
-def targets_of(arguments: Sequence[str]) -> list[Target]:
-    """Return the targets that labs, exercise ids and files name. Raise CourseError if there are none."""
+def targets_of(arguments: Sequence[str], *, needs_work: bool = True) -> list[Target]:
+    """Return the targets that labs, exercise ids and files name. Raise CourseError if there are none.
+
+    Unless `needs_work` is true, the installed labs are used if the student has no folder here.
+    """
     ids = [found for argument in arguments if (found := ID.fullmatch(argument))]
     paths = [Path(argument) for argument in arguments if not ID.fullmatch(argument)]
-    labs = [_lab_of(path) for path in paths]
-    labs += [load_lab(found[1], labs[0].root if labs else None) for found in ids]
-    lab = labs[0] if labs else _current_lab()
-    if other := next((one for one in labs if one.id != lab.id), None):
-        raise CourseError(f"Check one lab at a time. You named labs {lab.id} and {other.id}.")
+    id = _only_lab([found[1].zfill(2) for found in ids], paths)
+    try:
+        work = work_folder(id, [path if path.is_dir() else path.parent for path in paths])
+    except NoWork:
+        if needs_work:
+            raise
+        lab = load_lab(id)
+        work = WorkFolder(lab, lab.folder)
 
-    files = [path for path in paths if not path.is_dir()]
-    targets = [one for path in files for one in _targets_in(lab, path, [str(path)])]
-    targets = targets or _targets_of_lab(lab, [str(path) for path in paths])
+    if files := [path for path in paths if not path.is_dir()]:
+        targets = [one for path in files for one in _targets_in(work.lab, path, _cells(path), [str(path)])]
+    else:
+        targets = _targets_of_lab(work, [str(path) for path in paths])
     wanted = [f"{int(found[1])}.{found[2].upper()}" for found in ids if found[2]]
     available = [target.exercise for target in targets]
     if unknown := [exercise for exercise in wanted if exercise not in available]:
-        raise CourseError(f"There is no check {unknown[0]} here. Choose from {', '.join(available)}.")
+        choose = f"There is no check {unknown[0]} here. Choose from {', '.join(available)}."
+        raise CourseError("\n".join([choose, *(f"! {warning}" for warning in targets[0].warnings)]))
     return [target for target in targets if not wanted or target.exercise in wanted]
 
 
-def _targets_of_lab(lab: Lab, arguments: Sequence[str]) -> list[Target]:
+def _targets_of_lab(work: WorkFolder, arguments: Sequence[str]) -> list[Target]:
     """Return the targets in the notebooks that ``labkit hand-in`` would choose, or in a project's file."""
-    notebooks, project = LabNotebooks(lab), project_of(lab)
-    paths = [copy.path for copy in notebooks.choose([], None)]
-    if not paths and project and (lab.folder / project.file).exists():
-        paths = [lab.folder / project.file]
-    if not paths:
-        raise CourseError("\n".join([f"{lab.folder} has no notebook to check.", *notebooks.warnings]))
-    found = [target for path in paths for target in _targets_in(lab, path, arguments, only_asked=True)]
+    lab, notebooks, project = work.lab, LabNotebooks(*work), project_of(work.lab)
+    found: list[Target] = []
+    if copies := notebooks.choose([], None):
+        for copy in copies:
+            earlier = copy.cells_before(copies)
+            found += _targets_in(lab, copy.path, copy.cells, arguments, only_asked=True, earlier=earlier)
+    elif project and (work.folder / project.file).exists():
+        found += _targets_in(lab, work.folder / project.file, [], arguments)
+    else:
+        raise CourseError("\n".join([f"{work.folder} has no notebook to check.", *notebooks.warnings]))
     if not found:
         raise CourseError(
-            f"The notebooks in {lab.folder} have no check cells. Run labkit lab to restore them."
+            f"The notebooks in {work.folder} have no check cells. Run labkit lab to restore them."
         )
-    return [replace(target, warnings=(*target.warnings, *notebooks.warnings)) for target in found]
+    warnings = [*notebooks.warnings, *(() if arguments else work.other_work())]
+    return [replace(target, warnings=(*target.warnings, *warnings)) for target in found]
+
+
+def _cells(path: Path) -> list[Cell]:
+    return [] if path.suffix == ".py" else read_notebook(path)
 
 
 def _targets_in(
-    lab: Lab, path: Path, arguments: Sequence[str], *, only_asked: bool = False
+    lab: Lab,
+    path: Path,
+    cells: Sequence[Cell],
+    arguments: Sequence[str],
+    *,
+    only_asked: bool = False,
+    earlier: Sequence[Cell] = (),
 ) -> Iterator[Target]:
-    """Yield a target for each check cell of a notebook, or for each milestone of a project.
+    """Yield a target for each check cell among a file's `cells`, or for each milestone of a project.
 
-    A notebook without check cells gets all of the lab's checks, unless `only_asked` is true.
+    A notebook without check cells gets all of the lab's checks, unless `only_asked` is true. `earlier` holds
+    the cells of the lab's preceding notebooks.
     """
-    cells, project = [] if path.suffix == ".py" else read_notebook(path), project_of(lab)
+
+    def complete(cells: Sequence[Cell]) -> list[Cell]:
+        return with_unsaved_answers(earlier, with_earlier(cells, lab.root))
+
+    project = project_of(lab)
     if not cells and not (project and path.name == project.file and path.exists()):
         file = f", or its file {project.file}" if project else ""
         raise CourseError(f"{path} cannot be checked. Name the lab's notebook{file}.")
     code = saved_code(project, cells, path.parent, lab.folder) if project else None
-    notebook = SavedNotebook(lab, cells, code=code)
+    notebook = SavedNotebook(lab, cells, complete, code)
     checks = lab.load_checks(notebook.given)
     if not checks:
         raise CourseError(
@@ -115,20 +153,29 @@ def _targets_in(
         yield Target(lab, notebook, exercise, own, should_fail, [*arguments, exercise], warnings)
 
 
-def _lab_of(path: Path) -> Lab:
-    """Return the lab identified by the two-digit prefix of the file's name or its folder's name."""
+def _only_lab(ids: Sequence[str], paths: Sequence[Path]) -> str:
+    """Return the number of the lab that the `ids` and `paths` belong to, or else of the working directory."""
+    labs = list(dict.fromkeys(filter(None, [*map(_lab_of, paths), *ids])))
+    if len(labs) > 1:
+        raise CourseError(f"Check one lab at a time. You named labs {labs[0]} and {labs[1]}.")
+    if paths and not labs:
+        example = (paths[0].is_file() and lab_in(_cells(paths[0]))) or "25"
+        raise CourseError(
+            f"Cannot tell from its name which lab {paths[0]} belongs to. Give the lab's number too, as in: "
+            f"labkit check {example} {shlex.quote(str(paths[0]))}"
+        )
+    if not (id := labs[0] if labs else current_lab_id()):
+        raise CourseError("Name the lab to check, as in: labkit check 25. Or change to the lab's folder.")
+    return id
+
+
+def _lab_of(path: Path) -> str:
+    """Return the number of a path's lab, from its folder or its name, or "" if it is unknown."""
+    if lab := lab_around(path):
+        return lab.id
+    for folder in lab_folders(installed_course()):
+        if (project := project_of(Lab(folder.name[:2], folder))) and project.file == path.name:
+            return folder.name[:2]
     place = path.resolve() if path.is_dir() else path.resolve().parent
-    for part in (path.stem, place.name):
-        if part[:2].isdigit():
-            return load_lab(part[:2], course_root(place))
-    raise CourseError(
-        f"Cannot tell which lab {path} belongs to. The file or its folder must start with the lab's "
-        "two-digit number."
-    )
-
-
-def _current_lab() -> Lab:
-    for folder in (Path.cwd(), *Path.cwd().parents):
-        if folder.parent.name == "labs" and folder.name[:2].isdigit():
-            return _lab_of(folder)
-    raise CourseError("Name the lab to check, as in: labkit check 25. Or change to the lab's folder.")
+    named = next((name[:2] for name in (path.stem, place.name) if name[:2].isdecimal()), "")
+    return (named and path.is_file() and lab_in(_cells(path))) or named  # the digits may be a date

@@ -17,16 +17,17 @@ from textwrap import indent
 from labkit.command.hand_in_notebooks import Copy, LabNotebooks
 from labkit.command.saved import SavedNotebook, asked_in
 from labkit.command.update.files import write
+from labkit.command.work_folder import WorkFolder, work_folder
 from labkit.judging.verdict import main_cause
 from labkit.loading.selection import select
 from labkit.loading.statements import parsed, rewritten
 from labkit.nodes.plain import counted
-from labkit.notebook.course.cells import Cell, answered_in, is_in_program, lab_in, read_notebook, written_in
-from labkit.notebook.course.lab import CourseError, Lab, course_root, is_strict, load_lab
+from labkit.notebook.course.cells import Cell, answered_in, is_in_program, lab_in, read_notebook
+from labkit.notebook.course.lab import CourseError, Lab, current_lab_id, is_in_package, is_strict, lab_at
 from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.display.shell import notebook_file, notebook_shell
 from labkit.notebook.program import answers
-from labkit.notebook.program.earlier import used_answers, with_earlier
+from labkit.notebook.program.earlier import with_earlier, with_unsaved_answers
 from labkit.notebook.program.exercise import current_code, recorder
 from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, Member, Results, packed
 from labkit.notebook.program.project import project_of
@@ -68,15 +69,16 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
         raise ValueError(f'budget={budget!r} is not valid; use "public" or "small"')
     shell = notebook_shell()
     current = notebook_file(shell) if shell else None
-    lab, named = _lab_and_notebooks(what, current)
-    notebooks = LabNotebooks(lab)
+    work, named = _folder_and_notebooks(what, current)
+    lab, notebooks = work.lab, LabNotebooks(*work)
     copies = notebooks.choose(named, current)
     if not copies:
-        raise CourseError(" ".join([f"No notebook of lab {lab.id} was found.", *notebooks.warnings]))
+        raise CourseError("\n".join(["No hand-in file was written.", *notebooks.warnings]))
+    notebooks.warnings += () if named or current else work.other_work()
     for code in (copy.program for copy in copies if copy.program and not copy.program.cells):
         raise CourseError(f"No hand-in file was written: {code.problem}")
     _refuse_unsaved_edits(lab, copies, current, is_chosen_by_name=bool(named))
-    target = _write(lab, copies, to, {})
+    target = _write(lab, copies, to or work.folder, {})
     print(f"Wrote {target}")
     for copy in copies:
         origin = "" if copy.path.name == copy.name else f", from {copy.path.name}"
@@ -84,7 +86,9 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
         for file in map(copy.path.with_name, _embedded_files(lab, copy)):
             print(f"  {file.name}, {f'saved {_age(file)}' if file.exists() else 'as embedded earlier'}")
     _warn(notebooks.warnings)
-    print("\nChecking the saved answers. The file is complete, so you can interrupt this.", flush=True)
+    is_blank = _is_blank(lab, copies)
+    interruption = "" if is_blank else " The file is complete, so you can interrupt this."
+    print(f"\nChecking the saved answers.{interruption}", flush=True)
     results: dict[str, dict[str, dict[str, str]]] = {copy.name: {} for copy in copies}
     passed = 0
     try:
@@ -99,11 +103,29 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
             _write(lab, copies, target, results)
     total = sum(map(len, notebooks.questions.values()))
     print(f"\n{passed} of {total} pass the public checks. The grader also runs hidden checks.")
-    see_above = f" Read the {counted(len(notebooks.warnings), 'warning')} above first." * bool(
-        notebooks.warnings
-    )
-    print(f"Upload {target.name}; nothing has been submitted yet.{see_above}")
+    print(_no_work(work, target) if is_blank else _next_step(target, len(notebooks.warnings)))
     return int(passed < total)
+
+
+def _is_blank(lab: Lab, copies: Sequence[Copy]) -> bool:
+    """Whether the lab asks for code, and the notebooks have only the starter code."""
+    if project_of(lab):
+        return all(copy.program and copy.program.unwritten for copy in copies)
+    exercises = [cell for copy in copies for cell in copy.cells if answered_in(cell.source)]
+    has_syntax_error = any(not parsed(cell.source).every for cell in exercises)
+    return bool(exercises) and not has_syntax_error and not any(copy.answers for copy in copies)
+
+
+def _no_work(work: WorkFolder, target: Path) -> str:
+    return (
+        f"No work was found in {work.folder}, so {target.name} has only the starter code. "
+        "Save your files, or change to the folder that has them, and hand in again."
+    )
+
+
+def _next_step(target: Path, warnings: int) -> str:
+    see_above = f" Read the {counted(warnings, 'warning')} above first." if warnings else ""
+    return f"Upload {target.name}; nothing has been submitted yet.{see_above}"
 
 
 def _embedded_files(lab: Lab, copy: Copy) -> list[str]:
@@ -113,11 +135,11 @@ def _embedded_files(lab: Lab, copy: Copy) -> list[str]:
     return [project.file] * bool(copy.program.file_text) + [one.name for one in copy.program.modules]
 
 
-def _lab_and_notebooks(what: Sequence[Argument], current: Path | None) -> tuple[Lab, list[Path]]:
-    """Return the lab to hand in, and the notebook paths among the arguments in `what`.
+def _folder_and_notebooks(what: Sequence[Argument], current: Path | None) -> tuple[WorkFolder, list[Path]]:
+    """Return the folder of the lab to hand in, and the notebook paths among the arguments in `what`.
 
-    The lab is inferred from the arguments, or else from the executed cells, or else from the name of the
-    working directory.
+    The lab is inferred from the arguments, or else from the executed cells, or else from the working
+    directory.
     """
     ids, named, places = [], [], []
     for text in map(str, what):
@@ -132,6 +154,9 @@ def _lab_and_notebooks(what: Sequence[Argument], current: Path | None) -> tuple[
             named.append(path)
             places.append(path.parent)
             ids.append(lab_in(read_notebook(path)) or "")
+        elif lab := lab_at(path.resolve()):
+            places.append(path)
+            ids.append(lab.id)
         elif number:
             places += [path] if path.is_dir() else []
             ids.append(number[1].zfill(2))
@@ -139,11 +164,10 @@ def _lab_and_notebooks(what: Sequence[Argument], current: Path | None) -> tuple[
             raise CourseError(f"{text!r} is neither a lab's number, such as 01, nor an existing notebook.")
     if len(labs := sorted(set(ids) - {""})) > 1:
         raise CourseError(f"A hand-in file holds one lab, but you named labs {' and '.join(labs)}.")
-    folder = re.match(r"\d\d(?=_)", Path.cwd().name)
     in_kernel = lab_in(ran.cell for ran in recorder.executed())
-    if not (id := next(filter(None, [*labs, in_kernel, folder and folder[0]]), None)):
+    if not (id := labs[0] if labs else in_kernel or current_lab_id()):
         raise CourseError('Name the lab to hand in, as in hand_in("01") or labkit hand-in 01.')
-    return load_lab(id, course_root(*places, *([current.parent] if current else []))), named
+    return work_folder(id, [*places, current.parent] if current else places), named
 
 
 def _refuse_unsaved_edits(
@@ -167,11 +191,13 @@ def _refuse_unsaved_edits(
         )
 
 
-def _write(lab: Lab, copies: Iterable[Copy], to: Path | None, results: Mapping[str, Results]) -> Path:
-    target = (to or lab.folder).expanduser().absolute()
+def _write(lab: Lab, copies: Iterable[Copy], to: Path, results: Mapping[str, Results]) -> Path:
+    target = to.expanduser().absolute()
     target = target / f"lab{lab.id}-hand-in.zip" if target.is_dir() else target
     if target.suffix.lower() != ".zip":
         raise CourseError(f"{target} is neither a folder nor a name that ends in .zip. Nothing was written.")
+    if is_in_package(target):
+        raise CourseError(f"{target} is inside the installed package. Name another folder with to= or --to.")
     data = packed(lab.id, (Member(copy.name, copy.path.name, copy.data) for copy in copies), results)
     if len(data) > ARCHIVE_BYTES_MAX:
         raise CourseError(
@@ -195,8 +221,9 @@ def _as_graded(lab: Lab, copies: Sequence[Copy], copy: Copy) -> SavedNotebook:
     """Return `copy` as the grader sees it: without local modules, and with the earlier notebooks' answers."""
     imports = {statement for statements in _local_imports(copy).values() for statement in statements}
     cells = [_without(cell, imports) for cell in copy.cells]
-    earlier = [cell for one in copies if one.name < copy.name for cell in one.cells if is_in_program(cell)]
-    return SavedNotebook(lab, cells, partial(_with_earlier_answers, lab, earlier), copy.program)
+    return SavedNotebook(
+        lab, cells, partial(_with_earlier_answers, lab, copy.cells_before(copies)), copy.program
+    )
 
 
 def _check(
@@ -262,9 +289,7 @@ def _with_earlier_answers(lab: Lab, earlier: Sequence[Cell], cells: Sequence[Cel
         cell if cell in cells or answered_in(cell.source) else _without(cell, _defining(cell, lost))
         for cell in with_earlier(cells, lab.root)
     ]
-    used = {id for cell in program for id in used_answers(cell.source)}
-    lacking = used.difference(*map(written_in, result))
-    return [*earlier, *result] if any(lacking & written_in(cell) for cell in earlier) else result
+    return with_unsaved_answers(earlier, result)
 
 
 def _defining(cell: Cell, names: frozenset[str]) -> list[ast.stmt]:

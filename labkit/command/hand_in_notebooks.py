@@ -13,6 +13,8 @@ from labkit.command.update.history import read_history
 from labkit.notebook.course.cells import (
     OWN,
     Cell,
+    MergeConflict,
+    cells_in,
     exercise_of,
     is_in_program,
     kind_of,
@@ -20,7 +22,8 @@ from labkit.notebook.course.cells import (
     read_notebook,
     written_in,
 )
-from labkit.notebook.course.lab import CourseError, Lab
+from labkit.notebook.course.lab import CourseError, Lab, installed_course, load_lab
+from labkit.notebook.course.merge_conflicts import our_side
 from labkit.notebook.program.project import Code, project_of
 from labkit.notebook.program.project_file import saved_code, with_embedded
 
@@ -50,13 +53,27 @@ class Copy:
         own = (cell for cell in self.cells if is_in_program(cell) and kind_of(cell.id) == OWN)
         return {*self.answers.values(), *(cell.source.strip() for cell in own)} - {""}
 
+    def cells_before(self, copies: Iterable[Copy]) -> list[Cell]:
+        """Return the program's cells in those `copies` that are earlier notebooks of the lab."""
+        return [cell for one in copies if one.name < self.name for cell in one.cells if is_in_program(cell)]
+
+
+class OtherNotebook(ValueError):
+    """Raised for a valid notebook that does not belong to the lab."""
+
 
 class LabNotebooks:
-    """Matches a student's files to a lab's original notebooks. `warnings` collects the problems found."""
+    """Matches the files in `folder` to a lab's original notebooks. `warnings` collects the problems found.
 
-    def __init__(self, lab: Lab) -> None:
-        self.lab, self.warnings = lab, list[str]()
+    `folder` defaults to the lab's folder.
+    """
+
+    def __init__(self, lab: Lab, folder: Path | None = None) -> None:
+        self.lab, self.folder, self.warnings = lab, folder or lab.folder, list[str]()
+        self._unreadable: set[str] = set()
         history = read_history(lab.folder)
+        if not history and lab.is_standalone:  # copying with * leaves out hidden files
+            history = read_history(load_lab(lab.id, installed_course()).folder)
         if not history:
             raise CourseError(f"{lab.folder} has no list of its notebooks. Run labkit lab to restore it.")
         self._names = {id: name for name, one in history.items() for id in one.digests}
@@ -83,7 +100,7 @@ class LabNotebooks:
         wanted = [self._read(path) for path in dict.fromkeys(path.resolve() for path in named)]
         if twice := [name for name, count in Counter(one.name for one in wanted).items() if count > 1]:
             raise CourseError(f"You named several copies of {twice[0]}. Name only the one to hand in.")
-        paths = [*filter(None, [current]), *sorted(self.lab.folder.glob("[!.]*.ipynb"))]
+        paths = [*filter(None, [current]), *sorted(self.folder.glob("[!.]*.ipynb"))]
         found = list(self._readable(dict.fromkeys(Path(os.path.realpath(path)) for path in paths)))
         chosen = []
         for name, questions in self.questions.items():
@@ -91,11 +108,16 @@ class LabNotebooks:
             if best := next((one for one in wanted if one.name == name), None) or self._best(copies, current):
                 chosen.append(best)
             elif questions:
-                self.warnings.append(
-                    f"{name} is missing, so {', '.join(questions)} will earn no points. "
-                    f"If you moved it, put it back into {self.lab.folder}."
-                )
+                self.warnings.append(self._absence(name, ", ".join(questions)))
         return chosen
+
+    def _absence(self, name: str, questions: str) -> str:
+        if name in self._unreadable:
+            return f"Until {name} can be read, {questions} cannot be handed in."
+        return (
+            f"{name} is missing, so {questions} will earn no points. "
+            f"If you moved it, put it back into {self.folder}."
+        )
 
     def _best(self, copies: Sequence[Copy], current: Path | None) -> Copy | None:
         def rank(one: Copy) -> tuple[bool, int, bool]:
@@ -117,22 +139,49 @@ class LabNotebooks:
             try:
                 yield self._read(path)
             except (OSError, ValueError) as error:
-                if path.parent == self.lab.folder.resolve():
+                if path.parent == self.folder.resolve() and not self._is_unrelated(error):
+                    self._unreadable.add(path.name)
                     self.warnings.append(f"Not included: {error}")
 
-    def _read(self, path: Path) -> Copy:
+    def _is_unrelated(self, error: Exception) -> bool:
+        """Whether a file was skipped as another lab's notebook, in a folder that is not only for this lab."""
+        return isinstance(error, OtherNotebook) and self.folder != self.lab.folder
+
+    def _content(self, path: Path) -> tuple[bytes, list[Cell]]:
         while True:  # retry if Jupyter saves the file while it is being read
             data = path.read_bytes() if path.is_file() else b""
-            cells = [self._with_released_id(cell) for cell in read_notebook(path)]
+            try:
+                cells = read_notebook(path)
+            except MergeConflict as conflict:
+                return self._our_side(path, data, conflict)
             if data == path.read_bytes():
-                break
+                return data, cells
+
+    def _our_side(self, path: Path, data: bytes, conflict: MergeConflict) -> tuple[bytes, list[Cell]]:
+        """Return the student's own side of a merge conflict if the program is in files, or else raise."""
+        project = project_of(self.lab)
+        if project is None or not saved_code(project, [], path.parent, self.lab.folder).file_text:
+            raise conflict
+        ours = our_side(data.decode(errors="replace")).encode()
+        try:
+            cells = cells_in(ours, path)
+        except ValueError:
+            raise conflict from None
+        warning = f"{conflict.problem} Your side of it was used, with the program in {project.file}."
+        if warning not in self.warnings:
+            self.warnings.append(warning)
+        return ours, cells
+
+    def _read(self, path: Path) -> Copy:
+        data, cells = self._content(path)
+        cells = [self._with_released_id(cell) for cell in cells]
         ids = [cell.id for cell in cells]
         ids += [
             f"ex-{self.lab.id}-{id.partition('.')[2]}" for cell in cells for id in sorted(written_in(cell))
         ]
         votes = Counter(self._names[id] for id in ids if id in self._names)
         if lab_in(cells) != self.lab.id or not votes:
-            raise ValueError(f"{path.name} is not a notebook of lab {self.lab.id}.")
+            raise OtherNotebook(f"{path.name} is not a notebook of lab {self.lab.id}.")
         copy = Copy(votes.most_common(1)[0][0], path, data, cells)
         if project := project_of(self.lab):
             code = saved_code(project, cells, path.parent, self.lab.folder)

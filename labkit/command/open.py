@@ -12,7 +12,17 @@ from labkit.command.server import start as _open
 from labkit.command.update.folder import BACKUPS, installed_version, learners_files, renew, update
 from labkit.command.update.notices import Notice
 from labkit.notebook.course.folder import has_record, is_course, lab_folders, uses_labkit
-from labkit.notebook.course.lab import COURSE, PACKED, CourseError, course_around, renamed_course
+from labkit.notebook.course.lab import (
+    COURSE,
+    PACKED,
+    CourseError,
+    Lab,
+    course_around,
+    lab_around,
+    lab_at,
+    renamed_course,
+)
+from labkit.notebook.course.lab_files import notebooks_of
 
 __all__ = ["ENVIRONMENT", "FIRST_PAGE", "arguments", "main"]
 
@@ -24,6 +34,9 @@ def main(argv: Sequence[str]) -> int:
     """Run the command, and return its exit status."""
     given, rest = _parser().parse_known_args(argv)
     named, options = _split(rest)
+    lab = lab_at(Path(named).resolve()) if named else lab_around(Path.cwd())
+    if lab and lab.is_standalone and not given.fresh:
+        return _open_standalone(lab, options)
     folder, source = _folder(named, given.fresh), course_source(given.source)
     # The course folder that was found is the instructor's handout itself. Use a separate folder, because
     # downloading the next handout would overwrite the learner's work.
@@ -43,6 +56,12 @@ def main(argv: Sequence[str]) -> int:
         print(renew(source, folder, given.fresh))
         return 0
     return _open(folder / "labs", options)
+
+
+def _open_standalone(lab: Lab, options: Sequence[str]) -> int:
+    print(f"{lab.folder} is a copy of lab {lab.id} outside the course, so it is opened without an update.")
+    page = next((path.name for path in notebooks_of(lab.id, lab.folder)), "")
+    return _open(lab.folder, options, page)
 
 
 def course_source(named: Path | None = None) -> Path:

@@ -6,6 +6,7 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryFile
+from urllib.parse import quote
 
 from labkit.notebook.course.lab import CourseError
 
@@ -21,11 +22,12 @@ ROOT_DIR, DEFAULT_URL = "--ServerApp.root_dir", "--LabApp.default_url"
 ALIASES = {"--notebook-dir": ROOT_DIR}
 
 
-def start(labs: Path, options: Sequence[str]) -> int:
+def start(labs: Path, options: Sequence[str], page: str = FIRST_PAGE) -> int:
     """Run JupyterLab until it is shut down. On JupyterHub, print which page to open instead."""
     if "JUPYTERHUB_API_URL" in os.environ:
-        print(f"JupyterLab is already running on this hub: open {labs / FIRST_PAGE} in its file browser.")
-        print("If it opens as plain text, right-click it and choose Open With > Markdown Preview.")
+        print(f"JupyterLab is already running on this hub: open {labs / page} in its file browser.")
+        if page == FIRST_PAGE:
+            print("If it opens as plain text, right-click it and choose Open With > Markdown Preview.")
         return 0
     _require_runtime_folder()
     os.environ.update(ENVIRONMENT)
@@ -37,18 +39,18 @@ def start(labs: Path, options: Sequence[str]) -> int:
     SYSTEM_CONFIG_PATH.append(str(SETTINGS))
     # JupyterLab rejects an option that is given twice, so the user's options replace the defaults.
     given = {_option_name(option) for option in options}
-    defaults = [argument for argument in arguments(labs) if _option_name(argument) not in given]
+    defaults = [argument for argument in arguments(labs, page) if _option_name(argument) not in given]
     LabApp.launch_instance([*defaults, *options])
     return 0
 
 
-def arguments(labs: Path) -> list[str]:
+def arguments(labs: Path, page: str = FIRST_PAGE) -> list[str]:
     """Return JupyterLab's default arguments, which set the root folder and the start page.
 
     Add ``--allow-root`` if the current user is root.
     """
     is_root = hasattr(os, "getuid") and os.getuid() == 0
-    first = [f"{ROOT_DIR}={labs}", f"{DEFAULT_URL}=/lab/tree/{FIRST_PAGE}"]
+    first = [f"{ROOT_DIR}={labs}", f"{DEFAULT_URL}=/lab/tree/{quote(page)}"]
     return [*first, *(["--allow-root"] if is_root else [])]
 
 

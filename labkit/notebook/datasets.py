@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from labkit.notebook.course.lab import CourseError, course_root
+from labkit.notebook.course.lab import CourseError, course_root, installed_course
 
 
 def dataset(name: str) -> Any:
@@ -24,7 +24,8 @@ def dataset(name: str) -> Any:
 
 def dataset_path(name: str) -> Path:
     """Verify a data set's checksum, and return the path of its CSV file."""
-    folder = course_root() / "datasets" / name
+    folders = [root / "datasets" / name for root in (course_root(), installed_course())]
+    folder = next(filter(Path.is_dir, folders), folders[-1])  # a team's repository may have only labs/
     if not re.fullmatch(r"\w+", name) or not folder.is_dir():
         have = ", ".join(sorted(p.parent.name for p in folder.parent.glob("*/README.md"))) or "none"
         raise CourseError(f"there is no dataset {name!r}; available datasets: {have}")

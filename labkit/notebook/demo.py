@@ -11,13 +11,13 @@ from labkit.figures import spacetime
 from labkit.loading.bundle import Bundle
 from labkit.nodes.system import System
 from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.course.lab import load_lab
+from labkit.notebook.course.lab import installed_course, load_lab
 from labkit.runs.network import Link
 
 
 async def tour(launcher: str = "either", say: Callable[[str], Any] = print) -> None:
     """Run the demonstration of lab 00 on real processes, and pass each line of commentary to `say`."""
-    lab = load_lab("00")
+    lab = load_lab("00", installed_course())
     program = Bundle(lab.given_source)
     say("Five processes elect a leader (the captain): the live node with the lowest id.")
     await _run_cluster(program, launcher, say)

@@ -17,7 +17,7 @@ from labkit.cluster.waiting import waiting
 from labkit.loading.bundle import Bundle
 from labkit.nodes.node import Client, Node
 from labkit.nodes.system import System
-from labkit.notebook.course.lab import CourseError, course_root, load_lab
+from labkit.notebook.course.lab import CourseError, current_lab_id, load_lab
 from labkit.notebook.program.exercise import current_bundle
 from labkit.notebook.program.project import ProjectError
 from labkit.runs.network import Link, Network
@@ -75,7 +75,7 @@ def _close_last() -> None:
 def _program(node: type[Node]) -> Bundle | type[Node]:
     """Return the notebook's current program or, outside a lab, the node class itself."""
     try:
-        return current_bundle(load_lab(Path.cwd().resolve().name[:2], course_root()))
+        return current_bundle(load_lab(current_lab_id()))
     except ProjectError:
         raise
     except CourseError:

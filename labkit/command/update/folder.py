@@ -23,7 +23,8 @@ from labkit.command.update.record import TREES, WHOLE_FILE, Record, early_digest
 from labkit.command.update.unreleased import lab_of, repairs
 from labkit.nodes.plain import counted
 from labkit.notebook.course.folder import HANDOUT, RECORD, lab_folders
-from labkit.notebook.course.lab import PACKED, CourseError, Lab
+from labkit.notebook.course.lab import CourseError, Lab
+from labkit.notebook.course.lab import installed_course as installed_course  # released here
 from labkit.notebook.program.answers import locked
 from labkit.notebook.program.project import project_of
 from labkit.notebook.program.project_file import saved_files
@@ -52,11 +53,6 @@ def learners_files(course: Path) -> dict[str, Path]:
     inside = {path.relative_to(course): path for path in found if path.is_file()}
     wanted = {name.as_posix(): path for name, path in inside.items() if not unwanted.intersection(name.parts)}
     return {name: path for name, path in wanted.items() if not SYSTEM_FILES.search(name)}
-
-
-def installed_course() -> Path:
-    """Return the course folder inside the installed package, or the repository root in a source checkout."""
-    return PACKED if PACKED.exists() else PACKED.parents[1]
 
 
 def installed_version() -> str:

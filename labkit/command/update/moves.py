@@ -7,7 +7,7 @@ from pathlib import Path, PurePosixPath
 
 from labkit.command.update.notices import Notice
 from labkit.loading.moved import moved_modules
-from labkit.notebook.course.lab import CHECKS, ignored_checks
+from labkit.notebook.course.lab_files import CHECKS, ignored_checks
 
 
 def moved_files(sources: Mapping[str, Path]) -> dict[str, str]:

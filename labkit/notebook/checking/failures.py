@@ -122,9 +122,7 @@ def checks_of(lab: Lab, loaded: Loaded, exercise: str) -> list[Check]:
     """Return the public checks with this id, such as "9.1" or "9.E". Raises CourseError if there are none."""
     found = [check for check in lab.load_checks(loaded.given) if check.exercise == exercise]
     if not found:
-        raise CourseError(
-            f"lab {lab.id} has no check for {exercise!r}; its checks are in labs/{lab.folder.name}"
-        )
+        raise CourseError(f"lab {lab.id} has no check for {exercise!r}; its checks are in {lab.folder}")
     return found
 
 

@@ -9,9 +9,9 @@ import types
 from pathlib import Path
 
 from labkit.notebook.checking.check import check, show
-from labkit.notebook.checking.project_module import calling_files, is_in_notebook, lab_around, project_module
+from labkit.notebook.checking.project_module import calling_files, is_in_notebook, project_module
 from labkit.notebook.course.cells import lab_in
-from labkit.notebook.course.lab import CourseError, Lab, load_lab
+from labkit.notebook.course.lab import CourseError, Lab, current_lab_id, lab_around, load_lab
 from labkit.notebook.display.report import skipped_milestones
 from labkit.notebook.program.exercise import recorder
 from labkit.notebook.program.project import Project, project_of
@@ -57,10 +57,11 @@ def _current() -> tuple[Lab, Project]:
         found = next(filter(None, map(lab_around, [*calling_files(), Path.cwd()])), None)
         if found and (project := project_of(found)):
             return found, project
-    id = lab_in(ran.cell for ran in recorder.executed()) or Path.cwd().resolve().name[:2]
-    if id.isdigit() and (project := project_of(lab := load_lab(id))):
+    id = lab_in(ran.cell for ran in recorder.executed()) or current_lab_id()
+    if id and (project := project_of(lab := load_lab(id))):
         return lab, project
     raise CourseError(
-        "load_project() and check_project() work only in the notebook or the folder of a project lab. "
+        "load_project() and check_project() work only in the notebook or the folder of a project lab, which "
+        "has given.py, project.json and checks/. "
         "In other labs, run check(...) for each exercise, and use your classes directly."
     )

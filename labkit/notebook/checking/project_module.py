@@ -12,12 +12,12 @@ from pathlib import Path
 
 from labkit.loading.bundle import Bundle
 from labkit.nodes.namespaces import namespaces_of
-from labkit.notebook.course.cells import read_notebook
-from labkit.notebook.course.folder import is_course
-from labkit.notebook.course.lab import CourseError, Lab
+from labkit.notebook.course.cells import Cell, lab_in, read_notebook
+from labkit.notebook.course.lab import CourseError, Lab, lab_around
+from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.program.exercise import current_bundle, recorder
-from labkit.notebook.program.project import Project, ProjectError, project_of
+from labkit.notebook.program.project import Code, Project, ProjectError, project_of
 from labkit.notebook.program.project_file import saved_code
 
 LAB = "__lab__"
@@ -27,15 +27,6 @@ LAB = "__lab__"
 def is_in_notebook() -> bool:
     """Whether this process runs cells, as opposed to a script or pytest."""
     return bool(recorder.sections()) or notebook_shell() is not None
-
-
-def lab_around(path: Path) -> Lab | None:
-    """Return the lab whose folder is or contains `path`."""
-    path = path.resolve()
-    for folder in (path, *path.parents):
-        if folder.parent.name == "labs" and folder.name[:2].isdigit() and is_course(folder.parent.parent):
-            return Lab(folder.name[:2], folder)
-    return None
 
 
 def calling_files() -> Iterator[Path]:
@@ -94,8 +85,26 @@ def _given_module(lab: Lab) -> types.ModuleType:
 
 def _saved_bundle(lab: Lab, project: Project, given: types.ModuleType) -> Bundle:
     """Bundle the program from its file or from the lab's saved notebook, as ``labkit check`` does."""
-    notebook = lab.folder / f"{lab.folder.name}.ipynb"
-    code = saved_code(project, read_notebook(notebook) if notebook.exists() else [], lab.folder)
+    if lab.is_packaged:
+        raise ProjectError(
+            f"no folder of lab {lab.id} was found. Start Python in the one that has your work."
+        )
+    code = _saved_code(lab, project)
     if code.unwritten:
         print(f"! {project.file}: {code.unwritten}")
     return replace(code, cells=code.ordered(vars(given))).bundle(lab.given_source)
+
+
+def _saved_code(lab: Lab, project: Project) -> Code:
+    """Find the program in a lab's folder. An unreadable notebook matters only if none is found."""
+    notebooks: list[list[Cell]] = []
+    errors = []
+    for path in notebooks_of(lab.id, lab.folder):
+        try:
+            notebooks.append(read_notebook(path))
+        except ValueError as error:
+            errors.append(str(error))
+    own = [cells for cells in notebooks if lab_in(cells) == lab.id] or [[]]
+    codes = [saved_code(project, cells, lab.folder) for cells in own]
+    written = next((code for code in codes if not code.unwritten), None)
+    return written or (Code(problem=errors[0]) if errors else codes[0])

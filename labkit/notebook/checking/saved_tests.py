@@ -28,10 +28,9 @@ from labkit.notebook.checking.project_module import (
     LAB,
     calling_files,
     is_in_notebook,
-    lab_around,
     project_module,
 )
-from labkit.notebook.course.lab import CourseError, Lab
+from labkit.notebook.course.lab import CourseError, lab_around
 from labkit.runs.scripted import ScriptedSimulation
 
 Part = type[Node] | ModuleType
@@ -128,7 +127,9 @@ def _module_at(name: str, place: str) -> ModuleType:
     if not path.exists():
         raise CourseError(f"{place} no longer exists; run the test again")
     if name == PROJECT:
-        return project_module(Lab(path.name[:2], path))
+        if (lab := lab_around(path)) is None:
+            raise CourseError(f"{place} is no longer the folder of a lab; run the test again")
+        return project_module(lab)
     if name in sys.modules and _is_at(sys.modules[name], place):
         return sys.modules[name]
     if not place:

@@ -24,6 +24,7 @@ from typing import Any
 
 from labkit.loading.bundle import Section
 from labkit.loading.statements import answers_within, marked_exercise, parsed
+from labkit.notebook.course.merge_conflicts import first_marker
 
 OWN = "own"
 PROGRAM_KINDS = ("setup", "given", "ex", OWN)
@@ -150,9 +151,18 @@ class NotANotebook(ValueError):
         return " ".join(self.args)
 
 
+class MergeConflict(NotANotebook):
+    """Raised if a notebook has git's conflict markers."""
+
+
 def read_notebook(path: Path) -> list[Cell]:
     """Read a notebook's cells. Raises ValueError, with a message for the user, if the file is unusable."""
-    raw = _parse(path)
+    return cells_in(_read(path), path)
+
+
+def cells_in(data: bytes, path: Path) -> list[Cell]:
+    """Like ``read_notebook``, for the content `data` of the file `path`."""
+    raw = _parse(data, path)
     cells = raw.get("cells") if isinstance(raw, dict) else None
     if not isinstance(raw, dict) or raw.get("nbformat") != 4 or not isinstance(cells, list):
         raise NotANotebook(f"{path.name} is not a notebook in Jupyter format version 4.")
@@ -175,18 +185,28 @@ def _section_name(kind: str, cell_id: str, number: int) -> str:
     return "setup" if kind == "setup" else f"cell {number}"
 
 
-def _parse(path: Path) -> Any:
+def _read(path: Path) -> bytes:
     try:
         size = path.stat().st_size
         if size > NOTEBOOK_BYTES_MAX:
             raise ValueError(
                 f"{path.name} has {size:,} bytes; the limit is {NOTEBOOK_BYTES_MAX:,}. Clear its outputs."
             )
-        return json.loads(path.read_bytes())
+        return path.read_bytes()
     except OSError as error:
         raise ValueError(f"{path.name} cannot be read: {error.strerror}.") from error
+
+
+def _parse(data: bytes, path: Path) -> Any:
+    try:
+        return json.loads(data)
     except (json.JSONDecodeError, UnicodeDecodeError, RecursionError) as error:
-        what = "it is not JSON" if size else "it is empty"
+        if first_marker(data.decode(errors="replace")):
+            raise MergeConflict(
+                f"{path.name} has an unresolved git merge conflict.",
+                "Resolve it, for example by keeping one version with git checkout --ours or --theirs.",
+            ) from error
+        what = "it is not JSON" if data else "it is empty"
         raise NotANotebook(f"{path.name} is not a notebook: {what}.") from error
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from contextlib import suppress
@@ -28,6 +29,16 @@ def is_course(folder: Path) -> bool:
 def has_record(folder: Path) -> bool:
     """Whether ``labkit lab`` has copied the course to this folder."""
     return any(os.path.isfile(folder / record) for record in (RECORD, LEGACY_RECORD))
+
+
+def released_files(lab: Path) -> set[str]:
+    """Return the paths of the files that ``labkit lab`` has copied to a lab's folder, relative to it."""
+    prefix = f"labs/{lab.name}/"
+    try:
+        known = json.loads((lab.parent.parent / RECORD).read_bytes())["known"]
+        return {name.removeprefix(prefix) for name in known if name.startswith(prefix)}
+    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+        return set()
 
 
 def lab_folders(folder: Path) -> list[Path]:

@@ -3,12 +3,14 @@
 The code that a lab provides to learners is called *given* code, after its file ``given.py``. Files are loaded
 by path under unique module names. In a lab's checks, ``from given import ...`` resolves to the same module
 object that the program under test uses. The checks are either the package ``checks/`` or, in a *flat* lab,
-the files ``checks*.py``.
+the files ``checks.py`` and ``checks_*.py``.
+
+A lab's folder is normally in a course, as ``labs/NN_name``. A *standalone* one has been copied out of the
+course and may have any name, as when a team keeps a project in a repository.
 """
 
 from __future__ import annotations
 
-import ast
 import errno
 import json
 import os
@@ -17,8 +19,7 @@ import types
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from functools import lru_cache
-from itertools import chain, takewhile
+from itertools import chain
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any
@@ -26,7 +27,9 @@ from typing import Any
 from labkit.judging.verdict import Check
 from labkit.loading.moved import moved_modules
 from labkit.notebook.course.check_modules import Importer
-from labkit.notebook.course.folder import RECORD, copies_in, is_course, lab_folders
+from labkit.notebook.course.folder import copies_in, is_course, lab_folders, released_files, uses_labkit
+from labkit.notebook.course.lab_files import CHECKS, checked_ids, files_of, module_name
+from labkit.notebook.course.lab_files import ignored_checks as ignored_checks  # released here
 
 COURSE = "distributed-systems"
 """The default name of the folder that ``labkit lab`` creates."""
@@ -34,7 +37,6 @@ PACKED = Path(__file__).resolve().parents[2] / "course"
 """The labs and data sets bundled with the installed package. A Git checkout has them at its root instead."""
 SOLUTIONS = PACKED.parents[1] / "labkit_solutions"
 """The reference solutions, if a self-study learner has installed them (grading/pyproject.toml)."""
-CHECKS = "checks"
 HINTS_FILE = "hints.json"
 WITHHELD_KEY = "withheld"
 """Under this key, the hints file lists the numbers of the hints that an instructor has withheld."""
@@ -46,7 +48,7 @@ class CourseError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Lab:
-    """A lab's folder under ``labs/``. `id` is the two-digit lab number."""
+    """A lab's folder, which is under ``labs/`` or standalone. `id` is the two-digit lab number."""
 
     id: str
     folder: Path
@@ -61,9 +63,19 @@ class Lab:
         return texts.pop("given.py", "") + "".join(f"\f# {name}\n{text}" for name, text in texts.items())
 
     @property
+    def is_standalone(self) -> bool:
+        """Whether the folder has been copied out of the course."""
+        return not (self.folder.parent.name == "labs" and self.folder.name.startswith(f"{self.id}_"))
+
+    @property
+    def is_packaged(self) -> bool:
+        """Whether this is the copy in the installed package, which never holds a learner's work."""
+        return is_in_package(self.folder)
+
+    @property
     def root(self) -> Path:
-        """The course's root folder, which contains ``labs/``."""
-        return self.folder.parent.parent
+        """The course's root folder, which contains ``labs/``. A standalone lab is its own root."""
+        return self.folder if self.is_standalone else self.folder.parent.parent
 
     @property
     def own_folder(self) -> Path:
@@ -74,9 +86,11 @@ class Lab:
         bundled files.
         """
         here, home = self.root / ".labkit", Path(os.path.expanduser("~"), ".labkit")
-        if self.root == PACKED:
+        if self.is_packaged:
             return home / PACKED.name
         if _can_write(here / "answers"):
+            if self.is_standalone:
+                _hide_from_git(here)
             return here
         return home / "-".join(self.root.resolve().parts[1:])
 
@@ -98,23 +112,36 @@ class Lab:
     def stray_given_files(self) -> list[Path]:
         """Return the files that are named like given code, but did not come with the lab. They are ignored.
 
-        Only a course folder that ``labkit lab`` created has a record of the files that came with it. That
-        record is outdated if a newer lab was copied in by hand, so a file that ``given.py`` imports is kept.
+        The list of the lab's files may be outdated, as when a newer lab was copied in by hand. So a file that
+        ``given.py`` imports is kept.
         """
-        with suppress(OSError, ValueError, LookupError, TypeError):
-            released, lab = json.loads((self.root / RECORD).read_bytes())["known"], f"labs/{self.folder.name}"
-            if f"{lab}/given.py" in released:
-                new = [one for one in files_of(self.folder, "given") if f"{lab}/{one.name}" not in released]
-                text = (self.folder / "given.py").read_text(encoding="utf-8") if new else ""
-                return [one for one in new if f"from {one.stem} import" not in text]
-        return []
+        found = files_of(self.folder, "given")
+        released = self._released_names() if len(found) > 1 else set()
+        if "given.py" not in released:
+            return []
+        text = (
+            (self.folder / "given.py").read_text(encoding="utf-8")
+            if self.folder / "given.py" in found
+            else ""
+        )
+        return [one for one in found if one.name not in released and f"from {one.stem} import" not in text]
+
+    def _released_names(self) -> set[str]:
+        """Return the names of the files that came with the lab, or an empty set if they are not known."""
+        if not self.is_standalone:
+            return released_files(self.folder)
+        with suppress(OSError):
+            for given in installed_course().glob(f"labs/{self.id}_*/given.py"):
+                if given.read_bytes().split() == (self.folder / "given.py").read_bytes().split():
+                    return set(os.listdir(given.parent))
+        return set()
 
     def questions(self) -> list[str]:
         """Return the ids that have public checks, such as "9.1" and "9.E", by parsing the check files."""
         named: list[str] = []
         for path in self.files(CHECKS):
             with _reading_checks(path):
-                named += _checked_ids(path.read_bytes())
+                named += checked_ids(path.read_bytes())
         return list(dict.fromkeys(named))
 
     def hints(self) -> Mapping[str, tuple[str, ...]]:
@@ -176,12 +203,58 @@ def is_strict() -> bool:
 def load_lab(id: str | int, root: Path | None = None) -> Lab:
     """Load a lab by number, as in ``load_lab("01")``. Raises CourseError if there is no such lab."""
     number = f"{int(id):02d}" if str(id).isdecimal() else str(id)
-    root = course_root() if root is None else root
-    found = sorted(path for path in (root / "labs").glob("*_*") if path.name.startswith(f"{number}_"))
+    if root is None:
+        # In strict mode, the working directory may be a submission, whose copy of the checks must not count.
+        here = None if is_strict() else lab_containing(number, Path.cwd())
+        return here or load_lab(id, course_root())
+    if standalone := lab_at(root):
+        if standalone.id == number:
+            return standalone
+        root = course_root(root)
+    found = [folder for folder in lab_folders(root) if folder.name.startswith(f"{number}_")]
     if not found:
-        have = ", ".join(sorted(p.name for p in (root / "labs").glob("[0-9]*_*"))) or "none"
+        have = ", ".join(folder.name for folder in lab_folders(root)) or "none"
         raise CourseError(f"there is no lab {id!r} under {root / 'labs'}; available labs: {have}")
-    return Lab(number, found[0])
+    return Lab(number, found[0] if len(found) == 1 else max(found, key=_is_original))
+
+
+def _is_original(folder: Path) -> tuple[bool, bool]:
+    """Rank the folders that have a lab's number, since a learner may have added ``labs/01_backup``."""
+    root, installed = folder.parent.parent, installed_course()
+    namesakes = [root / "grading", *([] if root == installed else [installed / "labs"])]
+    has_released_name = bool(released_files(folder)) or any((one / folder.name).is_dir() for one in namesakes)
+    return uses_labkit(folder), has_released_name
+
+
+def lab_at(folder: Path) -> Lab | None:
+    """Return the lab whose given code and checks are in `folder`, whatever its name, or None."""
+    in_course = Lab(folder.name[:2], folder)
+    if in_course.id.isdecimal() and not in_course.is_standalone:
+        return in_course if uses_labkit(folder) or released_files(folder) else None
+    if not (os.path.isfile(folder / "given.py") and uses_labkit(folder)):
+        return None
+    number = next(iter(in_course.questions()), "").partition(".")[0]
+    return Lab(number.zfill(2), folder) if number.isdecimal() else None
+
+
+def lab_around(path: Path) -> Lab | None:
+    """Return the lab whose folder is or contains `path`."""
+    path = path.resolve()
+    return next(filter(None, map(lab_at, (path, *path.parents))), None)
+
+
+def lab_containing(id: str, path: Path) -> Lab | None:
+    """Return lab `id` if `path` is in a folder of it. LABKIT_ROOT overrides any but a standalone folder."""
+    lab = lab_around(path)
+    if lab is None or lab.id != id:
+        return None
+    return lab if lab.is_standalone or "LABKIT_ROOT" not in os.environ else None
+
+
+def current_lab_id() -> str:
+    """Return the number of the lab in the working directory, from its files or else its name, or ""."""
+    lab, named = lab_around(Path.cwd()), re.match(r"\d\d(?!\d)", Path.cwd().name)
+    return lab.id if lab else named[0] if named else ""
 
 
 def lab_of(exercise: str, root: Path | None = None) -> Lab:
@@ -206,6 +279,16 @@ def course_root(*places: Path) -> Path:
     if found is None:
         raise CourseError("no course was found: change to the folder that contains labs/, or set LABKIT_ROOT")
     return found
+
+
+def installed_course() -> Path:
+    """Return the course folder inside the installed package, or the repository root in a source checkout."""
+    return PACKED if PACKED.exists() else PACKED.parents[1]
+
+
+def is_in_package(path: Path) -> bool:
+    """Whether `path` is in the course that is bundled with the installed package."""
+    return path.resolve().is_relative_to(PACKED.resolve())
 
 
 def course_around(*places: Path) -> Path | None:
@@ -243,63 +326,10 @@ def _can_write(folder: Path) -> bool:
         return error.errno not in (errno.EACCES, errno.EPERM, errno.EROFS)
 
 
-def files_of(folder: Path, name: str) -> list[Path]:
-    """Return the files of one kind in a lab's folder, in the order of its notebooks.
-
-    Files for a single notebook have a suffix (``checks_b_log.py``) or a subfolder (``b_log/hidden.py``).
-    If the lab has the package ``checks/``, then its files are the checks, and ``checks*.py`` are ignored.
-    Duplicates that a file manager or JupyterLab made are left out, because they would override the original.
-    """
-    if name == CHECKS and _is_package(folder / name):
-        found = _files_in_package(folder / name)
-    else:
-        found = [*folder.glob(f"{name}*.py"), *folder.glob(f"[a-z]_*/{name}.py")]
-    return sorted(path for path in found if not _is_duplicate(path))
-
-
-def ignored_checks(folder: Path) -> list[Path]:
-    """Return the files ``checks*.py`` of a lab that are not loaded, because it has ``checks/`` too."""
-    return sorted(folder.glob(f"{CHECKS}*.py")) if _is_package(folder / CHECKS) else []
-
-
-def _is_package(folder: Path) -> bool:
-    return (folder / "__init__.py").is_file()
-
-
-def _files_in_package(package: Path) -> list[Path]:
-    """Return the Python files of a package and its subpackages, except hidden files such as ``._a.py``."""
-    found = list(package.glob("[!.]*.py"))
-    for folder in package.iterdir():
-        if folder.name.isidentifier() and _is_package(folder):
-            found += _files_in_package(folder)
-    return found
-
-
-def _is_duplicate(path: Path) -> bool:
-    """Whether the file has a name like ``given (1).py`` or ``given-Copy1.py``, next to ``given.py``."""
-    found = re.fullmatch(r"(\w+)(?: \(.*\)| \d+| copy(?: \d+)?| - .+|-Copy\d+)", path.stem)
-    return found is not None and path.with_stem(found[1]).exists()
-
-
-def _module_name(path: Path) -> str:
-    """Return the name under which other checks import a file.
-
-    This is ``checks.driver`` for ``checks/driver.py``, and ``hidden_b_log`` for ``b_log/hidden.py``.
-    """
-    packages = [folder.name for folder in takewhile(_is_package, path.parents)]
-    if CHECKS in packages:
-        outermost_first = reversed(packages[: packages.index(CHECKS) + 1])
-        return ".".join([*outermost_first, path.stem]).removesuffix(".__init__")
-    part = path.parent.name
-    return f"{path.stem}_{part}" if re.match("[b-z]_", part) else path.stem
-
-
-@lru_cache(maxsize=512)
-def _checked_ids(source: bytes) -> tuple[str, ...]:
-    """Return the exercise or part id of each ``@checks(...)`` decorator in a file."""
-    calls = [node for node in ast.walk(ast.parse(source.decode())) if isinstance(node, ast.Call)]
-    marks = [c.args for c in calls if isinstance(c.func, ast.Name) and c.func.id == "checks" and c.args]
-    return tuple(str(first.value) for first, *_ in marks if isinstance(first, ast.Constant))
+def _hide_from_git(folder: Path) -> None:
+    """Keep `folder` out of a team's repository, where its files would conflict in every merge."""
+    with suppress(OSError), (folder / ".gitignore").open("x", encoding="utf-8") as file:
+        file.write("*\n")
 
 
 def load_modules(
@@ -314,7 +344,7 @@ def load_modules(
     these modules to their current ones.
     """
     before = dict(known or {}) | ({"given": given} if given is not None else {})
-    return Importer({_module_name(path): path for path in paths}, before, moved or {}).load()
+    return Importer({module_name(path): path for path in paths}, before, moved or {}).load()
 
 
 def checks_in(modules: Iterable[types.ModuleType]) -> list[Check]:

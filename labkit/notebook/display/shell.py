@@ -12,7 +12,7 @@ from typing import Any
 
 from labkit.nodes.handle import is_given
 from labkit.notebook.course.cells import RELEASED_ID
-from labkit.notebook.course.lab import CourseError, course_root
+from labkit.notebook.course.lab import CourseError, course_root, is_in_package, lab_containing
 
 
 def notebook_shell() -> Any:
@@ -49,12 +49,14 @@ def _where_given_is(name: str) -> str:
     shell = notebook_shell()
     released, file = RELEASED_ID.fullmatch(cell_id(shell)), notebook_file(shell)
     lab = released[2] if released else file.name[:2] if file else "no lab"
+    missing = f"There is no {name}.py in {Path.cwd()}"
     try:
+        beside = lab_containing(lab, file) if file else None
         labs = course_root() / "labs"
     except CourseError as error:
-        return f"There is no {name}.py in {Path.cwd()}, and {error}"
-    folder = next(labs.glob(f"{lab}_*"), labs / "YOUR_LAB")
-    return (
-        f"There is no {name}.py in {Path.cwd()}; it is in {folder}. "
-        f"Run this in a new cell, then rerun this cell: %cd {folder}"
-    )
+        return f"{missing}, and {error}"
+    if beside is None and is_in_package(labs):
+        return f"{missing}. Move this notebook into its lab's folder, which labkit lab creates in a terminal."
+    originals = (folder for folder in sorted(labs.glob(f"{lab}_*")) if (folder / f"{name}.py").exists())
+    folder = beside.folder if beside else next(originals, labs / "YOUR_LAB")
+    return f"{missing}; it is in {folder}. Run this in a new cell, then rerun this cell: %cd {folder}"

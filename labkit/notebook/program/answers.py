@@ -19,7 +19,7 @@ from typing import Any
 from labkit.loading.bundle import Bundle
 from labkit.nodes.atomic_file import open_atomic
 from labkit.notebook.course.cells import Cell, answered_in, program_cells
-from labkit.notebook.course.lab import SOLUTIONS, Lab, files_of, is_under_nbgrader, load_lab
+from labkit.notebook.course.lab import SOLUTIONS, Lab, course_root, files_of, is_under_nbgrader, load_lab
 from labkit.notebook.program.project import project_of
 
 try:
@@ -131,7 +131,11 @@ def course_sources(lab: Lab) -> list[str]:
 def _solution_folders(lab: Lab) -> list[Path]:
     package = find_spec(SOLUTIONS.name)  # it may be installed elsewhere, as with pip install --user
     installed = map(Path, package.submodule_search_locations or ()) if package else ()
-    return [place / lab.folder.name for place in (lab.root / "grading", *installed, SOLUTIONS)]
+    root = course_root(lab.folder) if lab.is_standalone else lab.root
+    places = root / "grading", *installed, SOLUTIONS
+    if lab.is_standalone:
+        return [folder for place in places for folder in place.glob(f"{lab.id}_*")]
+    return [place / lab.folder.name for place in places]
 
 
 def program(lab: Lab) -> Bundle:

@@ -9,14 +9,14 @@ from __future__ import annotations
 
 import ast
 import types
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from labkit.loading.bundle import base, base_module
 from labkit.loading.cell_loading import run_statements
 from labkit.loading.selection import select
 from labkit.loading.statements import parsed
-from labkit.notebook.course.cells import Cell
+from labkit.notebook.course.cells import Cell, is_in_program, written_in
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.program.answers import NOBODY, find, program
@@ -70,6 +70,16 @@ def with_earlier(cells: Iterable[Cell], root: Path | None = None) -> list[Cell]:
             for exercise in used_answers(cell.source):
                 found += find(lab_of(exercise, root), exercise)[1]
     return found
+
+
+def with_unsaved_answers(earlier: Sequence[Cell], cells: Sequence[Cell]) -> list[Cell]:
+    """Prepend the cells of `earlier` notebooks if only they have an answer that `cells` use.
+
+    An answer is saved when its check passes in a notebook, which may have happened on a partner's machine.
+    """
+    used = {id for cell in cells if is_in_program(cell) for id in used_answers(cell.source)}
+    lacking = used.difference(*map(written_in, cells))
+    return [*earlier, *cells] if any(lacking & written_in(cell) for cell in earlier) else list(cells)
 
 
 def used_answers(source: str) -> list[str]:

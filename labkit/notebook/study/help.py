@@ -10,7 +10,8 @@ from textwrap import fill, indent
 from typing import Any
 
 from labkit.nodes.plain import counted
-from labkit.notebook.course.lab import CourseError, Lab, course_root, is_strict, lab_of
+from labkit.notebook.course.lab import CourseError, Lab, course_root, is_strict, lab_around, lab_of, load_lab
+from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.course.next_step import LabProgress, suggested_labs
 from labkit.notebook.course.prerequisites import Listing, read_listings
 from labkit.notebook.program import answers
@@ -105,10 +106,7 @@ def solution(exercise: str) -> Any:
 
 def progress() -> Any:
     """Show the exercises that you have passed, and suggest a next step based on the labs' prerequisites."""
-    labs: dict[str, Lab] = {}
-    for folder in sorted((course_root() / "labs").glob("[0-9][0-9]_*/")):
-        # If the learner duplicated a lab's folder, use the original, whose name sorts first.
-        labs.setdefault(folder.name[:2], Lab(folder.name[:2], folder))
+    labs = {lab.id: lab for lab in _labs_here()}
     if not labs:
         return Text("No labs found.")
     places = {id: _places(lab) for id, lab in labs.items()}
@@ -118,6 +116,10 @@ def progress() -> Any:
         bar = "".join("●" if one in state.passed else "○" for one in state.questions)
         lines.append(f"{labs[id].folder.name:<32} {bar} {bar.count('●')} of {len(bar)}")
     lines.append("\nTo submit a lab, save its notebooks and run: from labkit import hand_in; hand_in()")
+    if any(lab.is_packaged for lab in labs.values()):
+        lines.insert(
+            0, f"No course folder was found in {Path.cwd()}. Change to yours to see your progress.\n"
+        )
     if suggested := suggested_labs(states):
         first, *others = suggested
         if others:
@@ -126,6 +128,15 @@ def progress() -> Any:
         question = states[first].next_question
         lines.append(f"\nNext: {question}, in {places[first][question][0]}")
     return Text("\n".join(lines))
+
+
+def _labs_here() -> list[Lab]:
+    """Return the standalone lab that contains the working directory, or else the labs of the course."""
+    if (lab := lab_around(Path.cwd())) and lab.is_standalone:
+        return [lab]
+    root = course_root()
+    ids = {folder.name[:2] for folder in (root / "labs").glob("[0-9][0-9]_*/") if folder.is_dir()}
+    return [load_lab(id, root) for id in sorted(ids)]
 
 
 def _progress_in(lab: Lab, listing: Listing, places: dict[str, tuple[str, int]]) -> LabProgress:
@@ -144,10 +155,8 @@ def _places(lab: Lab) -> dict[str, tuple[str, int]]:
 
     If several notebooks contain the cell, use the shortest file name, since copies have longer names.
     """
-    paths = sorted(lab.folder.glob(f"{lab.id}*.ipynb"), key=lambda path: (len(path.name), path.name))
-    paths += sorted(set(lab.folder.glob("*.ipynb")) - set(paths))  # include notebooks that were renamed
     texts = {}
-    for path in paths:
+    for path in notebooks_of(lab.id, lab.folder):
         with suppress(OSError):  # skip unreadable files, such as an editor's dangling lock symlink
             texts[path.name] = path.read_text(encoding="utf-8", errors="replace")
     places = {}

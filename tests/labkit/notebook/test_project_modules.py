@@ -201,7 +201,11 @@ REFUSED = {
     "wrong case": ("import Accounts", {}, "there is no Accounts.py"),
     "standard": ("import queue", {"queue.py": ""}, "your queue.py has the name of a standard module"),
     "checks": ("import checks", {}, "imports checks, but that name is reserved"),
-    "like checks": ("import checksum", {"checksum.py": ""}, "imports checksum, but that name is reserved"),
+    "like checks": (
+        "import checks_log",
+        {"checks_log.py": ""},
+        "imports checks_log, but that name is reserved",
+    ),
     "like given": ("import given_log", {}, "imports given_log, but that name is reserved"),
     "support": ("import charts", {"support/charts.py": "", "charts.py": ""}, "that name is reserved"),
     "support package": ("from support import charts", {"support/charts.py": ""}, "that name is reserved"),

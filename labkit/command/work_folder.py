@@ -1,0 +1,129 @@
+"""Find the folder that holds a student's work on a lab, for ``labkit check`` and ``labkit hand-in``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple
+
+from labkit.notebook.course.cells import MergeConflict, lab_in, read_notebook, written_in
+from labkit.notebook.course.lab import (
+    CourseError,
+    Lab,
+    course_around,
+    installed_course,
+    is_in_package,
+    lab_at,
+    lab_containing,
+    load_lab,
+    renamed_course,
+)
+from labkit.notebook.course.lab_files import notebooks_of
+from labkit.notebook.program.project import project_of
+from labkit.notebook.program.project_file import saved_code
+
+
+class NoWork(CourseError):
+    """Raised if a command needs a student's work, and there is no folder with any."""
+
+
+class WorkFolder(NamedTuple):
+    """The student's notebooks and program are in `folder`, and `lab` provides the given code and checks.
+
+    These are the same folder, unless the student has only their own files.
+    """
+
+    lab: Lab
+    folder: Path
+
+    def has_work(self) -> bool:
+        """Whether the student has written anything for the lab in this folder."""
+        project = project_of(self.lab)
+        if project and (self.folder / project.file).exists():
+            return True
+        return any(map(self._is_started, notebooks_of(self.lab.id, self.folder)))
+
+    def _is_started(self, notebook: Path) -> bool:
+        try:
+            cells = read_notebook(notebook)
+        except ValueError as error:
+            return isinstance(error, MergeConflict) and notebook.name.startswith(self.lab.id)
+        if lab_in(cells) != self.lab.id:
+            return False
+        if project := project_of(self.lab):
+            return not saved_code(project, cells, self.folder).unwritten
+        return any(map(written_in, cells))
+
+    def other_work(self) -> Iterator[str]:
+        """Yield a warning for each other folder with work that the student may have meant."""
+        if Path.cwd().is_relative_to(self.folder.resolve()):
+            return
+        copies = (lab.folder for lab in _labs_below(self.lab.id) if lab.is_standalone)
+        for folder in (Path.cwd(), *copies):
+            if folder != self.folder.resolve() and WorkFolder(self.lab, folder).has_work():
+                yield (
+                    f"{folder} also has work on lab {self.lab.id}, but the files in {self.folder} were used. "
+                    "To use other files, name their notebook."
+                )
+
+
+def work_folder(id: str, places: Sequence[Path] = ()) -> WorkFolder:
+    """Find the student's folder for lab `id`. Raise NoWork if there is none.
+
+    `places` are the folders of the files that the student named. They are searched before the working
+    directory. The labs in the installed package never count, because they hold nobody's work.
+    """
+    if packaged := next(filter(is_in_package, places), None):
+        raise CourseError(f"{packaged} is part of the installed package. Name your own copy of the lab.")
+    if not places:
+        lab = _lab_near(id, Path.cwd()) or _only_lab_below(id)
+        return WorkFolder(lab, lab.folder) if lab else _loose_files(id)
+    for place in (*places, Path.cwd()):
+        with suppress(CourseError):  # this course lacks the lab, but a named file can still be checked
+            if lab := _lab_near(id, place):
+                return WorkFolder(lab, lab.folder)
+    return WorkFolder(load_lab(id, installed_course()), places[0].resolve())
+
+
+def _lab_near(id: str, place: Path) -> Lab | None:
+    """Return the lab's folder that contains `place`, or else the one in the course around it."""
+    if is_in_package(place):
+        return None
+    if lab := lab_containing(id, place):
+        return lab
+    root = course_around(place)
+    return load_lab(id, root) if root and not is_in_package(root) else None
+
+
+def _only_lab_below(id: str) -> Lab | None:
+    """Return the lab in a course or a standalone folder directly below the working directory."""
+    if root := renamed_course(Path.cwd()):
+        return load_lab(id, root)
+    labs = _labs_below(id)
+    if len(labs) > 1:
+        raise CourseError(
+            f"There are several copies of lab {id} here: {', '.join(lab.folder.name for lab in labs)}. "
+            "Change into the one that you want to use, then run the command again."
+        )
+    return labs[0] if labs else None
+
+
+def _labs_below(id: str) -> list[Lab]:
+    labs = []
+    for folder in sorted(Path.cwd().glob("[!.]*")):
+        with suppress(CourseError):  # the damaged checks of an unrelated folder
+            labs.append(lab_at(folder))
+    return [lab for lab in labs if lab and lab.id == id and not lab.is_packaged]
+
+
+def _loose_files(id: str) -> WorkFolder:
+    """Look for work in the working directory itself, and then in the clone that labkit runs from."""
+    lab = load_lab(id, installed_course())
+    for folder in (Path.cwd(), lab.folder):
+        if not is_in_package(folder) and (found := WorkFolder(lab, folder)).has_work():
+            return found
+    raise NoWork(
+        f"No work on lab {id} was found in {Path.cwd()}. Change to your course folder or to your copy of the "
+        "lab's folder, or name your notebook. If you have no course folder yet, run: labkit lab"
+    )

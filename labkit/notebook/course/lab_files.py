@@ -1,0 +1,101 @@
+"""Find the files of one kind in a lab's folder, such as its given code or its checks. Nothing is run."""
+
+from __future__ import annotations
+
+import ast
+import re
+from functools import lru_cache
+from itertools import takewhile
+from pathlib import Path
+
+from labkit.nodes.handle import is_given
+
+CHECKS = "checks"
+DECLARATION = re.compile(rb"(?m)^[ \t]*@checks\(")
+
+
+def files_of(folder: Path, name: str) -> list[Path]:
+    """Return the files of one kind in a lab's folder, in the order of its notebooks.
+
+    Files for a single notebook have a suffix (``checks_b_log.py``) or a subfolder (``b_log/hidden.py``).
+    If the lab has the package ``checks/``, then its files are the checks, and ``checks*.py`` are ignored.
+    Duplicates that a file manager or JupyterLab made are left out, because they would override the original.
+    """
+    if name == CHECKS and _is_package(folder / name):
+        found = _files_in_package(folder / name)
+    else:
+        found = [*_flat_files(folder, name), *folder.glob(f"[a-z]_*/{name}.py")]
+    return sorted(path for path in found if not _is_duplicate(path))
+
+
+def notebooks_of(id: str, folder: Path) -> list[Path]:
+    """Return the notebooks in the folder of lab `id`. Originals precede copies, which have longer names."""
+    found = folder.glob("[!.]*.ipynb")
+    return sorted(found, key=lambda path: (not path.name.startswith(id), len(path.name), path.name))
+
+
+def ignored_checks(folder: Path) -> list[Path]:
+    """Return the files ``checks*.py`` of a lab that are not loaded, because it has ``checks/`` too."""
+    return sorted(_flat_files(folder, CHECKS)) if _is_package(folder / CHECKS) else []
+
+
+def _flat_files(folder: Path, name: str) -> list[Path]:
+    """Return the files ``NAME*.py``, except unrelated ones such as a student's ``checksum.py``."""
+    found = list(folder.glob(f"{name}*.py"))
+    if name == "given":
+        return [path for path in found if is_given(path.stem)]
+    if name == CHECKS:
+        return [path for path in found if is_checks(path.stem) or _declares_checks(path)]
+    return found
+
+
+def is_checks(module: str) -> bool:
+    """Whether a module's name is reserved for checks: ``checks`` or ``checks_*``."""
+    return module == CHECKS or module.startswith(f"{CHECKS}_")
+
+
+def _declares_checks(path: Path) -> bool:
+    try:
+        return bool(DECLARATION.search(path.read_bytes()))
+    except OSError:
+        return False
+
+
+def _is_package(folder: Path) -> bool:
+    return (folder / "__init__.py").is_file()
+
+
+def _files_in_package(package: Path) -> list[Path]:
+    """Return the Python files of a package and its subpackages, except hidden files such as ``._a.py``."""
+    found = list(package.glob("[!.]*.py"))
+    for folder in package.iterdir():
+        if folder.name.isidentifier() and _is_package(folder):
+            found += _files_in_package(folder)
+    return found
+
+
+def _is_duplicate(path: Path) -> bool:
+    """Whether the file has a name like ``given (1).py`` or ``given-Copy1.py``, next to ``given.py``."""
+    found = re.fullmatch(r"(\w+)(?: \(.*\)| \d+| copy(?: \d+)?| - .+|-Copy\d+)", path.stem)
+    return found is not None and path.with_stem(found[1]).exists()
+
+
+def module_name(path: Path) -> str:
+    """Return the name under which other checks import a file.
+
+    This is ``checks.driver`` for ``checks/driver.py``, and ``hidden_b_log`` for ``b_log/hidden.py``.
+    """
+    packages = [folder.name for folder in takewhile(_is_package, path.parents)]
+    if CHECKS in packages:
+        outermost_first = reversed(packages[: packages.index(CHECKS) + 1])
+        return ".".join([*outermost_first, path.stem]).removesuffix(".__init__")
+    part = path.parent.name
+    return f"{path.stem}_{part}" if re.match("[b-z]_", part) else path.stem
+
+
+@lru_cache(maxsize=512)
+def checked_ids(source: bytes) -> tuple[str, ...]:
+    """Return the exercise or part id of each ``@checks(...)`` decorator in a file."""
+    calls = [node for node in ast.walk(ast.parse(source.decode())) if isinstance(node, ast.Call)]
+    marks = [c.args for c in calls if isinstance(c.func, ast.Name) and c.func.id == "checks" and c.args]
+    return tuple(str(first.value) for first, *_ in marks if isinstance(first, ast.Constant))

@@ -1,0 +1,277 @@
+"""A command works on the student's files wherever they are, or says that it found none."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from labkit import load_project
+from labkit.__main__ import main
+from labkit.command import open as opening
+from labkit.notebook.checking import workers
+from labkit.notebook.checking.check import check
+from labkit.notebook.course import lab as labs
+from labkit.notebook.course.lab import CourseError, load_lab
+from labkit.notebook.datasets import dataset_path
+from labkit.notebook.program.exercise import recorder
+from labkit.notebook.program.hand_in_file import notebooks_in
+from tests.course_files import ROOT
+from tests.mirror import FILE, FORGETFUL, NAME, REFERENCE, copy_project, notebook
+from tests.updates import snapshot
+
+NOTEBOOK, ARCHIVE = f"{NAME}.ipynb", "lab91-hand-in.zip"
+
+
+@pytest.fixture(scope="module")
+def built(tmp_path_factory):
+    return copy_project(tmp_path_factory.mktemp("built"))
+
+
+@pytest.fixture
+def home(built, tmp_path, monkeypatch):
+    """An empty home folder of a student who has installed the package, which no command may change."""
+    package = tmp_path / "site-packages" / "labkit" / "course"
+    shutil.copytree(built.lab.folder, package / "labs" / NAME)
+    (home := tmp_path / "home").mkdir()
+    monkeypatch.setattr(labs, "PACKED", package)
+    monkeypatch.setattr(workers, "PROCESSES", 0)
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+    monkeypatch.setattr(sys, "path", list(sys.path))
+    monkeypatch.setenv("HOME", str(home))
+    for name in ("LABKIT_ROOT", "LABKIT_STRICT"):
+        monkeypatch.delenv(name, raising=False)
+    monkeypatch.delitem(sys.modules, "given", raising=False)
+    monkeypatch.chdir(home)
+    recorder.__init__()
+    before = snapshot(package)
+    yield home
+    recorder.__init__()
+    sys.modules.pop("given", None)
+    assert snapshot(package) == before
+
+
+@pytest.fixture
+def copy(built, home):
+    """Copy the lab's folder to a path below the home folder, with a program in it."""
+
+    def copy(name, program=REFERENCE):
+        folder = shutil.copytree(built.lab.folder, home / name)
+        if program:
+            (folder / FILE).write_text(program)
+        return folder
+
+    return copy
+
+
+@pytest.fixture
+def run(capsys, monkeypatch):
+    def run(folder, *arguments):
+        monkeypatch.chdir(folder)
+        return main([*map(str, arguments)]), "".join(capsys.readouterr())
+
+    return run
+
+
+def handed_in(folder):
+    """Return the source of the last cell of the notebook that was handed in."""
+    return "".join(json.loads(notebooks_in(folder / ARCHIVE)[NOTEBOOK])["cells"][-1]["source"])
+
+
+@pytest.mark.parametrize("name", [NAME, "team", "2026 project", "labs/team", "12_december", f"a/labs/{NAME}"])
+@pytest.mark.parametrize("lab", [["91"], []])
+def test_a_copied_folder_is_checked_and_handed_in_under_any_name(copy, run, name, lab):
+    folder = copy(name)
+    (folder / "tests").mkdir()
+    assert run(folder / "tests", "check", *lab)[0] == 0
+    status, output = run(folder, "hand-in", *lab)
+    assert (status, "!" in output) == (0, False)
+    assert handed_in(folder).endswith(REFERENCE)
+    (folder / FILE).write_text(FORGETFUL)
+    assert run(folder, "check", "91.2")[0] == 1
+    assert run(folder, "check", "91.2", "--replay")[0] == 1
+
+
+def test_a_copy_without_its_hidden_files_is_handed_in(copy, run):
+    folder = copy("team")
+    for path in folder.glob(".*.json"):
+        path.unlink()
+    assert run(folder, "hand-in")[0] == 0
+
+
+@pytest.mark.parametrize("is_in_cells", [False, True])
+def test_a_test_in_a_copied_folder_loads_the_students_program(built, copy, monkeypatch, is_in_cells):
+    folder = copy("team", "" if is_in_cells else REFERENCE)
+    if is_in_cells:
+        (folder / "ours.ipynb").write_text(notebook(built, REFERENCE))
+    monkeypatch.chdir(folder)
+    assert hasattr(load_project(), "added")
+
+
+def test_a_notebook_in_a_copied_folder_saves_its_progress_there_and_out_of_git(copy, run, monkeypatch):
+    monkeypatch.chdir(folder := copy("team"))
+    recorder.note("from given import *", "setup-91-1")
+    assert check("91.1").passed
+    assert (folder / ".labkit" / ".gitignore").read_text() == "*\n"
+    assert run(folder, "progress")[1].split()[:2] == ["team", "●○"]
+
+
+def test_a_submitted_copy_of_the_checks_does_not_count_in_strict_mode(copy, monkeypatch):
+    monkeypatch.chdir(copy("submitted/ada"))
+    monkeypatch.setenv("LABKIT_STRICT", "1")
+    assert load_lab("91").is_packaged
+
+
+def test_labkit_lab_opens_a_copied_folder_as_it_is(copy, run, monkeypatch):
+    folder, opened = copy("team"), []
+    monkeypatch.setattr(opening, "_open", lambda *arguments: opened.append(arguments) or 0)
+    before = snapshot(folder)
+    assert run(folder, "lab")[0] == 0
+    assert (opened, snapshot(folder)) == ([(folder, [], NOTEBOOK)], before)
+
+
+@pytest.mark.parametrize("command", ["check", "hand-in"])
+def test_a_command_that_finds_no_work_says_so(home, run, command):
+    for folder in (home, labs.PACKED, labs.PACKED / "labs" / NAME):
+        status, output = run(folder, command, "91")
+        assert (status, output.startswith(f"No work on lab 91 was found in {folder}.")) == (2, True)
+    status, output = run(home, command, labs.PACKED / "labs" / NAME / NOTEBOOK)
+    assert (status, "is part of the installed package" in output) == (2, True)
+    assert not list(home.rglob("*.zip"))
+
+
+def test_a_script_outside_a_labs_folder_does_not_load_the_starter_code(home, monkeypatch):
+    (home / NAME).mkdir()
+    monkeypatch.chdir(home / NAME)
+    with pytest.raises(CourseError, match="no folder of lab 91 was found"):
+        load_project()
+
+
+def test_the_checks_are_listed_without_any_work(home, run):
+    assert run(home, "check", "91", "--list")[1].startswith("91.1")
+    assert run(home, "progress")[1].startswith(f"No course folder was found in {home}.")
+
+
+def test_the_starter_code_is_not_called_complete(copy, run):
+    status, output = run(copy("team", ""), "hand-in")
+    assert (status, "complete" in output, "Upload" in output) == (1, False, False)
+    assert "has only the starter code" in output
+
+
+def test_the_students_own_files_are_enough(built, home, run):
+    (folder := home / "mine").mkdir()
+    (folder / FILE).write_text(REFERENCE)
+    assert run(folder, "check", "91")[0] == 0
+    assert run(home, "check", folder / FILE)[0] == 0
+    (folder / "final.ipynb").write_text(notebook(built))
+    assert run(home, "check", "91", folder / "final.ipynb")[0] == 0
+    assert run(home, "hand-in", folder / "final.ipynb")[0] == 0
+    assert handed_in(folder).endswith(REFERENCE)
+    assert "inside the installed package" in run(folder, "hand-in", "91", "--to", labs.PACKED)[1]
+
+
+def test_the_only_copy_below_is_used_and_several_are_listed(copy, home, run):
+    copy("team")
+    assert run(home, "check", "91")[0] == 0
+    copy("other")
+    status, output = run(home, "hand-in", "91")
+    assert (status, "several copies of lab 91 here: other, team" in output) == (2, True)
+    assert run(home, "hand-in", "team")[0] == 0
+
+
+@pytest.mark.parametrize("command", ["check", "hand-in"])
+def test_a_copy_beside_the_course_is_used_from_inside_and_named_from_outside(copy, home, run, command):
+    copy(f"distributed-systems/labs/{NAME}", FORGETFUL)
+    for name in ("team", "distributed-systems/team", "distributed-systems/labs/91_team"):
+        assert run(copy(name), command, "91")[0] == 0
+    status, output = run(home, command, "91")
+    assert (status, f"! {home / 'team'} also has work on lab 91" in output) == (1, True)
+
+
+@pytest.mark.parametrize("is_whole_folder", [False, True])
+def test_a_backup_in_labs_does_not_hide_the_lab(built, copy, home, run, is_whole_folder):
+    folder = copy(f"labs/{NAME}")
+    (home / "labs" / "91_a_note.txt").touch()
+    if is_whole_folder:
+        copy("labs/91_backup", FORGETFUL)
+    else:
+        (home / "labs" / "91_backup").mkdir()
+        (home / "labs" / "91_backup" / NOTEBOOK).write_text(notebook(built, FORGETFUL))
+    for arguments in (["check", "91"], ["check", folder / NOTEBOOK], ["hand-in", "91"]):
+        status, output = run(home, *arguments)
+        assert (status, "!" in output) == (0, False)
+    assert run(home, "check", f"labs/91_backup/{NOTEBOOK}")[0] == 1
+    assert run(home, "progress")[1].startswith(NAME)
+
+
+def test_a_data_set_is_found_in_a_repository_that_has_only_one_lab(copy, home, monkeypatch):
+    monkeypatch.chdir(copy(f"labs/{NAME}"))
+    monkeypatch.setattr(labs, "PACKED", ROOT)
+    assert dataset_path("region_round_trips").is_relative_to(ROOT)
+
+
+def test_a_script_that_is_named_like_the_labs_files_is_not_run(copy, run):
+    folder = copy("team")
+    for name in ("checksum.py", "givens.py", "given_old.py"):
+        (folder / name).write_text("raise SystemExit('this is a script')")
+    failing = (
+        "from labkit import checks, expect\n@checks('91.1', 'my own rule')\ndef mine(_): expect(False, 'no')"
+    )
+    assert run(folder, "check", "91.1")[0] == 0
+    for name in ("checks_mine.py", "checks2.py"):
+        (folder / name).write_text(failing)
+        assert "✗ Exercise 91.1: my own rule" in run(folder, "check", "91.1")[1]
+        (folder / name).unlink()
+
+
+def merge(folder, name, ours, theirs, style):
+    """Leave git's own conflict markers in the file `name`."""
+    (folder / "theirs").write_text(theirs)
+    shutil.copy(folder / name, folder / "base")
+    (folder / name).write_text(ours)
+    command = ["git", "-c", f"merge.conflictStyle={style}", "merge-file", name, "base", "theirs"]
+    assert subprocess.run(command, cwd=folder, check=False).returncode > 0
+
+
+@pytest.mark.skipif(not shutil.which("git"), reason="needs git")
+@pytest.mark.parametrize(("style", "newline"), [("merge", "\n"), ("diff3", "\r\n")])
+def test_a_merge_conflict_in_the_notebook_stops_only_a_program_in_cells(copy, run, style, newline):
+    folder = copy("team")
+    text = (folder / NOTEBOOK).read_text()
+    ours, theirs = (text.replace('"execution_count": null', f'"execution_count": {n}') for n in (1, 2))
+    merge(folder, NOTEBOOK, ours, theirs, style)
+    (folder / NOTEBOOK).write_text((folder / NOTEBOOK).read_text(), newline=newline)
+    for command in ("check", "hand-in"):
+        status, output = run(folder, command)
+        assert (status, output.count("unresolved git merge conflict"), "missing" in output) == (0, 1, False)
+    assert handed_in(folder).endswith(REFERENCE)
+    assert hasattr(load_project(), "added")
+
+    (folder / FILE).unlink()
+    for command in ("check", "hand-in"):
+        status, output = run(folder, command)
+        assert (status, "unresolved git merge conflict" in output, "missing" in output) == (2, True, False)
+    with pytest.raises(CourseError, match="unresolved git merge conflict"):
+        load_project()
+
+
+def test_a_merge_conflict_in_a_python_file_is_named(copy, run):
+    folder = copy("team", "import enum\n<<<<<<< HEAD\nx = 1\n=======\nx = 2\n>>>>>>> main\n" + REFERENCE)
+    assert f"{FILE}, line 2: this is an unresolved git merge conflict" in run(folder, "check")[1]
+
+
+@pytest.mark.slow
+def test_a_later_notebook_is_checked_with_a_partners_earlier_answers(tmp_path, run, monkeypatch):
+    from grading.content.course import open_lab
+    from tests.sample_class import save, with_answers
+
+    lab = open_lab("04")
+    folder = shutil.copytree(lab.lab.folder, tmp_path / "team")
+    monkeypatch.setattr("labkit.notebook.program.answers.course_sources", lambda _lab: [])
+    save(with_answers(lab, lambda cell: cell.solved), folder)
+    last = [id for id in lab.lab.questions() if not id[-1].isdigit()][-1]
+    status, output = run(folder, "check", last, "--budget", "small")
+    assert status == 0, output
