@@ -54,8 +54,8 @@ class Examiner:
         if counted or _all_pass(verdicts):
             return verdicts
         work.flags += [f"{question}: {message}" for message in order.replaced_helpers(question)]
-        if misplaced := next(order.misplaced(), ""):
-            return [v if v.passed else _with_omission(v, misplaced) for v in verdicts]
+        if omissions := [*order.misplaced(), *(work.code.omissions if work.code else ())]:
+            return [v if v.passed else _with_omission(v, omissions[0]) for v in verdicts]
         return verdicts
 
     def _verdicts(

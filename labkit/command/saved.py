@@ -65,6 +65,7 @@ class SavedNotebook:
         if report.passed:
             return report
         warnings = [*order.replaced_helpers(question), *order.misplaced()]
+        warnings += self._code.omissions if self._code else ()
         if order.later_changes(question):  # the student may have run the cells in another order
             whole = run(self._bundle(order.cells))
             if _points(whole) > _points(report):

@@ -22,7 +22,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from labkit.loading.cell_loading import run_statements
+from labkit.loading.cell_loading import optional_imports, run_statements
 from labkit.loading.modules import fresh_module, program_builtins
 from labkit.loading.own_modules import OwnModules, import_libraries
 from labkit.loading.sections import (
@@ -269,7 +269,8 @@ def _load_section(
             exec(section, loaded.namespace)
             return
         register_source(section.source, name)
-        if not choices and reachable(section.source, loaded.namespace)[0] == section.source:
+        runs_whole = not choices and not any(optional_imports(use, needed) for use in uses(section.source))
+        if runs_whole and reachable(section.source, loaded.namespace)[0] == section.source:
             exec(compiled_cell(section.source, name), loaded.namespace)
             return
         for omission, missed in run_statements(name, section.source, choices, needed, loaded.namespace):

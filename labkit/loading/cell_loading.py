@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import copy
 import signal
+import sys
 import types
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 from contextlib import contextmanager
@@ -18,7 +19,7 @@ from typing import Any
 from labkit.loading.cell_text import lines_of
 from labkit.loading.mutations import effects_of
 from labkit.loading.selection import COPY_THE_RESULT, SPLIT, Choice
-from labkit.loading.statements import IMPORTS, Uses, first_line, missing_input, parsed
+from labkit.loading.statements import IMPORTS, Uses, first_line, imported_names, missing_input, parsed
 from labkit.nodes.legacy_text import OMISSION as OMISSION  # a released name
 from labkit.nodes.loading_guard import StartedExperiment, is_optional
 from labkit.nodes.loading_guard import refuse_while_loading as refuse_while_loading  # released here
@@ -57,7 +58,7 @@ def run_statements(
     undefined name, the dict maps each target to that name: ``y = x + 1`` gives ``{"y": "x"}``.
 
     An exception in an import, definition or assignment ends the cell. Any other statement that raises
-    is undone and left out.
+    is undone and left out. So is the import of a missing module that no answer needs.
     """
     cell = parsed(source)
     kept = {id(use) for use in cell.kept}
@@ -72,9 +73,21 @@ def run_statements(
             missed = dict.fromkeys(use.made, missing)
             reason = _lacks(missing) if (use.made | effects_of(use.statement).filled) & needed else ""
         elif id(use) in kept:
-            exec(_compiled((*future, use.statement), name), namespace)
+            try:
+                exec(_compiled((*future, use.statement), name), namespace)
+            except ModuleNotFoundError as error:
+                if error.name not in optional_imports(use, needed):
+                    raise
         if reason or missed:
             yield reason and left_out(name, source, first_line(use.statement), reason), missed
+
+
+def optional_imports(use: Uses, needed: Set[str]) -> set[str]:
+    """Return the packages that a statement imports only for experiments, and that a grader may lack."""
+    if not isinstance(use.statement, IMPORTS) or use.made & needed:
+        return set()
+    packages = {name.partition(".")[0] for name in imported_names(use.statement)}
+    return packages - sys.stdlib_module_names - {"labkit", "given"}
 
 
 @lru_cache(maxsize=512)

@@ -12,7 +12,14 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
-from labkit.loading.statements import DEFINITIONS, IMPORTS, NOTEBOOK_API, Uses, marked_exercise
+from labkit.loading.statements import (
+    DEFINITIONS,
+    IMPORTS,
+    NOTEBOOK_API,
+    Uses,
+    imported_names,
+    marked_exercise,
+)
 
 ANSWER = "@exercise"
 """A pseudo-variable that each answer's definition mutates. It forces every answer to be loaded."""
@@ -53,6 +60,7 @@ class Mutations:
     def __init__(self, every: Iterable[Uses]) -> None:
         self.definitions: dict[str, Uses] = {}
         self.imported: dict[str, str] = {}
+        self.starred: list[str] = []  # the modules in ``from module import *``
         self.variables: set[str] = set()
         self._aliases: dict[str, set[str]] = {}
         self._contents: dict[str, set[str]] = {}
@@ -69,6 +77,7 @@ class Mutations:
                 self._add_assignment(use, statement.value)
             elif isinstance(statement, IMPORTS):
                 self.imported |= _origins(statement)
+                self.starred += imported_names(statement) if "*" in use.made else ()
             elif use.made:
                 self._add_nested(use)
 
@@ -144,6 +153,12 @@ class Mutations:
 def effects_of(statement: ast.stmt) -> Effects:
     """Return a statement's effects, without following calls. The result is cached, so do not mutate it."""
     return _effects(_executed(statement))
+
+
+def globals_changed_by(definition: ast.stmt) -> frozenset[str]:
+    """Return the globals that calling a definition may mutate. A function's arguments count as ARGUMENT."""
+    changed = _effects_of_call(definition)[0]
+    return changed - {ARGUMENT} if isinstance(definition, ast.ClassDef) else changed
 
 
 @lru_cache(maxsize=256)

@@ -85,6 +85,8 @@ def check(
         _fail(report)
 
     warnings = [*report.warnings, *program.warnings(), *portability_warnings(job.bundle, lab.root)]
+    if program.code and not report.passed:
+        warnings += program.code.omissions
     is_blocked = report.only_waits or report.verdicts != result.verdicts  # by a cell not written or not run
     if attempt >= STUCK_AFTER and not as_expected and not is_blocked:
         warnings += filter(None, [advice_when_stuck(lab, exercise)])

@@ -143,12 +143,20 @@ class Report:
         """How many of the counterexample's last steps are shown, or None for all."""
         return None if self.whole else SHOWN
 
+    @property
+    def _omissions(self) -> list[str]:
+        return [warning for warning in self.warnings if isinstance(warning, Omission)]
+
+    @property
+    def _first_warnings(self) -> list[str]:
+        """The warnings that precede the verdicts: a statement that was left out may explain every failure."""
+        return self._omissions if self.has_failed else []
+
     def _halves(self) -> tuple[list[Row], list[Row]]:
         """Return the rows above the diagram and the rows below it."""
         if all(verdict.status in NOT_STARTED for verdict in self.verdicts):
-            omissions = [Line(f"! {warning}") for warning in self.warnings if isinstance(warning, Omission)]
-            return [Line(f"○ {name_of(self.exercise)}: {self.verdicts[0].what}")], [*omissions]
-        rows: list[Row] = []
+            return [Line(f"○ {name_of(self.exercise)}: {self.verdicts[0].what}")], _marked(self._omissions)
+        rows = _marked(self._first_warnings)
         diagram_at, stopped = None, 0
         for verdict, is_repeat in _with_repeats(self.verdicts):
             if is_repeat and origin(verdict.what):
@@ -195,7 +203,7 @@ class Report:
             has_failed = any(verdict.status == "failed" for verdict in self.verdicts)
             end = "skipped: fix this failure first" if has_failed else "to run"
             yield Line(f"{counted(self.left, 'more check')} {end}", 2)
-        yield from (Line(f"! {warning}") for warning in self.warnings)
+        yield from _marked(warning for warning in self.warnings if warning not in self._first_warnings)
 
     def _folded(self) -> str:
         """Return a collapsed HTML section with all steps, if the report shows only the last ones."""
@@ -244,6 +252,10 @@ def say(verdict: Verdict) -> str:
     return "\n".join(
         map(str, [*_head(verdict), *_replica_lines(verdict.counterexample), *steps, *_advice(verdict)])
     )
+
+
+def _marked(warnings: Iterable[str]) -> list[Row]:
+    return [Line(f"! {warning}") for warning in warnings]
 
 
 def _with_repeats(verdicts: Iterable[Verdict]) -> Iterator[tuple[Verdict, bool]]:

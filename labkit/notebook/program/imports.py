@@ -10,15 +10,18 @@ from pathlib import Path
 from typing import NamedTuple
 
 from labkit.loading.bundle import Section
-from labkit.loading.selection import select
-from labkit.loading.statements import IMPORTS, answers_within, imported_names, parsed
+from labkit.loading.selection import EXPERIMENTS
+from labkit.loading.statements import IMPORTS, imported_names, parsed
 from labkit.nodes.handle import is_given
+from labkit.notebook.program.project_source import file_syntax_error
+from labkit.notebook.program.unused_functions import MAIN_GUARDS as MAIN_GUARDS
+from labkit.notebook.program.unused_functions import TOP_LEVEL, function_name, is_main_block, used_functions
 
 PROGRAM_BYTES_MAX = 200_000
 """The limit on the total size of a program's files."""
 MODULES_MAX = 20
 """The maximum number of modules in a program, not counting its main file."""
-MAIN_GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
+TYPE_GUARDS = ("TYPE_CHECKING", "typing.TYPE_CHECKING")
 IMPORT_FUNCTIONS = ("importlib.import_module", "import_module", "__import__")
 
 ReadModule = Callable[[str], str | None]
@@ -37,6 +40,8 @@ class Import(NamedTuple):
     """True for a top-level statement, and in code that uses ``sys.path`` to reach other folders."""
     is_call: bool = False
     """True for a call such as ``importlib.import_module("log")``, as opposed to a statement."""
+    scope: tuple[str, str] | None = None
+    """The file and the function that contain the import, or None for an import in a cell."""
 
 
 class Found(NamedTuple):
@@ -48,61 +53,118 @@ class Found(NamedTuple):
     """The limit that the program exceeds, if any. The search stops at the module that exceeds it."""
 
 
-def find_modules(imports: Iterable[Import], read: ReadModule, main: Section | None = None) -> Found:
-    """Follow `imports` transitively. `main` is the program's main file, or None if it is in cells."""
+def find_modules(
+    imports: Iterable[Import], read: ReadModule, main: Section | None = None, cells: Sequence[Section] = ()
+) -> Found:
+    """Follow `imports` transitively. The program is in the file `main` or else in `cells`.
+
+    An import in a function that no node calls need not follow the rules. Its module is still included if that
+    is safe, because ``getattr`` can call a function without naming it.
+    """
+    imports = list(imports)
+    found, unused = _follow(imports, read, main, cells)
+    for one in {one.name: one for one in unused if is_students(one.name, read)}.values():
+        with_it = [*imports, one._replace(scope=None)]
+        more = _follow(with_it, read, main, cells)[0]
+        if not why_unsafe(more, found):
+            imports, found = with_it, more
+    return found
+
+
+def _follow(
+    imports: Sequence[Import], read: ReadModule, main: Section | None, cells: Sequence[Section]
+) -> tuple[Found, list[Import]]:
+    """Follow the imports in the code that the program uses. Also return the imports in its other code."""
     waiting, errors = list(imports), dict[str, str]()
     files = {main.name: main.source} if main else {}
     over_limit = ""
-    while waiting and not over_limit:
-        one = waiting.pop(0)
-        file = f"{one.name}.py"
-        try:
-            source = None if file in files and not one.is_call else _source(one, read)
-        except ValueError as error:
-            errors.setdefault(one.name, f"{one.place} imports {one.name}, {error}.")
-            continue
-        if source is not None:
-            files[file] = source
-            over_limit = _exceeded_limit(files, len(files) - bool(main))
-            waiting += () if over_limit else imports_in(file, source)
+    while not over_limit:
+        used = {None, *used_functions(files | {cell.name: cell.source for cell in cells})}
+        ready = [one for one in waiting if one.scope in used]
+        waiting = [one for one in waiting if one.scope not in used]
+        if not ready:
+            break
+        for one in ready:
+            file = f"{one.name}.py"
+            try:
+                source = None if over_limit or (file in files and not one.is_call) else _source(one, read)
+            except ValueError as error:
+                errors.setdefault(one.name, f"{one.place} imports {one.name}, {error}.")
+                continue
+            if source is not None:
+                files[file] = source
+                over_limit = _exceeded_limit(files, len(files) - bool(main))
+                waiting += () if over_limit else imports_in(file, source)
     modules = (Section(*one) for one in sorted(files.items()) if not (main and one[0] == main.name))
-    return Found(tuple(modules), tuple(errors.values()), over_limit)
+    return Found(tuple(modules), tuple(errors.values()), over_limit), waiting
+
+
+def why_unsafe(more: Found, found: Found) -> str:
+    """Return the reason not to add optional modules to a program, or "". `more` is `found` with them."""
+    for problem in (more.over_limit, *(error for error in more.errors if error not in found.errors)):
+        if problem:
+            return problem.removesuffix(".")
+    for module in (one for one in more.modules if one not in found.modules):
+        if error := file_syntax_error(module.source):
+            return f"{module.name}, {error}"
+        if name := _experiment_in(module, more.modules):
+            return f"{module.name} uses {name}, so it counts as an experiment"
+    return ""
+
+
+def _experiment_in(module: Section, modules: Sequence[Section]) -> str:
+    """Return a function such as ``simulate``, or a third-party library, that a module uses, or ""."""
+    code = [use for use in parsed(module.source).every if not is_main_block(use.statement)]
+    own = {name for use in code if not _is_from_labkit(use.statement) for name in use.made}
+    names = {name for use in code for name in use.read} - own
+    nodes = (node for use in code for node in ast.walk(use.statement) if isinstance(node, ast.Attribute))
+    names |= {node.attr for node in nodes if getattr(node.value, "id", "") == "labkit"}
+    imported = {one.name for one in imports_in(module.name, module.source) if one.must_exist}
+    imported -= {one.name.removesuffix(".py") for one in modules}
+    libraries = {name for name in imported if not (is_standard(name) or is_given(name)) and location_of(name)}
+    return min(names & EXPERIMENTS or libraries, default="")
+
+
+def _is_from_labkit(statement: ast.stmt) -> bool:
+    return isinstance(statement, ast.ImportFrom) and (statement.module or "").partition(".")[0] == "labkit"
 
 
 def imports_in(name: str, source: str, statements: Iterable[ast.stmt] | None = None) -> Iterator[Import]:
-    """Yield the imports at any depth of a file or cell, or of some of its top-level `statements`."""
+    """Yield the imports at any depth of a file, or of some of the top-level `statements` of a cell."""
     every = [use.statement for use in parsed(source).every]
-    uses_path = "sys.path" in source and any(_uses_search_path(one) for one in every if not _is_main(one))
+    uses_path = "sys.path" in source and any(
+        _uses_search_path(one) for one in every if not is_main_block(one)
+    )
     for statement in every if statements is None else statements:
-        parts = getattr(statement, "orelse", ()) if _is_main(statement) else [statement]
+        scope = (name, _scope_of(statement, source)) if statements is None else None
+        parts = getattr(statement, "orelse", ()) if is_main_block(statement) else [statement]
         for node in (node for part in parts for node in ast.walk(part)):
             if isinstance(node, IMPORTS):
                 for module in imported_names(node):
-                    yield Import(module, f"{name}, line {node.lineno},", uses_path or node is statement)
+                    must_exist = uses_path or node is statement
+                    yield Import(module, f"{name}, line {node.lineno},", must_exist, scope=scope)
             elif isinstance(node, ast.Call) and (module := _imported_by(node)):
-                yield Import(module, f"{name}, line {node.lineno},", uses_path, is_call=True)
+                yield Import(module, f"{name}, line {node.lineno},", uses_path, is_call=True, scope=scope)
 
 
-def needed_imports(sections: Sequence[Section], read: ReadModule) -> Iterator[Import]:
-    """Yield the imports that the answers in cells depend on. Cells also import for tests and charts."""
-    needed = select(tuple(one.source for one in sections)).needed
-    for one in sections:
-        used = (use.statement for use in parsed(one.source).every if use.made & needed or answers_within(use))
-        for found in imports_in(one.name, one.source, used):
-            # A setup cell imports the lab's own modules, but students add their imports to it too.
-            if not one.name.startswith("setup") or _is_students(found.name, read):
-                yield found
+def _scope_of(statement: ast.stmt, source: str) -> str:
+    """Return the name under which ``used_functions`` lists a top-level statement, if it is used."""
+    if isinstance(statement, ast.If) and ast.unparse(statement.test) in TYPE_GUARDS and not statement.orelse:
+        return "a block that never runs"
+    function = function_name(statement)
+    calls = (node for node in ast.walk(statement) if isinstance(node, ast.Call))
+    imports_dynamically = _uses_search_path(statement) or any(map(_imported_by, calls))
+    if imports_dynamically and not any(function in use.read for use in parsed(source).every):
+        return TOP_LEVEL  # such code probably calls its functions dynamically too
+    return function
 
 
-def _is_students(name: str, read: ReadModule) -> bool:
+def is_students(name: str, read: ReadModule) -> bool:
+    """Whether `name` is a module of the student's that can be part of a program."""
     try:
-        return read(name) is not None
+        return name.isidentifier() and read(name) is not None
     except ValueError:
         return False
-
-
-def _is_main(statement: ast.stmt) -> bool:
-    return isinstance(statement, ast.If) and ast.unparse(statement.test) in MAIN_GUARDS
 
 
 def _uses_search_path(statement: ast.stmt) -> bool:

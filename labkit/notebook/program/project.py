@@ -26,12 +26,12 @@ from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.course.cells import Cell, is_in_program, is_stub, kind_of, program_cells
 from labkit.notebook.course.lab import CourseError, Lab
 from labkit.notebook.display.report import Report, headline
+from labkit.notebook.program.cell_imports import modules_of_cells
 from labkit.notebook.program.imports import (
     ReadModule,
     find_modules,
     imports_in,
     is_standard,
-    needed_imports,
 )
 from labkit.notebook.program.project_source import file_syntax_error, normalized, syntax_error, without_main
 from labkit.notebook.program.project_source import in_dependency_order as in_dependency_order
@@ -67,6 +67,8 @@ class Code:
     """The student's other files that the program imports."""
     import_errors: tuple[str, ...] = ()
     """A message for each import of a module that cannot be handed in."""
+    omissions: tuple[str, ...] = ()
+    """The statements of cells that are left out but may change a module. A failing report names them."""
 
     def bundle(self, given: str, bases: tuple[tuple[str, Bundle], ...] = ()) -> Bundle:
         """Bundle the program with the lab's `given` code. Raises ProjectError if the program cannot run."""
@@ -208,15 +210,23 @@ class Project:
     def _with_modules(self, cells: Sequence[Cell], file_text: str, read: ReadModule) -> Code:
         """Return the program that consists of `cells` and the modules that they import."""
         if file_text:
+            omissions: Sequence[str] = ()
             found = find_modules(imports_in(self.file, file_text), read, Section(self.file, file_text))
         else:
-            found = find_modules(needed_imports(program_cells(self._program(cells).cells), read), read)
+            found, omissions = modules_of_cells(program_cells(self._program(cells).cells), read)
         code = Code(problem=found.over_limit) if found.over_limit else self._program(cells, found.modules)
         files = [*found.modules, *[Section(self.file, file_text)] * bool(file_text and found.modules)]
         errors = (f"{one.name}, {error}" for one in files if (error := file_syntax_error(one.source)))
         problem = found.over_limit or next(errors, code.problem)
-        return replace(
-            code, file_text=file_text, problem=problem, modules=found.modules, import_errors=found.errors
+        code = replace(code, file_text=file_text, problem=problem, modules=found.modules)
+        return replace(code, import_errors=found.errors, omissions=tuple(omissions))
+
+    def import_advice(self, module: str) -> str:
+        """Say how the main file takes the required classes from the student's file `module`."""
+        names = ", ".join(self.classes)
+        return (
+            f"Import it with `from {module.removesuffix('.py')} import {names}`, and add "
+            f"`__all__ = {json.dumps(list(self.classes))}` so that a linter does not delete the import."
         )
 
     def _program(self, cells: Sequence[Cell], modules: Sequence[Section] = ()) -> Code:
@@ -236,7 +246,7 @@ class Project:
         place = self.file if cells[0].id == self.file else "the notebook"
         advice = "Give your node class that name."
         for module in (one for one in modules if self.is_named_in(one.source)):
-            advice = f"Import it: from {module.name.removesuffix('.py')} import {self.classes[0]}"
+            advice = self.import_advice(module.name)
         missing = f"{place} does not define class {self.classes[0]}. {advice}"
         return code if marks else replace(code, problem=missing)
 

@@ -16,7 +16,8 @@ from labkit.loading.bundle import Section
 from labkit.loading.cell_text import lines_of
 from labkit.nodes.handle import GIVEN, is_given
 from labkit.notebook.course.cells import Cell
-from labkit.notebook.course.folder import RECORD
+from labkit.notebook.course.folder import released_files
+from labkit.notebook.course.lab_files import is_checks
 from labkit.notebook.program.imports import PROGRAM_BYTES_MAX, is_standard
 from labkit.notebook.program.project import Code, Project
 
@@ -46,11 +47,8 @@ class ModuleFiles:
         file, path = f"{name}.py", self.folder / f"{name}.py"
         if is_given(name) and self._is_provided(file):
             return None
-        if (
-            name.startswith(("given", "checks"))  # a lab loads given*.py and checks*.py as its own files
-            or name == "support"
-            or (self.lab_folder / "support" / file).exists()
-        ):
+        is_support = name == "support" or (self.lab_folder / "support" / file).exists()
+        if is_given(name) or is_checks(name) or is_support:
             raise ValueError(
                 "but that name is reserved for the lab's own files. A program can import the given code, but "
                 "not the checks or support code. If the module is yours, rename it"
@@ -83,12 +81,8 @@ class ModuleFiles:
 
     def _is_provided(self, file: str) -> bool:
         """Whether `file` came with the lab. A student's course folder has a record of the released files."""
-        with suppress(OSError, ValueError, LookupError, TypeError):
-            released = json.loads((self.lab_folder.parent.parent / RECORD).read_bytes())["known"]
-            lab = f"labs/{self.lab_folder.name}"
-            if f"{lab}/{GIVEN}" in released:
-                return f"{lab}/{file}" in released
-        return (self.lab_folder / file).exists()
+        released = released_files(self.lab_folder)
+        return file in released if GIVEN in released else (self.lab_folder / file).exists()
 
 
 def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere: Path) -> Code:
@@ -109,11 +103,7 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
     files = ModuleFiles(folder, next(iter(elsewhere), folder), embedded_modules(cells), uses_embedded)
     code = project.code(cells, text, files.read)
     if code.unwritten:
-        others = (one for place in (folder, *elsewhere) for one in programs_in(project, place))
-        if other := next(others, None):
-            return replace(
-                code, unwritten=f"{code.unwritten}. If {other} is your program, save it as {path}."
-            )
+        return _not_started(project, code, path, (folder, *elsewhere))
     if uses_embedded and (file := next(files.differing(code.modules), None)):
         return Code(
             problem=f"{file} differs from the copy that an earlier hand-in embedded in the notebook, and "
@@ -121,6 +111,22 @@ def saved_code(project: Project, cells: Sequence[Cell], folder: Path, *elsewhere
             f"{project.file}. To use the embedded program, rename {file}."
         )
     return replace(code, problem=code.import_errors[0]) if code.import_errors else code
+
+
+def _not_started(project: Project, starter: Code, main: Path, folders: Sequence[Path]) -> Code:
+    """Explain a missing program: its main file may be empty, or it may have another name or place."""
+    other = next((one for folder in folders for one in programs_in(project, folder)), None)
+    is_empty = main.exists() and not project.is_named_in(read_file(main))
+    empty = f"{main.name} neither defines nor imports class {project.classes[0]}."
+    if is_empty and other and other.parent == main.parent and other.stem.isidentifier():
+        return Code(problem=f"{empty} {other.name} defines it. {project.import_advice(other.name)}")
+    if other:
+        advice = f"If {other} is your program, save it as {main}."
+        return replace(starter, unwritten=f"{starter.unwritten}. {advice}")
+    has_modules = any(may_be_program(one.name) and one != main for one in main.parent.glob("[!.]*.py"))
+    return (
+        replace(starter, unwritten=f"{starter.unwritten}. {empty}") if is_empty and has_modules else starter
+    )
 
 
 def saved_files(project: Project, folder: Path) -> list[Path]:
@@ -151,8 +157,8 @@ def may_be_program(name: str) -> bool:
     >>> [may_be_program(name) for name in ("raft (1).py", "raft.py.txt", "given.py", "checks_b_log.py")]
     [True, True, False, False]
     """
-    is_released = is_given(name.partition(".")[0]) or name.startswith("checks")
-    return name.lower().endswith((".py", ".py.txt")) and not is_released
+    module = name.partition(".")[0]
+    return name.lower().endswith((".py", ".py.txt")) and not (is_given(module) or is_checks(module))
 
 
 def read_file(path: Path) -> str:

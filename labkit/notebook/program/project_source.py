@@ -8,7 +8,8 @@ from functools import lru_cache
 
 from labkit.loading.statements import parsed, rewritten, statements, uses
 from labkit.notebook.course.cells import Cell, is_in_program
-from labkit.notebook.program.imports import MAIN_GUARDS
+from labkit.notebook.course.merge_conflicts import first_marker
+from labkit.notebook.program.unused_functions import MAIN_GUARDS
 
 
 def in_dependency_order(cells: Iterable[Cell], known: Iterable[str] = ()) -> list[Cell]:
@@ -44,6 +45,10 @@ def syntax_error(source: str, *, is_whole: bool = False) -> str:
         elif not parsed(source).every:
             compile(statements(source), "program", "exec", dont_inherit=True)
     except SyntaxError as error:
+        if line := first_marker(source):
+            return (
+                f"line {line}: this is an unresolved git merge conflict. Resolve it and delete its markers."
+            )
         return f"line {error.lineno or 1}: {type(error).__name__}: {error.msg}"
     except (ValueError, RecursionError, MemoryError):
         return "line 1: the code cannot be compiled"

@@ -81,7 +81,10 @@ def test_an_interrupted_hand_in_records_the_results_so_far(instructor, monkeypat
 
 ONLY_THERE = {
     "syntax": ("x = (1 ?? 2)\n" + DOUBLE, "line 1"),
-    "a missing module": ("import only_there\n" + DOUBLE, "imports only_there"),
+    "a missing module": (
+        "import only_there\n" + DOUBLE.replace("2 *", "only_there.TWO *"),
+        "imports only_there",
+    ),
     "a missing method": (DOUBLE.replace("2 * number", "number.doubled()"), "has no attribute 'doubled'"),
     "a missing argument": (DOUBLE.replace("2 * number", "abs(number, double=True)"), "TypeError"),
     "another result": (DOUBLE.replace("2 *", "3 *"), ""),

@@ -1,0 +1,69 @@
+"""Find the functions of a project's files that its nodes never call, such as ``main`` or a test."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Mapping
+from functools import lru_cache
+from typing import NamedTuple
+
+from labkit.loading.statements import parsed
+
+MAIN_GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
+TOP_LEVEL = ""
+"""Stands for the code that is in no function of its own, and so runs whenever its file is loaded."""
+
+
+class Mentions(NamedTuple):
+    """The global names that some code reads, and the attributes and imported names that it refers to."""
+
+    names: set[str]
+    members: set[str]
+
+
+def is_main_block(statement: ast.stmt) -> bool:
+    """Whether this is ``if __name__ == "__main__":``."""
+    return isinstance(statement, ast.If) and ast.unparse(statement.test) in MAIN_GUARDS
+
+
+def function_name(statement: ast.stmt) -> str:
+    """Return the name of a function that runs only if other code names it, or else TOP_LEVEL.
+
+    A decorator may register a function under another name, so such a function is never considered unused.
+    """
+    if not isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef):
+        return TOP_LEVEL
+    is_registered = statement.decorator_list and not statement.name.startswith("test_")
+    return TOP_LEVEL if is_registered else statement.name
+
+
+def used_functions(files: Mapping[str, str]) -> set[tuple[str, str]]:
+    """Return (file, function) for all code that the top level of `files` leads to, without main blocks."""
+    used = {(file, TOP_LEVEL) for file in files}
+    waiting = list(used)
+    while waiting:
+        file, function = waiting.pop()
+        names, members = _mentions(files[file])[function]
+        for other, source in files.items():
+            is_imported = other != file and other.removesuffix(".py") in files[file]
+            visible = names if other == file else names | members if is_imported else set()
+            new = {(other, name) for name in visible & _mentions(source).keys()} - used
+            used |= new
+            waiting += new
+    return used
+
+
+@lru_cache(maxsize=128)
+def _mentions(source: str) -> dict[str, Mentions]:
+    found = {TOP_LEVEL: Mentions(set(), set())}
+    for use in parsed(source).every:
+        if is_main_block(use.statement) and not getattr(use.statement, "orelse", ()):
+            continue
+        names, members = found.setdefault(function_name(use.statement), Mentions(set(), set()))
+        names |= use.read
+        for node in ast.walk(use.statement):
+            if isinstance(node, ast.Attribute):
+                members.add(node.attr)
+            elif isinstance(node, ast.alias):
+                members.add(node.name)
+    return found
