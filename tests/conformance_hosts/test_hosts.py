@@ -98,6 +98,7 @@ def _encoded(found: object) -> object:
     return found.encoded() if found is not None else None  # type: ignore[attr-defined]
 
 
+@pytest.mark.slow
 def test_a_run_does_not_depend_on_the_hosts_hash_seed(small: Small) -> None:
     with (
         Template(hash_seed=1) as one,

@@ -1,7 +1,7 @@
 """Each stored wrong answer fails the check that it names, with a short report, and in grading too.
 
-``make test`` runs the first wrong answer to each exercise, and ``make check-lab`` also runs the others.
-The projects are in test_projects.py.
+``make test`` runs the first wrong answer to each exercise of labs 01 to 09, and ``make check-lab`` runs all
+of a lab's. The projects are in test_projects.py.
 """
 
 from __future__ import annotations
@@ -105,7 +105,14 @@ def problems(lab: CourseLab, answers: list[Answer]) -> list[str]:
     return found
 
 
-@pytest.mark.parametrize("id", sorted({id for id, _ in FILES}))
+LAST_QUICK_LAB = "09"
+SAMPLED_LABS = [
+    pytest.param(id, marks=pytest.mark.slow if id > LAST_QUICK_LAB else ())
+    for id in sorted({id for id, _ in FILES})
+]
+
+
+@pytest.mark.parametrize("id", SAMPLED_LABS)
 def test_a_wrong_answer_to_each_exercise_is_rejected(id):
     sample = [answer for lab, file in FILES if lab == id for answer in answers_in(id, file)[0]]
     assert {exercise for answer in sample for exercise in answer.exercises} == set(lab_of(id).exercises)

@@ -91,6 +91,7 @@ def test_a_counterexample_replays_on_the_current_code(course: Path, name: str) -
     assert {verdict.status for verdict in report.verdicts} <= {"passed", "unknown"}, str(report)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "status"), [("solved", 0), ("handed_out", 1)])
 def test_a_saved_notebook_gets_the_same_verdict(
     course: Path, kind: str, status: int, capsys: pytest.CaptureFixture[str]
@@ -136,9 +137,8 @@ def test_settings_and_grades_load_and_export_unchanged(tmp_path: Path) -> None:
 LABS = [id for id in all_labs(ROOT) if id != "00" and id <= "10"]
 
 
-@pytest.mark.parametrize(
-    "id", [pytest.param(id, marks=() if id in ("01", "05") else pytest.mark.slow) for id in LABS]
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("id", LABS)
 def test_labs_written_for_the_first_release_run_on_this_kit(old_course: Path, id: str) -> None:
     """Run the released given code and all checks on each notebook's first right and wrong answers."""
     lab = open_lab(id, old_course)

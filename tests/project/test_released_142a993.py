@@ -87,6 +87,7 @@ def test_saved_answers_are_found(course, id, count):
     assert {answers.find(lab, exercise)[0] for exercise in record["answers"]} == {answers.OWN}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WRONG_ANSWERS)
 def test_a_counterexample_of_a_timed_check_replays(course, name):
     """It still fails the answer that caused it, and it does not fail the reference solution."""

@@ -57,6 +57,7 @@ def test_saved_answers_are_found_and_pass_the_current_checks(course: Path, id: s
         assert report.passed, str(report)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WRONG_ANSWERS)
 def test_a_counterexample_replays_on_the_current_code(course: Path, name: str) -> None:
     """It still fails the answer that caused it, and it does not fail the reference solution."""

@@ -112,6 +112,7 @@ def test_new_accounts_get_a_password_and_a_private_home_and_existing_ones_keep_t
     assert machine.path(f"{HOMES}/hub-new").stat().st_mode & 0o777 == 0o700
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["root", "Ada", "a:b"])
 def test_one_bad_name_changes_no_account(machine, name):
     before = machine.path("/etc/passwd").read_text()
