@@ -167,7 +167,10 @@ class LabNotebooks:
             cells = cells_in(ours, path)
         except ValueError:
             raise conflict from None
-        warning = f"{conflict.problem} Your side of it was used, with the program in {project.file}."
+        warning = (
+            f"{conflict.problem} The program in {project.file} is not affected. Only your side of the "
+            "notebook was used, so resolve the conflict if the other side has text to hand in."
+        )
         if warning not in self.warnings:
             self.warnings.append(warning)
         return ours, cells
