@@ -11,7 +11,6 @@ from __future__ import annotations
 import math
 import os
 import time
-from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
@@ -69,15 +68,6 @@ class Meter:
         """Reset the limits that apply to a single check."""
         self.exceeded, self._check_started_s, self._blocked_s = "", self.used_s, 0.0
         self._check_started_at = time.monotonic()
-
-    def checkpoint(self) -> Callable[[], None]:
-        """Return a function that forgets the check's timeouts and sleep since now. CPU time stays charged."""
-        saved = self.exceeded, self._blocked_s
-
-        def roll_back() -> None:
-            self.exceeded, self._blocked_s = saved
-
-        return roll_back
 
     def charge(self, pid: int, usage: Usage | None) -> None:
         """Add the time that a node has used since its last sample. Raises LimitExceeded if over a limit."""

@@ -34,11 +34,8 @@ def compressed(fields: Mapping[str, Any], logs: Logs) -> list[Any]:
     return ["append", pairs, kept] if kept else ["save", pairs]
 
 
-def expanded(effects: list[Effect], logs: Logs) -> tuple[list[Effect], int]:
-    """Replace each append in one reply with the full save, and update `logs`. Raises ValueError.
-
-    Returns the effects, and the number of entries that were copied from `logs`.
-    """
+def expanded(effects: list[Effect], logs: Logs) -> list[Effect]:
+    """Replace each append in one reply with the full save, and update `logs`. Raises ValueError."""
     found, entries = [], 0
     for effect in effects:
         if effect[0] != "append":
@@ -54,4 +51,4 @@ def expanded(effects: list[Effect], logs: Logs) -> tuple[list[Effect], int]:
                 raise ValueError(f"saved more than {LINE_BYTES_MAX:,} log entries in one call of a handler")
             fields[name] = logs[name] = old[:count] + new
         found.append(("save", fields))
-    return found, entries
+    return found

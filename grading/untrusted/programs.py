@@ -9,7 +9,6 @@ from __future__ import annotations
 import types
 
 from grading.untrusted.channel import Template
-from grading.untrusted.interleaving import InterleavingProgram
 from grading.untrusted.limits import Meter
 from grading.untrusted.remote import RemoteProgram
 from labkit.loading.bundle import Bundle
@@ -40,4 +39,4 @@ def remote_program(
     `given` is the module with the lab's provided code, as loaded in this process.
     Raises ProgramError if the bundle cannot be loaded at all.
     """
-    return InterleavingProgram(host, bundle, classes_of(vars(given)) if given else {}, meter)
+    return RemoteProgram(host, bundle, classes_of(vars(given)) if given else {}, meter)

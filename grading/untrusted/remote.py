@@ -38,7 +38,6 @@ OPEN_MAX = 32
 
 _USED = b"\x92\xa4used\xc0"
 """The msgpack encoding of ``["used", None]``, the reply of a process that must not be reused."""
-_POINTER_BYTES = 8
 _REVIEWED = frozenset({"append", "fact", "ok", "fail", "info"})
 """Kinds of effects whose handling depends on earlier events. Replies that contain them are not cached."""
 
@@ -60,15 +59,11 @@ class RemoteProgram:
         self._replies: dict[frozenset[str], dict[bytes, Any]] = {}
         self._lost = self._cached_bytes = 0
         self.has_ended_process = False  # whether a node's process has exited instead of replying
-        self.received_bytes = 0
-        """The estimated size of the replies and rebuilt logs of the current group of interleaved runs."""
         self.codec = Codec({})
         try:
             first = self.node("")
             contents = wire.from_line(first.read(first.ask(["contents"], None), "contents", "loading"))
             classes = wire.read_classes(contents.get("classes"), given)
-            self.may_interleave = contents.get("may_interleave") is True
-            """Whether the nodes of different runs may share a process. See ``interleaving``."""
             omissions = map(Omission, wire.read_texts(contents.get("omissions", [])))
             self.problems = [*omissions, *wire.read_texts(contents.get("problems"))]
         except (NodeFailed, ProgramError, ValueError, AttributeError) as error:
@@ -98,20 +93,14 @@ class RemoteProgram:
             raise ProgramError(f"{function} gave no readable result: it {error}") from error
 
     def start(self, slot: str, request: list[Any], now_us: int | None) -> tuple[RemoteNode, bytes | str]:
-        """Start a node incarnation in a process from ``acquire``."""
-        return self.acquire(slot, "start", request, now_us)
-
-    def acquire(
-        self, slot: str, name: str, arguments: list[Any], now_us: int | None
-    ) -> tuple[RemoteNode, bytes | str]:
-        """Send the request `name` to an idle process whose global state is unchanged, or else to a new one.
+        """Start a node incarnation. Reuse an idle process if its global state is unchanged, or else fork.
 
         Returns the process and its reply, or the reason why there is no reply.
         """
         # Prefer the oldest processes: a small set stays warm, and few must be asked for causes.
         for node in [one for one in self._open if one.owner() is None]:
             with suppress(NodeFailed):
-                if (reply := node.ask([name, True, *arguments], now_us)) != _USED:
+                if (reply := node.ask(["start", True, *request], now_us)) != _USED:
                     self._ran[node] = None
                     return node, reply
                 if node in self._ran and Cause.SHARED_STATE not in self._causes:
@@ -120,7 +109,7 @@ class RemoteProgram:
         node = self.node(slot)
         self._ran[node] = None
         try:
-            return node, node.ask([name, False, *arguments], now_us)
+            return node, node.ask(["start", False, *request], now_us)
         except NodeFailed as failed:
             return node, str(failed)
 
@@ -332,8 +321,7 @@ class RemoteHandle:
             effects = wire.read_effects(raw, self._expected)
             kinds = {effect[0] for effect in effects}
             if "append" in kinds:
-                effects, entries = expanded(effects, self._logs)
-                self._program.received_bytes += _POINTER_BYTES * entries
+                effects = expanded(effects, self._logs)
         except (NodeFailed, ValueError) as failed:
             return [("error", f"{self._id} {failed}")]
         if _REVIEWED.isdisjoint(kinds):

@@ -5,12 +5,10 @@ The judge is the trusted process that runs the checks. See ``PROTOCOL.md``.
 
 from __future__ import annotations
 
-import gc
 import os
 import random
 import signal
 import socket
-import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from types import CodeType, FrameType
@@ -23,12 +21,11 @@ from grading.untrusted.log_deltas import Logs, compressed
 from labkit.judging.inspector import Inspector
 from labkit.loading.bundle import Loaded, Section
 from labkit.loading.cell_loading import Omission
-from labkit.nodes import blocking, nondeterminism
+from labkit.nodes import blocking
 from labkit.nodes.handle import LocalHandle, explain, unless_oversized
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Effect
 from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
-from labkit.nodes.snapshots import CachedFunction
 from labkit.nodes.state_layout import paths_of
 from labkit.nodes.views import within_size_limit
 
@@ -37,11 +34,6 @@ CPU_S = 2.0
 TICK_S = 0.25
 PROCESS_CPU_S = 120
 """The CPU seconds after which the OS kills a process. A process is not reused after half this time."""
-BATCH_BYTES = 1 << 20
-"""The size of the replies after which the rest of a batch is left to the next round trip."""
-AUDIT_EVERY = 8
-"""The number of interleaved requests between two comparisons of the global state, which a later event may
-restore. Without interleaving, it is compared once per run."""
 
 
 class TooLong(BaseException):
@@ -71,17 +63,14 @@ class Stopwatch:
 
 
 class ServedNode:
-    """Handles requests for the nodes in this process, or for calls to the program's top-level functions."""
+    """Handles requests for one incarnation of a node, or for calls to the program's top-level functions."""
 
     def __init__(self, program: LocalProgram, remains: LeftoverState, problems: Sequence[str] = ()) -> None:
         self.program, self.leftover_state, self.problems = program, remains, problems
         self.codec = NodeCodec(program.classes)
-        self.handle: Any = None  # set by each "start" request
+        self.handle: LocalHandle  # set by each "start" request
         self._inspector = Inspector(program.namespace)
-        self.stopwatch: Stopwatch  # set by ``serve``
         self._logs: Logs = {}
-        self._hosted: dict[int, tuple[LocalHandle, Logs]] = {}  # the nodes of interleaved runs, by run number
-        self._batched = 0
         # For a strict codec, a peer that is a StrEnum member or of another subclass is converted to str.
         self._rewritten = {"save", "print", "error", "unwritten", *["send"] * self.codec.is_strict}
 
@@ -96,7 +85,7 @@ class ServedNode:
                 case "invoke", *operation:
                     effects = self.handle.invoke(Operation(*operation), now_us)
                 case "start", is_reused, node, storage, incarnation:
-                    if is_reused and not self._prepare_for_reuse():
+                    if is_reused and not self._is_reusable():
                         return self.codec.pack(["used", None])
                     effects = self._start(node, storage, incarnation, now_us)
                 case name, *arguments:
@@ -121,13 +110,6 @@ class ServedNode:
 
     def _is_reusable(self) -> bool:
         return self.leftover_state.nothing() and time.process_time() < PROCESS_CPU_S / 2
-
-    def _prepare_for_reuse(self) -> bool:
-        """Free the memory of interleaved nodes, and return whether this process can host a new node."""
-        if self._hosted:
-            self._hosted.clear()
-            gc.collect()  # a node that stores one of its own methods is in a reference cycle
-        return self._is_reusable()
 
     def _start(self, node: Any, storage: Any, incarnation: int, now_us: int | None) -> list[Effect]:
         role, id, peers, system, seed = node
@@ -156,32 +138,11 @@ class ServedNode:
             return self.codec.pack(["view", list(within_size_limit(values).items())])
         return reply
 
-    def _batch(self, requests: Sequence[tuple[int, bytes, int | None]]) -> bytes:
-        """Serve the requests of interleaved runs. Stop early, so that each has its full time limit."""
-        replies, size = [], 0
-        for run, request, now_us in requests:
-            self.handle, self._logs = self._hosted.get(run) or (None, {})
-            replies.append(reply := self.reply(request, now_us))
-            self._hosted[run] = self.handle, self._logs
-            size += len(reply)
-            self._batched += 1
-            if self._batched % AUDIT_EVERY == 0 and not self.leftover_state.nothing():
-                return self.codec.pack(["used", None])
-            if self.stopwatch.ticks or size > BATCH_BYTES:
-                break
-        return self.codec.pack(["replies", replies])
-
-    def _audit(self, is_reused: bool) -> bytes:
-        """Report whether nodes have used global state, which includes the ``random`` module's generator."""
-        is_clean = not is_reused or (self._is_reusable() and _may_interleave())
-        return self.codec.pack(["clean" if is_clean else "used", None])
-
     def _contents(self) -> bytes:
         contents = {
             "omissions": [wire.encodable(text) for text in self.problems if isinstance(text, Omission)],
             "problems": [wire.encodable(text) for text in self.problems if not isinstance(text, Omission)],
             "classes": wire.write_classes(self.program.classes),
-            "may_interleave": self._is_reusable() and _may_interleave(),
         }
         return self.codec.pack(["contents", wire.to_line(contents)])
 
@@ -203,18 +164,8 @@ class ServedNode:
 
     _queries: ClassVar[dict[str, Callable[..., bytes]]] = {
         "contents": _contents, "observe": _observe, "attributes": _attributes, "layout": _layout,
-        "call": _call, "causes": _causes, "batch": _batch, "audit": _audit,
+        "call": _call, "causes": _causes,
     }  # fmt: skip
-
-
-def _may_interleave() -> bool:
-    """Return False if the program has state that runs would share, and that ``LeftoverState`` cannot compare.
-
-    That is a global random number generator, or a ``functools`` cache. A program that has read the wall clock
-    is excluded too, so that its warning comes from a sequential run.
-    """
-    is_random = nondeterminism.RANDOM in nondeterminism.called or "numpy.random" in sys.modules
-    return not (is_random or CachedFunction.exists or nondeterminism.observed)
 
 
 def run(
@@ -242,7 +193,7 @@ def serve(
 
     `late` is the error message if loading the program timed out. It is then sent in reply to every request.
     """
-    stopwatch = node.stopwatch = stopwatch or Stopwatch()
+    stopwatch = stopwatch or Stopwatch()
     header, start, descriptor = wire.HEADER, wire.HEADER.size, channel.fileno()
     while data := os.read(descriptor, wire.READ_BYTES):
         size, number, now_us = header.unpack_from(data)

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import closing, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -208,10 +207,8 @@ def _expect_recovery(run: Simulation, liveness: Liveness) -> None:
 def _walk(current: Trial, experiment: Experiment, limits: Walk, count: int) -> None:
     if _skips(current, experiment):
         return
-    seeds = list(_seeds(current, count))
-    passed = _interleaved_walks(experiment, limits, seeds)
-    events = sum(passed)
-    for seed in seeds[len(passed) :]:
+    events = 0
+    for seed in _seeds(current, count):
         world, taken = random_walk(experiment, seed, limits)
         violation = experiment.verdict(world)
         world.close()
@@ -220,24 +217,6 @@ def _walk(current: Trial, experiment: Experiment, limits: Walk, count: int) -> N
             fail(current, experiment.seeded(seed), violation, taken)
     kind = "random schedule" if limits.demotions is None else "priority-based schedule"
     current.evidence.append(f"{counted(count, kind)} ({events:,} events)")
-
-
-def _interleaved_walks(experiment: Experiment, limits: Walk, seeds: Sequence[str]) -> list[int]:
-    """Run the walks concurrently if the program can, as the grader's does. Return their lengths.
-
-    The result ends before the first walk that does not pass. The caller must run that one and the rest alone,
-    so that a failure never depends on the interleaving.
-    """
-    program, lengths = experiment.program, list[int]()
-    # Ask the class: a wrapper around the program may forward attributes, and keep state across runs.
-    if interleave := getattr(type(program), "interleave", None):
-        walked = interleave(program, partial(random_walk, experiment, limits=limits), seeds)
-        with closing(walked), suppress(Exception):
-            for world, taken in walked:
-                if experiment.verdict(world):
-                    break
-                lengths.append(len(taken))
-    return lengths
 
 
 def _search(current: Trial, experiment: Experiment, small: Small, states: int) -> None:

@@ -30,8 +30,6 @@ _OUTPUT_CALLS = frozenset(
 
 observed: dict[str, str] = {}
 """Maps CLOCK, RANDOM or OTHER to a message about its first use in the running check."""
-called: set[str] = set()
-"""The kinds of all watched calls in this process, even those outside a handler or in a print statement."""
 
 
 def watched_call(function: Callable[..., Any], name: str, kind: str) -> Callable[..., Any]:
@@ -48,7 +46,6 @@ def watched_call(function: Callable[..., Any], name: str, kind: str) -> Callable
 
 def note(call: str, kind: str) -> None:
     """Record a call by the running handler, unless its result is only printed or logged."""
-    called.add(kind)
     if running.node is None or kind in observed:
         return
     frame: FrameType | None = sys._getframe(1)

@@ -12,7 +12,7 @@ from enum import Enum
 from functools import partial, update_wrapper
 from itertools import chain, count
 from types import BuiltinMethodType, CellType, GeneratorType, MappingProxyType, MethodType, MethodWrapperType
-from typing import Any, ClassVar
+from typing import Any
 
 from labkit.nodes.plain import is_message
 
@@ -121,11 +121,8 @@ class CachedFunction:
     """A function under ``functools.lru_cache``. It remembers its mutable results, which callers share."""
 
     __wrapped__: Callable[..., Any]
-    exists: ClassVar[bool] = False
-    """Whether any program in this process has created a cache."""
 
     def __init__(self, function: Callable[..., Any]) -> None:
-        CachedFunction.exists = True
         update_wrapper(self, function)
         self.results: list[tuple[Any, list[Any]]] = []
 

@@ -16,7 +16,7 @@ from tests.grading.untrusted.test_codec import CLASSES, Box
 def received(effects, logs):
     judge = Codec(CLASSES)
     raw = judge.unpack(NodeCodec(CLASSES).pack(effects))
-    return expanded(wire.read_effects(raw, wire.Expected(CLASSES, (), (), judge.checked)), logs)[0]
+    return expanded(wire.read_effects(raw, wire.Expected(CLASSES, (), (), judge.checked)), logs)
 
 
 @pytest.mark.parametrize("seed", range(5))
