@@ -3,10 +3,10 @@
     python tests/benchmarks/bench_grading_labs.py [LAB ...]
 
 Each grader runs its own version of the lab, so checks that were added since count against the ratio. Machines
-vary, so the last column scales the ratio by the time that the release took on the reference machine. On that
-scale, the targets are 45 s for a guided lab and 90 s for a project. A lab that misses its target is also
-graded with ``--host local``, which shows what its checks cost without separate processes. bench_grading.py
-describes how the time is counted.
+vary, so the seconds are the ratio multiplied by the time that the release took on the reference machine. The
+slowest labs are also graded with ``--host local``, which shows what their checks cost without separate
+processes. bench_grading.py describes how the time is counted. The output ends with the tables of
+docs/performance.md.
 """
 
 from __future__ import annotations
@@ -17,7 +17,6 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT))
 
-from grading.content.course import open_lab  # noqa: E402
 from tests.benchmarks.bench_grading import checkout, cpu_clock, solved_s  # noqa: E402
 
 RELEASE = "3aba0b96"
@@ -27,24 +26,35 @@ RELEASE_S = {
     "19": 12, "20": 13, "21": 22, "22": 94, "23": 41, "24": 44, "25": 36, "26": 119, "27": 29,
 }  # fmt: skip
 """The CPU seconds that the release took for each lab on the reference machine."""
-GUIDED_S, PROJECT_S = 45, 90
+SLOWEST = ("03", "04", "08", "09", "10", "12", "13", "22", "26")
+ROWS = 9
+
+
+def print_table(header, rows):
+    print("\n| " + " | ".join(header) + " |")
+    print("|---" * len(header) + "|")
+    for row in rows:
+        print("| " + " | ".join(row) + " |")
 
 
 def main(labs):
+    before, now, local = {}, {}, {}
     with checkout(RELEASE) as old:
         clock = cpu_clock()
-        print(f"lab  {RELEASE:>9} {'now':>9}  ratio    scaled")
         for id in labs:
-            before, now = (solved_s(clock, root, root, id) for root in (old, ROOT))
-            scaled, target = now / before * RELEASE_S[id], PROJECT_S if open_lab(id).project else GUIDED_S
-            missed = ""
-            if round(scaled) > target:
-                local = solved_s(clock, ROOT, ROOT, id, "--host", "local") / before * RELEASE_S[id]
-                missed = f"  misses the target of {target} s; {local:.0f} s in one process"
-            print(
-                f"{id}   {before:7.1f} s {now:7.1f} s  {now / before:5.2f} {scaled:7.0f} s{missed}",
-                flush=True,
-            )
+            before[id], now[id] = (solved_s(clock, root, root, id) for root in (old, ROOT))
+            print(f"lab {id}: {before[id]:.1f} s with {RELEASE}, {now[id]:.1f} s now", flush=True)
+            if id in SLOWEST:
+                local[id] = solved_s(clock, ROOT, ROOT, id, "--host", "local")
+
+    def scaled(id, seconds):
+        return f"{seconds / before[id] * RELEASE_S[id]:.0f}"
+
+    entries = [(id, f"{now[id] / before[id]:.2f}", scaled(id, now[id])) for id in labs]
+    rows = [[cell for entry in entries[first::ROWS] for cell in entry] for first in range(ROWS)]
+    print_table(["lab", "ratio", "seconds"] * len(entries[::ROWS]), filter(None, rows))
+    print(f"\nAll labs together have a ratio of {sum(now.values()) / sum(before.values()):.2f}.")
+    print_table(["lab", *local], [["seconds in one process", *(scaled(id, local[id]) for id in local)]])
 
 
 if __name__ == "__main__":
