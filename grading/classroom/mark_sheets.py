@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -11,12 +12,18 @@ from grading.classroom.tables import SEPARATORS, Table, heading_key, read_table
 from labkit.notebook.course.lab import CourseError
 
 COLUMNS = STUDENT, NAME, MARK, MAXIMUM, COMMENT = "student_id", "name", "mark", "max", "comment"
+ITEM = "grade_item"
+"""The column that names each row's item. It is optional, because earlier releases did not write it."""
 SUFFIXES = (".csv", ".tsv", ".txt")
 PAGE_SUFFIX = ".html"
 IGNORED_PREFIXES = (".", "~$")
 """The prefixes of hidden files, and of the lock files that spreadsheets create."""
 IGNORED_ENDINGS = (PAGE_SUFFIX, "desktop.ini", "thumbs.db", "zone.identifier")
 """The pages beside the sheets, and the files that Windows adds to a folder or to a download."""
+
+
+class MisplacedSheet(CourseError):
+    """A sheet is in the folder of one item, but has rows for another."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +53,7 @@ class Sheets:
     """The rows of all mark sheets. `unread` has the reason for each file that could not be read."""
 
     rows: list[Row] = field(default_factory=list)
-    unread: dict[Path, str] = field(default_factory=dict)
+    unread: dict[Path, CourseError] = field(default_factory=dict)
 
     @classmethod
     def read(cls, folder: Path) -> Sheets:
@@ -59,12 +66,41 @@ class Sheets:
                 try:
                     sheets.rows += _rows(path, sheet)
                 except CourseError as error:
-                    sheets.unread[sheet] = str(error)
+                    sheets.unread[sheet] = error
         return sheets
 
     def digest(self) -> str:
         """Return a digest of everything that markers have entered. Blank rows do not change it."""
-        return digest([*(repr(row) for row in self.rows if not row.is_blank), *self.unread.values()])
+        return digest(
+            [*(repr(row) for row in self.rows if not row.is_blank), *map(str, self.unread.values())]
+        )
+
+
+def item_label(id: str) -> str:
+    """Return an item's name for the column ``ITEM``. A spreadsheet could take an id for a date.
+
+    >>> item_label("24-march")
+    'Lab 24 march'
+    """
+    return f"Lab {id.replace('-', ' ')}"
+
+
+def _item_id(label: str) -> str:
+    """Convert a label from ``item_label`` to the item's id. Other text is only put in lower case."""
+    return re.sub(r"^lab\s+(\d+)\s+", r"\1-", label.lower())
+
+
+def _require_own_item(table: Table, sheet: Path) -> None:
+    column, folder = table.column(ITEM), sheet.parts[0]
+    if column is None or len(sheet.parts) == 1:  # a sheet outside any folder is reported elsewhere
+        return
+    others = {_item_id(cells[column]) for cells in table.rows} - {folder, ""}
+    if others:
+        raise MisplacedSheet(
+            f"{sheet.name} has rows for {', '.join(sorted(others))}, but is in the folder of {folder}. "
+            f"Move them to their item's folder, or correct the column {ITEM}. "
+            "If this file has replaced another sheet, restore that one."
+        )
 
 
 def _rows(path: Path, sheet: Path) -> Iterator[Row]:
@@ -74,7 +110,7 @@ def _rows(path: Path, sheet: Path) -> Iterator[Row]:
     table.require(STUDENT)
     table.require(MARK)
     headings = list(map(heading_key, table.header))
-    for name in COLUMNS:
+    for name in (*COLUMNS, ITEM):
         if headings.count(heading_key(name)) > 1:
             raise CourseError(f"{path.name} has two columns {name!r}. Use one file for each marker.")
     if _is_unsplit(table):
@@ -82,6 +118,7 @@ def _rows(path: Path, sheet: Path) -> Iterator[Row]:
             f"{path.name} was saved with whole rows in one column. "
             "In your spreadsheet, split that column at its commas (Text to Columns), and save it again."
         )
+    _require_own_item(table, sheet)
     columns = list(map(table.column, COLUMNS))
     for cells in table.rows:
         yield Row(sheet, *("" if at is None else cells[at] for at in columns))

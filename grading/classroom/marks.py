@@ -13,7 +13,7 @@ from contextlib import suppress
 
 from grading.classroom.fingerprints import digest
 from grading.classroom.identity import Directory
-from grading.classroom.mark_sheets import Row, Sheets
+from grading.classroom.mark_sheets import MisplacedSheet, Row, Sheets
 from grading.classroom.matching import comparable
 from grading.classroom.record import ItemResult, Record, add_policy_flags, has_manual_points, lab_of
 from grading.classroom.settings import Item, Settings
@@ -34,7 +34,10 @@ class Marks:
         self._items = {item.id: item for item in settings.all_items}
         self._rows: dict[tuple[str, str], list[Row]] = {}
         """The filled-in rows, by item id and student."""
-        self._problems = [(sheet.parts[0], f"{sheet.parent}: {why}") for sheet, why in sheets.unread.items()]
+        self._problems = [
+            ("" if isinstance(error, MisplacedSheet) else sheet.parts[0], f"{sheet.parent}: {error}")
+            for sheet, error in sheets.unread.items()
+        ]
         self._applied: set[tuple[str, str]] = set()
         self._listed: set[tuple[str, str]] = set()
         """The item id and student of every row, including the blank ones."""
@@ -79,7 +82,7 @@ class Marks:
     def problems(self) -> Iterator[tuple[str, str]]:
         """Yield (item id, message) for each mark that was left out. Call `apply` on all records first.
 
-        The id is "" for a sheet that is not in the folder of an item. The items of a lab without any record
+        The id is "" for a sheet that is not in the folder of its item. The items of a lab without any record
         are skipped, because that lab may be graded into another folder.
         """
         graded = {id for id, _ in self._applied}

@@ -8,7 +8,7 @@ from contextlib import suppress
 from itertools import count
 from pathlib import Path
 
-from grading.classroom.mark_sheets import COLUMNS, PAGE_SUFFIX, Sheets
+from grading.classroom.mark_sheets import COLUMNS, ITEM, PAGE_SUFFIX, Sheets, item_label
 from grading.classroom.marks import Marks
 from grading.classroom.record import Record, authors_of
 from grading.classroom.report import replacing
@@ -45,8 +45,9 @@ def write_sheets(
     for marker, share in zip(markers, _divided(new, len(markers)), strict=True):
         if share:
             path = _unused_path(folder, marker)
-            rows = ([student, names[student], "", f"{item.maximum:g}", ""] for student in share)
-            write_table(path, [[BYTE_ORDER_MARK + COLUMNS[0], *COLUMNS[1:]], *rows])
+            maximum, label = f"{item.maximum:g}", item_label(item.id)
+            rows = ([student, names[student], "", maximum, "", label] for student in share)
+            write_table(path, [[BYTE_ORDER_MARK + COLUMNS[0], *COLUMNS[1:], ITEM], *rows])
             sheets[path] = share
             yield f"Wrote {path} for {counted(len(share), 'student')}, and a page with their work."
     if not new:

@@ -380,3 +380,55 @@ def test_nbgrader_and_gradescope_get_an_assignment_for_each_mark(marked):
 def test_a_mistake_in_an_item_is_named(instructor, entry, said):
     write_files(".", {"course.toml": f"[labs.90.items]\n{entry}\n"})
     assert said in instructor.grade(status=2)
+
+
+def written_sheet(teacher, item):
+    """Return the lines of an item's new sheet, with a mark of 4 for every student."""
+    teacher.grade()
+    teacher.run("marks", "grades", "--lab", "90", "--item", item, "--markers", "Ann")
+    header, *rows = lines(f"marks/90-{item}/Ann.csv")
+    return [header, *(row.replace(",,", ",4,", 1) for row in rows)]
+
+
+def test_every_row_of_a_sheet_names_its_item(teacher):
+    header, *rows = written_sheet(teacher, "oral")
+    assert header == "\ufeffstudent_id,name,mark,max,comment,grade_item\n"
+    assert sorted(rows) == ["Zoë,Zoë,4,5,,Lab 90 oral\n", "ada,ada,4,5,,Lab 90 oral\n"]
+    write_files("marks/90-oral", {"Ann.csv": "".join([header, *reversed(rows)])})
+    teacher.grade()
+    assert summary("90-oral") == {"ada": "4.0", "Zoë": "4.0"}
+
+
+@pytest.mark.parametrize("item", ["Lab 90 oral", "LAB 90 Oral", "90-oral", ""])
+def test_a_row_may_name_its_item_in_another_way_or_not_at_all(teacher, item):
+    write_files("marks/90-oral", {"Ann.csv": f"Grade item;student_id;mark\n{item};ada;4\n"})
+    teacher.grade()
+    assert summary("90-oral")["ada"] == "4.0"
+
+
+@pytest.mark.parametrize(
+    ("items", "other"),
+    [
+        (("Lab 25 oral", "Lab 25 oral"), "25-oral"),
+        (("Lab 90 design", ""), "90-design"),
+        (("Lab 90 oral", "Lab 25 oral"), "25-oral"),
+    ],
+    ids=["another lab", "another item, with an added row", "a pasted row"],
+)
+def test_a_sheet_with_rows_of_another_item_is_left_out(teacher, items, other):
+    sheet = "student_id,mark,max,grade_item\nada,4,5,{}\nZoë,3,5,{}\n".format(*items)
+    write_files("marks/90-oral", {"Ann.csv": sheet})
+    said = f"Ann.csv has rows for {other}, but is in the folder of 90-oral."
+    assert said in teacher.grade(status=1)
+    assert summary("90-oral") == summary("90-design") == {"ada": "", "Zoë": ""}
+    assert said in export(teacher, "canvas", CANVAS, status=1)[0]
+    assert said in teacher.run("marks", "grades", "--lab", "90", "--item", "oral", status=2)
+
+
+def test_a_sheet_is_missed_even_if_it_is_in_the_folder_of_a_lab_without_grades(teacher):
+    shutil.copytree(teacher.lab.lab.folder, teacher.lab.lab.folder.with_name("91_other"))
+    sources = teacher.lab.lab.root / "grading"
+    shutil.copytree(sources / LAB, sources / "91_other")
+    write_files(".", {"course.toml": ITEMS + "[labs.91.items]\noral = { max = 5 }\n"})
+    write_files("marks/91-oral", {"Ann.csv": "student_id,mark,grade_item\nada,4,Lab 90 oral\n"})
+    assert "rows for 90-oral, but is in the folder of 91-oral" in teacher.grade("--lab", "90", status=1)
