@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
@@ -40,13 +41,18 @@ class RunDetails:
         Return empty details if the file is missing, as it is in folders written by earlier releases.
         """
         try:
-            return cls(**json.loads((out / DETAILS).read_bytes()))
+            details = cls(**json.loads((out / DETAILS).read_bytes()))
         except FileNotFoundError:
             return cls()
         except (OSError, ValueError, TypeError) as error:
             raise CourseError(
                 f"{out / DETAILS} cannot be read ({error}). Delete it, and run grade again."
             ) from error
+        # In a copy of a class folder, refer to the copied submissions.
+        with suppress(OSError, ValueError, KeyError, TypeError):
+            old_out = json.loads((out / LAST_RUN).read_bytes())["out"]
+            details.folders = {key: str(_moved(path, old_out, out)) for key, path in details.folders.items()}
+        return details
 
     def write(self, out: Path) -> None:
         """Save the details in a grades folder."""

@@ -22,6 +22,7 @@ from labkit.notebook.course.lab import CourseError
 Key = tuple[str, str]
 """A student and an assignment."""
 SCRATCH_PREFIX = "labkit-grading-"
+LOCK = ".lock"
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,11 +84,11 @@ def exclusive_run(out: Path) -> Iterator[None]:
     """Lock a grades folder, and keep all temporary files in one folder that is removed afterwards.
 
     The lock file stores the temporary folder's name, so that the next run can clean up if the current run is
-    killed.
+    killed. In a copy of the grades folder, that name may belong to a run that is still going.
     """
     try:
         out.mkdir(parents=True, exist_ok=True)
-        lock = (out / ".lock").open("a+", encoding="utf-8")
+        lock = (out / LOCK).open("a+", encoding="utf-8")
     except OSError as error:
         raise CourseError(f"Grades cannot be written to {out}: {error.strerror}") from error
     with lock:
@@ -99,19 +100,35 @@ def exclusive_run(out: Path) -> Iterator[None]:
             pass
         lock.seek(0)
         if (left := lock.read()).startswith(SCRATCH_PREFIX) and os.sep not in left:
-            shutil.rmtree(Path(tempfile.gettempdir(), left), ignore_errors=True)
-        scratch, usual = tempfile.mkdtemp(prefix=SCRATCH_PREFIX), tempfile.tempdir
-        lock.truncate(0)
-        lock.write(Path(scratch).name)
-        lock.flush()
-        tempfile.tempdir = scratch
-        try:
+            _remove_if_abandoned(Path(tempfile.gettempdir(), left))
+        with _scratch_folder() as scratch:
+            lock.truncate(0)
+            lock.write(scratch.name)
+            lock.flush()
             yield
-        finally:
-            tempfile.tempdir = usual
-            shutil.rmtree(scratch, ignore_errors=True)
-            with suppress(OSError):
-                lock.truncate(0)
+
+
+@contextmanager
+def _scratch_folder() -> Iterator[Path]:
+    """Make a new folder the default for temporary files, and hold a lock in it until it is removed."""
+    scratch, usual = Path(tempfile.mkdtemp(prefix=SCRATCH_PREFIX)), tempfile.tempdir
+    tempfile.tempdir = str(scratch)
+    try:
+        with (scratch / LOCK).open("w", encoding="utf-8") as lock:
+            with suppress(OSError, ImportError):
+                _lock(lock)
+            yield scratch
+    finally:
+        tempfile.tempdir = usual
+        shutil.rmtree(scratch, ignore_errors=True)
+
+
+def _remove_if_abandoned(scratch: Path) -> None:
+    """Remove a run's temporary folder only if its lock can be taken, which proves that the run has ended."""
+    with suppress(OSError, ImportError):
+        with (scratch / LOCK).open("r+", encoding="utf-8") as lock:
+            _lock(lock)
+        shutil.rmtree(scratch, ignore_errors=True)
 
 
 def _lock(file: IO[str]) -> None:

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 
@@ -13,7 +15,7 @@ import pytest
 
 from grading.classroom.store import exclusive_run
 from grading.untrusted import sandbox
-from tests.instructor import FORGETFUL, SOLVED, instructor, lines, write_files  # noqa: F401
+from tests.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files  # noqa: F401
 from tests.released_data import read_released
 from tests.tiny import ADD, DOUBLE
 
@@ -116,6 +118,32 @@ def test_a_stray_file_loses_its_row_when_it_is_removed(three):
 def test_two_runs_cannot_write_to_one_folder(three):
     with exclusive_run(Path("grades")):
         assert "Another run is grading" in three.grade(status=2)
+
+
+def test_a_run_in_a_copy_keeps_the_temporary_files_of_a_run_in_the_original(tmp_path, monkeypatch):
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    with exclusive_run(tmp_path / "original"):
+        work = Path(tempfile.mkdtemp())
+        shutil.copytree(tmp_path / "original", tmp_path / "copy")
+        tempfile.tempdir = str(tmp_path)  # as in a new process
+        with exclusive_run(tmp_path / "copy"):
+            assert work.is_dir()
+        assert work.is_dir()
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["copy", "original"]
+
+
+@pytest.mark.parametrize("folder", [LAB, "homework"])
+def test_a_copy_of_a_class_folder_depends_only_on_its_own_submissions(instructor, monkeypatch, folder):
+    notebook = f"ada/{folder}/lab.ipynb"
+    write_files("submitted", {notebook: instructor.notebook(**SOLVED)})
+    instructor.grade()
+    shutil.copytree(".", "../copy")
+    write_files("submitted", {notebook: instructor.notebook(ex1=ADD)})
+    monkeypatch.chdir("../copy")
+    instructor.run("feedback", "grades")
+    write_files("submitted", {notebook: instructor.notebook(ex1=ADD)})
+    changed = Path("submitted/ada", folder).resolve()
+    assert f"{changed} is new or has changed" in instructor.run("feedback", "grades", status=2)
 
 
 def tables():
