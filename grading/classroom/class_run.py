@@ -26,6 +26,7 @@ from grading.classroom.results import RunDetails
 from grading.classroom.staleness import Staleness, settings_digest
 from grading.classroom.store import Key, Store
 from grading.classroom.submissions import Location, missing_submission
+from grading.classroom.unread_files import other_files
 from grading.classroom.workers import Worker, WorkerLost, in_processes
 from grading.content.course import open_lab
 from labkit.notebook.course.lab import CourseError
@@ -157,6 +158,7 @@ class ClassRun:
         files = location.problem or fingerprints.of_files(location.folder)
         self._files[location.student, location.assignment] = files
         parts = [self._checks.get(location.lab, ""), files, location.folder.name, str(settings.timezone)]
+        parts += [] if location.problem else other_files(location.folder)  # a flag may name them
         return fingerprints.digest([*parts, settings.secret, repr(options)])
 
     def _needs_grading(self, key: Key, inputs: str, force: bool) -> bool:

@@ -38,6 +38,8 @@ class Origin:
     """Warnings from comparing the submission with an earlier one."""
     due: str = ""
     """The student's own due date, as the LMS writes it."""
+    uncollected: str = ""
+    """Why no file was collected, if none was. Unlike the warnings, it is also shown to the student."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "known_as", tuple(self.known_as))  # JSON decodes this field as a list

@@ -19,6 +19,7 @@ from tempfile import mkdtemp
 from grading.classroom.answer_cells import Repaired, repaired
 from grading.classroom.local_results import save_manifest
 from grading.classroom.project_files import copy_python_files, python_files, with_project_file
+from grading.classroom.unread_files import NAMES_SHOWN, other_files, wrong_format
 from grading.content.course import CourseLab
 from labkit.command.update.cells import cell_digest, cells_of, was_released_as
 from labkit.notebook.course.cells import Cell, exercise_of, kind_of, lab_in, read_notebook
@@ -69,11 +70,11 @@ def read(lab: CourseLab, path: Path) -> Notebook:
     return Notebook(path, number, content)
 
 
-def choose(lab: CourseLab, folder: Path) -> tuple[list[Notebook], list[str]]:
+def choose(lab: CourseLab, folder: Path, uncollected: str = "") -> tuple[list[Notebook], list[str]]:
     """Select one submitted file for each of the lab's notebooks, and return (notebooks, flags).
 
     If there are several copies of a notebook, the one with the most answers is graded. Raises ValueError if
-    the folder contains no usable notebook.
+    the folder contains no usable notebook. Its message then includes `uncollected`, from the ``Origin``.
     """
     paths = gradable_files(folder)
     flags = [f"only the first {NOTEBOOKS_MAX} of {len(paths)} notebooks were read"] * (
@@ -89,8 +90,7 @@ def choose(lab: CourseLab, folder: Path) -> tuple[list[Notebook], list[str]]:
         except ValueError as error:
             flags.append(str(error))
     if not copies:
-        if lab.project and (files := python_files(folder)):
-            flags.append(f"{files[0].name} was not graded; add the lab's notebook to its folder")
+        flags += filter(None, [uncollected, *_other_formats(lab, folder)])
         raise ValueError("; ".join(flags) or f"nothing handed in: there is no notebook in {folder.name}")
     names, chosen = list(lab.cells_by_notebook), []
     for _, found in sorted(copies.items()):
@@ -105,6 +105,18 @@ def choose(lab: CourseLab, folder: Path) -> tuple[list[Notebook], list[str]]:
             or (other.path.name == names[other.number] and _is_displaced(other, best))
         ]
     return chosen, flags
+
+
+def _other_formats(lab: CourseLab, folder: Path) -> Iterator[str]:
+    """Yield flags that name the other files in a submission that has no usable notebook."""
+    programs = [path.name for path in python_files(folder)] if lab.project else []
+    if programs:
+        yield f"{programs[0]} was not graded; add the lab's notebook to its folder"
+    names = [name for name in other_files(folder) if name not in programs]
+    names.sort(key=lambda name: (lab.lab.folder / name).exists())  # the student's own files come first
+    if names:
+        verb = "was" if len(names) == 1 else "were"
+        yield f"{', '.join(names[:NAMES_SHOWN])} {verb} not read: {wrong_format(len(names))}"
 
 
 def own_work(lab: CourseLab, notebook: Notebook) -> set[str]:

@@ -15,7 +15,7 @@ from typing import Any
 from grading.classroom import fingerprints
 from grading.classroom.grade import Grading, Record, save_counterexamples
 from grading.classroom.submissions import Location
-from grading.classroom.unread_files import PLACEHOLDER, unread_files
+from grading.classroom.unread_files import PLACEHOLDER, other_files, unread_files
 from grading.classroom.workers import Worker, WorkerLost
 from grading.content.course import ROOT
 from grading.untrusted import sandbox
@@ -119,7 +119,8 @@ def _files(location: Location) -> dict[str, bytes]:
     """
     if location.problem:
         return {}
-    files = dict.fromkeys(unread_files(location.folder), PLACEHOLDER)
+    files = {location.folder / name: b"" for name in other_files(location.folder)}
+    files |= dict.fromkeys(unread_files(location.folder), PLACEHOLDER)
     files |= {path: fingerprints.content_of(path) for path in fingerprints.submitted_files(location.folder)}
     return {str(path.relative_to(location.folder.parent)): content for path, content in files.items()}
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from grading.classroom.identity import Origin, read_origin
 from grading.classroom.notebooks import Notebook, choose, lab_of_folder
 from grading.classroom.timestamps import SUMMER_HOURS, submission_time
-from grading.classroom.unread_files import unread_flag
+from grading.classroom.unread_files import NAMES_SHOWN, unread_flag
 from grading.content.course import CourseLab
 from labkit.notebook.course.cells import Cell
 from labkit.notebook.course.lab import CourseError
@@ -100,6 +100,9 @@ def _of_student(student: Path, labs: dict[str, CourseLab], only: str) -> Iterato
 def missing_submission(student: Path, assignment: str, lab: str) -> Location:
     """Return a placeholder location for a lab that is missing from the folder `student`."""
     problem = f"nothing handed in: there is no folder {assignment}"
+    if loose := sorted(path.name for path in student.glob("[!.]*") if path.is_file()):
+        names = ", ".join(loose[:NAMES_SHOWN])
+        problem = f"there is no folder {assignment}, and files outside it are not read: {names}"
     return Location(student.name, assignment, lab, student / assignment, problem)
 
 
@@ -112,7 +115,7 @@ def read_submission(location: Location, lab: CourseLab | None, zone: tzinfo | No
     doubt = "; ".join(filter(None, [*origin.doubts, doubt, unread_flag(folder)]))
     submission = Submission(student, name, lab, folder, (), "", handed_in, doubt, (), origin)
     try:
-        notebooks, flags = choose(lab, folder)
+        notebooks, flags = choose(lab, folder, origin.uncollected)
     except (ValueError, OSError) as error:
         return replace(submission, problem=str(error))
     if folder.name != name:

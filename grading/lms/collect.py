@@ -216,6 +216,7 @@ class Collection:
             notes=joined([*(one.origin.notes for one in uploads), *choice.notes]),
             time_notes=joined(doubts),
             due=listing.due,
+            uncollected=choice.uncollected,
             upload_number=max(one.origin.upload_number for one in uploads),
         )
         write_origin(folder, origin)

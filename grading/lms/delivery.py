@@ -77,8 +77,13 @@ class Delivery:
         old, new = self._read(self.folder), self._read(self.staged)
         backups = (self.folder.parent / PREVIOUS).glob(f"{self.lab.name}-*")
         was_replaced = not new.origin.upload_number and not all(map(notebook_files, backups))
-        if old.notebooks and not was_replaced and not self._is_outdated(old, is_same=False):
-            note = f"this earlier submission counts, because {new.origin.notes}"
+        if self._is_outdated(old, is_same=False):
+            return
+        if not old.notebooks:
+            write_origin(self.folder, replace(old.origin, uncollected=new.origin.uncollected))
+        elif not was_replaced:
+            reason = joined([new.origin.notes, new.origin.uncollected])
+            note = f"this earlier submission counts, because {reason}"
             if note not in old.origin.history_notes:
                 notes = joined([old.origin.history_notes, note])
                 write_origin(self.folder, replace(old.origin, history_notes=notes))
@@ -125,6 +130,7 @@ class Delivery:
             time_notes=new.origin.time_notes,
             history_notes=history,
             due=new.origin.due or before.due,
+            uncollected="",
         )
         has_time = (self.staged / TIME).exists() and not self.is_home
         if not has_time and (is_same or self.is_correction):

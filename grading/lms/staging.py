@@ -18,13 +18,14 @@ from grading.classroom import notebooks
 from grading.classroom.local_results import save_manifest
 from grading.classroom.notebooks import NOTEBOOKS_MAX
 from grading.classroom.timestamps import parse_time
+from grading.classroom.unread_files import wrong_format
 from grading.content.course import CourseLab
 from grading.lms.files import Content
 from grading.lms.ledger import Fate, Ledger
 from grading.lms.strays import is_in_course_copy, place, without_strays
 from grading.lms.student_folders import safe_name
 from grading.lms.times import moment
-from grading.lms.uploads import Upload, has_copies, listed
+from grading.lms.uploads import Upload, has_copies, joined, listed
 from labkit.notebook.course.cells import is_in_program, read_notebook
 from labkit.notebook.program.hand_in_file import MANIFEST
 from labkit.notebook.program.imports import imports_in
@@ -49,6 +50,8 @@ class Choice:
     """The Python files that were submitted with a project's notebook."""
     manifests: list[bytes] = field(default_factory=list)
     """The manifests of the student's hand-in files, latest first. They hold the local results."""
+    uncollected: str = ""
+    """The names of the student's files and why each was not collected, if `used` is empty."""
 
     def write(self, folder: Path) -> None:
         """Copy the notebooks and programs to a new folder."""
@@ -92,21 +95,35 @@ class Chooser:
             else:
                 rejected.append((upload, "it is not a notebook of this course"))
         notes = [self._reject([upload], reason) for upload, reason in rejected]
-        if not by_lab and not rejected:
-            which = f"of lab {self.only}" if self.only else "of this course"
-            reason = f"it is not a notebook{f' {which}' * bool(others)}, and this student has none"
-            notes.append(self._reject(others[:1] or own, reason))
-        # There is no usable notebook. If the lab is known, create an empty submission, so that the grade
-        # tables show the student and the reason.
         if not by_lab:
-            latest = max(own, key=self._order)
-            has_row = self.only and not (others and latest.file.changed)
-            return [Choice(self.labs[self.only], latest, [], notes[:3])] if has_row else []
+            return self._without_notebook(own, others, notes)
         choices = [self._choice(self.labs[id], uploads, own) for id, uploads in self._started(by_lab).items()]
         for choice in choices:
             choice.notes += notes[:3]
             choice.manifests = [content(one).manifest for one in sorted(own, key=self._order, reverse=True)]
         return choices
+
+    def _without_notebook(
+        self, own: Sequence[Upload], others: Sequence[Upload], notes: list[str]
+    ) -> list[Choice]:
+        """Report the files of a student who has no usable notebook.
+
+        `others` are notebooks of other labs in a copy of the course, and `notes` name the rejected notebooks.
+        If the lab is known, return an empty submission, so that the tables show the student and the reason.
+        """
+        latest = max(own, key=self._order)
+        is_idle_home = bool(others and latest.file.changed)
+        if others and not notes:
+            which = f"of lab {self.only}" if self.only else "of this course"
+            notes = [self._reject(others[:1], f"it is not a notebook {which}, and this student has none")]
+        files = [one for one in own if not one.file.is_notebook and not _is_accessory(one)]
+        if not files and not notes:
+            files = list(own)
+        if files and not is_idle_home:
+            notes = [*notes[:2], self._reject(files, wrong_format(len(files)))]
+        if not self.only or is_idle_home:
+            return []
+        return [Choice(self.labs[self.only], latest, [], uncollected=joined(notes[:3]))]
 
     def _started(self, by_lab: dict[str, list[Upload]]) -> dict[str, list[Upload]]:
         """Drop unstarted labs, which are present when a student uploads the whole course folder."""
@@ -235,7 +252,7 @@ class Chooser:
 
     def _reject(self, uploads: Sequence[Upload], reason: str) -> str:
         self.ledger.reject(uploads, reason)
-        return f"{_names(uploads)} was not collected: {reason}"
+        return f"{_names(uploads)} {'was' if len(uploads) == 1 else 'were'} not collected: {reason}"
 
 
 def content(upload: Upload) -> Content:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from grading.classroom import fingerprints, ray_workers
 from grading.classroom.submissions import Location
-from grading.classroom.unread_files import unread_flag
+from grading.classroom.unread_files import other_files, unread_flag
 
 
 def test_a_ray_task_sees_the_same_unread_work_as_a_local_run(tmp_path):
@@ -17,4 +17,5 @@ def test_a_ray_task_sees_the_same_unread_work_as_a_local_run(tmp_path):
         (there.parent / name).write_bytes(content)
     assert unread_flag(there) == unread_flag(here)
     assert unread_flag(there).startswith("a.ipynb.json, b.tar.gz, final was not read")
+    assert other_files(there) == other_files(here) == ["a.ipynb.json", "b.tar.gz", "data.json", "final"]
     assert fingerprints.of_files(there) == fingerprints.of_files(here)
