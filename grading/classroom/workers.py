@@ -12,6 +12,7 @@ from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wai
 from concurrent.futures.process import BrokenProcessPool
 from dataclasses import dataclass, field
 from itertools import islice
+from multiprocessing.sharedctypes import Synchronized
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -19,6 +20,7 @@ from grading.classroom.grade import Grading, Record
 from grading.classroom.submissions import Location, read_submission
 from grading.content.course import CourseLab, open_lab
 from grading.untrusted import sandbox
+from grading.untrusted.affinity import use_share_of_cores
 
 Task = TypeVar("Task")
 Result = TypeVar("Result")
@@ -63,7 +65,8 @@ def map_in_processes(
         yield from map(function, tasks)
         return
     others, ahead = set(multiprocessing.active_children()), iter(tasks)
-    context, setup = multiprocessing.get_context("spawn"), (function, tempfile.gettempdir())
+    context = multiprocessing.get_context("spawn")
+    setup = function, tempfile.gettempdir(), context.Value("i", 0), jobs
     with ProcessPoolExecutor(jobs, context, _start, setup) as pool:
         running: set[Future[Result]] = set()
         try:
@@ -84,12 +87,15 @@ def map_in_processes(
 _function: Callable[[Any], Any]
 
 
-def _start(function: Callable[[Any], Any], scratch: str) -> None:
+def _start(function: Callable[[Any], Any], scratch: str, started: Synchronized[int], jobs: int) -> None:
     global _function
     _function, tempfile.tempdir = function, scratch
     # Ignore Ctrl-C in the workers. The parent process also receives the signal, and stops the workers.
     signal.signal(signal.SIGINT, lambda *_: None)
     threading.Thread(target=_exit_with_parent, daemon=True).start()
+    with started.get_lock():
+        use_share_of_cores(started.value, jobs)
+        started.value += 1
 
 
 def _exit_with_parent() -> None:

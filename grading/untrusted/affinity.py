@@ -16,12 +16,23 @@ _PROCESSOR = 36
 """The position of a thread's current core in its ``stat`` file, counted from the state. See proc(5)."""
 
 
+def use_share_of_cores(number: int, shares: int) -> None:
+    """Restrict this thread to share `number` of its cores, so that parallel graders never use the same one.
+
+    Do nothing if there are fewer cores than `shares`, or if the system has no CPU affinity.
+    """
+    with suppress(AttributeError, OSError):
+        cores = sorted(os.sched_getaffinity(0))
+        if shares <= len(cores):
+            _allow(0, set(cores[number::shares]))
+
+
 @contextmanager
 def on_one_core(pids: Iterable[int]) -> Iterator[None]:
     """Move the processes `pids` to this thread's core, and keep this thread there during the block.
 
-    The scheduler chooses the core each time, so parallel graders spread out without coordinating. Where the
-    system has no CPU affinity, this does nothing.
+    The scheduler chooses the core each time, among those that the thread may use. Where the system has no CPU
+    affinity, this does nothing.
     """
     time.sleep(0.0001)  # if another grader shares this core, the scheduler wakes the thread on an idle one
     try:

@@ -1,0 +1,39 @@
+"""How the workers of ``--jobs`` divide the cores."""
+
+from __future__ import annotations
+
+import os
+import time
+
+import pytest
+
+from grading.classroom.workers import map_in_processes
+from grading.untrusted.affinity import use_share_of_cores
+
+
+@pytest.mark.parametrize(
+    ("jobs", "shares"), [(2, [{1, 6}, {4}]), (3, [{1}, {4}, {6}]), (4, [])], ids=["2", "3", "too many"]
+)
+def test_the_allowed_cores_are_divided_if_there_are_enough(monkeypatch, jobs, shares):
+    found = []
+    monkeypatch.setattr(os, "sched_getaffinity", lambda _: {6, 1, 4}, raising=False)
+    monkeypatch.setattr(os, "sched_setaffinity", lambda _, cores: found.append(cores), raising=False)
+    for number in range(jobs):
+        use_share_of_cores(number, jobs)
+    assert found == shares
+
+
+def cores_of_worker(folder):
+    """Wait until two workers have a task, and return this one's cores."""
+    (folder / str(os.getpid())).touch()
+    while len(list(folder.iterdir())) < 2:
+        time.sleep(0.01)
+    return sorted(os.sched_getaffinity(0))
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not hasattr(os, "sched_getaffinity"), reason="needs CPU affinity")
+def test_two_workers_have_different_cores(tmp_path):
+    cores = sorted(os.sched_getaffinity(0))
+    found = sorted(map_in_processes(cores_of_worker, [tmp_path] * 2, 2))
+    assert found == [cores[::2], cores[1::2] or cores]
