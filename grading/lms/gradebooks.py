@@ -19,6 +19,8 @@ from labkit.notebook.course.lab import CourseError
 SPLIT_NAME = ("LastName", "FirstName")
 """The headings that replace "Student" if Canvas exports names in two columns (lib/gradebook_importer.rb)."""
 CANVAS_COLUMNS = ("Student", "ID", "SIS User ID", "SIS Login ID", "Integration ID", "Root Account", "Section")
+CANVAS_TOTAL = re.compile(r"(Current|Final) (Score|Points|Grade)|Override (Score|Grade|Status)")
+"""Canvas takes a column for a total, and does not import it, if its heading contains such a phrase."""
 EXCUSED = "EX"
 MOODLE_COMMENT = re.compile(r"feedback|comment|kommentar|comentari", re.IGNORECASE)
 FORMULA_START = re.compile(r'(?<![^;\t\r\n])[ "]*[=+@-][ "=+@-]*')
@@ -44,6 +46,11 @@ def canvas(
         header.append(table.header[column] if column is not None else heading or item or f"Lab {lab}")
         maxima.append(points_text(maximum or own[0]["max_score"]))
         export.notes.append(f"{item or f'Lab {lab}'} is in the column {header[-1]!r}.")
+        if total := CANVAS_TOTAL.search(header[-1]):
+            export.notes.append(
+                f"! Canvas will not import the column {header[-1]!r}, because its heading contains "
+                f"{total[0]!r}. Choose another title, in Canvas and in course.toml or --column."
+            )
         matched = export.match(own, roster)
         for at, row in enumerate(body):
             name, before = roster.name(roster.rows[at]), "" if column is None else roster.rows[at][column]

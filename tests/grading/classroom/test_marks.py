@@ -432,3 +432,16 @@ def test_a_sheet_is_missed_even_if_it_is_in_the_folder_of_a_lab_without_grades(t
     write_files(".", {"course.toml": ITEMS + "[labs.91.items]\noral = { max = 5 }\n"})
     write_files("marks/91-oral", {"Ann.csv": "student_id,mark,grade_item\nada,4,Lab 90 oral\n"})
     assert "rows for 90-oral, but is in the folder of 91-oral" in teacher.grade("--lab", "90", status=1)
+
+
+@pytest.mark.parametrize(
+    ("title", "is_ignored"),
+    [("Project Final Grade", True), ("Override Status 2", True), ("Project final grade", False)],
+)
+def test_a_heading_that_canvas_ignores_gets_a_warning(teacher, title, is_ignored):
+    write_files(".", {"course.toml": ITEMS.replace("Lab 90 design document", title)})
+    fill("ada,,18,20,\n")
+    teacher.grade()
+    printed, rows = export(teacher, "canvas", CANVAS, "--item", "design")
+    assert rows[0][-1] == title
+    assert (f"! Canvas will not import the column {title!r}" in printed) == is_ignored
