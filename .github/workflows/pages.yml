@@ -30,13 +30,13 @@ jobs:
           setting=/proc/sys/kernel/apparmor_restrict_unprivileged_userns
           if [ -e "$setting" ]; then echo 0 | sudo tee "$setting"; fi
       # Each notebook in the cache has a key of its own, so a build can start from any earlier cache.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: build/site-cache
           key: site-${{ hashFiles('constraints.txt') }}-${{ github.sha }}
           restore-keys: site-${{ hashFiles('constraints.txt') }}-
       - run: make site
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: build/site
 
@@ -51,4 +51,4 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - id: deployment
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
