@@ -19,7 +19,7 @@ from tempfile import mkdtemp
 from grading.classroom.answer_cells import Repaired, repaired
 from grading.classroom.local_results import save_manifest
 from grading.classroom.project_files import copy_python_files, python_files, with_project_file
-from grading.classroom.unread_files import NAMES_SHOWN, other_files, wrong_format
+from grading.classroom.unread_files import NAMES_SHOWN, other_files, unread_files, wrong_format
 from grading.content.course import CourseLab
 from labkit.command.update.cells import cell_digest, cells_of, was_released_as
 from labkit.notebook.course.cells import Cell, exercise_of, kind_of, lab_in, read_notebook
@@ -104,16 +104,21 @@ def choose(lab: CourseLab, folder: Path, uncollected: str = "") -> tuple[list[No
             or (other.content.written and not own_work(lab, other) <= own_work(lab, best))
             or (other.path.name == names[other.number] and _is_displaced(other, best))
         ]
+    if not lab.project and not any(one.content.written for one in chosen):
+        flags += _other_formats(lab, folder, only_own=True)  # the answers may be in an export
     return chosen, flags
 
 
-def _other_formats(lab: CourseLab, folder: Path) -> Iterator[str]:
-    """Yield flags that name the other files in a submission that has no usable notebook."""
+def _other_formats(lab: CourseLab, folder: Path, *, only_own: bool = False) -> Iterator[str]:
+    """Yield flags that name the other files of a submission. `only_own` omits the lab's own files."""
     programs = [path.name for path in python_files(folder)] if lab.project else []
     if programs:
         yield f"{programs[0]} was not graded; add the lab's notebook to its folder"
-    names = [name for name in other_files(folder) if name not in programs]
+    flagged = {*programs, *(path.name for path in unread_files(folder))}  # ``unread_flag`` names the latter
+    names = [name for name in other_files(folder) if name not in flagged]
     names.sort(key=lambda name: (lab.lab.folder / name).exists())  # the student's own files come first
+    if only_own:
+        names = [name for name in names if not (lab.lab.folder / name).exists()]
     if names:
         verb = "was" if len(names) == 1 else "were"
         yield f"{', '.join(names[:NAMES_SHOWN])} {verb} not read: {wrong_format(len(names))}"

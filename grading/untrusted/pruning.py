@@ -14,7 +14,7 @@ from dataclasses import replace
 from labkit.loading.bundle import Bundle, Section, main_file, own_sources
 from labkit.loading.mutations import ANSWER, Mutations
 from labkit.loading.selection import Choice, closure, defined_answers, select
-from labkit.loading.statements import ASSIGNMENTS, IMPORTS, Uses, parsed, rewritten
+from labkit.loading.statements import ASSIGNMENTS, IMPORTS, Uses, imported_names, parsed, rewritten
 
 DYNAMIC_LOOKUPS = frozenset({"globals", "eval", "exec"})
 ANNOTATION_READERS = frozenset(
@@ -38,10 +38,15 @@ def pruned(bundle: Bundle) -> Bundle:
     affected = {id(use): use.made | mutations.changed(use) for use in every}
     factories = {name for use in every if _is_decorated_factory(use.statement) for name in use.made}
 
+    # Importing a student's module can change another one, so these imports and their order must stay.
+    files = {module.name for module in bundle.modules}
+    imported = {name for use in every if _imports_any(use.statement, files) for name in use.made}
+
     def matters(use: Uses, needed: set[str]) -> bool:
         return bool(affected[id(use)] & needed or use.needed & factories) or _is_root(use.statement)
 
-    needed = closure(every, {ANSWER, "*", *defined_answers(every), *_evaluated_strings(every)}, matters)
+    roots = {ANSWER, "*", *defined_answers(every), *_evaluated_strings(every), *imported}
+    needed = closure(every, roots, matters)
     if needed & DYNAMIC_LOOKUPS or any(
         _reads_globals(use.statement) for use in every if matters(use, needed)
     ):
@@ -60,6 +65,10 @@ def _candidates(section: Section, choices: Mapping[int, Choice]) -> list[Uses]:
         for index, use in enumerate(cell.every)
         if (choices[index].run or choices[index].reason if index in choices else id(use) in kept)
     ]
+
+
+def _imports_any(statement: ast.stmt, files: Collection[str]) -> bool:
+    return isinstance(statement, IMPORTS) and any(f"{name}.py" in files for name in imported_names(statement))
 
 
 def _evaluated_strings(every: list[Uses]) -> Iterator[str]:

@@ -10,10 +10,10 @@ from pathlib import Path
 
 from labkit.command.hand_in_notebooks import LabNotebooks
 from labkit.command.saved import SavedNotebook, asked_in
-from labkit.command.work_folder import NoWork, WorkFolder, work_folder
+from labkit.command.work_folder import NoWork, WorkFolder, lab_of_notebook, work_folder
 from labkit.judging.verdict import Check
 from labkit.notebook.checking.runner import Executor
-from labkit.notebook.course.cells import Cell, lab_in, read_notebook
+from labkit.notebook.course.cells import Cell, MergeConflict, read_notebook
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab import (
     CourseError,
@@ -67,7 +67,7 @@ def targets_of(arguments: Sequence[str], *, needs_work: bool = True) -> list[Tar
     paths = [Path(argument) for argument in arguments if not ID.fullmatch(argument)]
     id = _only_lab([found[1].zfill(2) for found in ids], paths)
     try:
-        work = work_folder(id, [path if path.is_dir() else path.parent for path in paths])
+        work = work_folder(id, paths)
     except NoWork:
         if needs_work:
             raise
@@ -75,7 +75,7 @@ def targets_of(arguments: Sequence[str], *, needs_work: bool = True) -> list[Tar
         work = WorkFolder(lab, lab.folder)
 
     if files := [path for path in paths if not path.is_dir()]:
-        targets = [one for path in files for one in _targets_in(work.lab, path, _cells(path), [str(path)])]
+        targets = [one for path in files for one in _targets_of_file(work.lab, path)]
     else:
         targets = _targets_of_lab(work, [str(path) for path in paths])
     wanted = [f"{int(found[1])}.{found[2].upper()}" for found in ids if found[2]]
@@ -100,14 +100,27 @@ def _targets_of_lab(work: WorkFolder, arguments: Sequence[str]) -> list[Target]:
         raise CourseError("\n".join([f"{work.folder} has no notebook to check.", *notebooks.warnings]))
     if not found:
         raise CourseError(
-            f"The notebooks in {work.folder} have no check cells. Run labkit lab to restore them."
+            f"The notebooks in {work.folder} have no check cells. To restore them, {lab.remedy}."
         )
     warnings = [*notebooks.warnings, *(() if arguments else work.other_work())]
     return [replace(target, warnings=(*target.warnings, *warnings)) for target in found]
 
 
-def _cells(path: Path) -> list[Cell]:
-    return [] if path.suffix == ".py" else read_notebook(path)
+def _targets_of_file(lab: Lab, path: Path) -> list[Target]:
+    """Return the targets in a named notebook or main file."""
+    try:
+        cells = [] if path.suffix == ".py" else read_notebook(path)
+    except MergeConflict as conflict:
+        project = project_of(lab)
+        if not (project and path.with_name(project.file).exists()):
+            raise
+        targets = _targets_of_file(lab, path.with_name(project.file))
+        return [replace(target, warnings=(*target.warnings, str(conflict))) for target in targets]
+    return list(_targets_in(lab, path, cells, [str(path)]))
+
+
+def _lab_in_file(path: Path) -> str:
+    return lab_of_notebook(path) if path.is_file() and path.suffix != ".py" else ""
 
 
 def _targets_in(
@@ -159,7 +172,7 @@ def _only_lab(ids: Sequence[str], paths: Sequence[Path]) -> str:
     if len(labs) > 1:
         raise CourseError(f"Check one lab at a time. You named labs {labs[0]} and {labs[1]}.")
     if paths and not labs:
-        example = (paths[0].is_file() and lab_in(_cells(paths[0]))) or "25"
+        example = _lab_in_file(paths[0]) or "25"
         raise CourseError(
             f"Cannot tell from its name which lab {paths[0]} belongs to. Give the lab's number too, as in: "
             f"labkit check {example} {shlex.quote(str(paths[0]))}"
@@ -178,4 +191,4 @@ def _lab_of(path: Path) -> str:
             return folder.name[:2]
     place = path.resolve() if path.is_dir() else path.resolve().parent
     named = next((name[:2] for name in (path.stem, place.name) if name[:2].isdecimal()), "")
-    return (named and path.is_file() and lab_in(_cells(path))) or named  # the digits may be a date
+    return (named and _lab_in_file(path)) or named  # the digits may be a date

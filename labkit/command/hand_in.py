@@ -17,12 +17,12 @@ from textwrap import indent
 from labkit.command.hand_in_notebooks import Copy, LabNotebooks
 from labkit.command.saved import SavedNotebook, asked_in
 from labkit.command.update.files import write
-from labkit.command.work_folder import WorkFolder, work_folder
+from labkit.command.work_folder import WorkFolder, lab_of_notebook, work_folder
 from labkit.judging.verdict import main_cause
 from labkit.loading.selection import select
 from labkit.loading.statements import parsed, rewritten
 from labkit.nodes.plain import counted
-from labkit.notebook.course.cells import Cell, answered_in, is_in_program, lab_in, read_notebook
+from labkit.notebook.course.cells import Cell, answered_in, is_in_program, lab_in
 from labkit.notebook.course.lab import CourseError, Lab, current_lab_id, is_in_package, is_strict, lab_at
 from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.display.shell import notebook_file, notebook_shell
@@ -152,14 +152,16 @@ def _folder_and_notebooks(what: Sequence[Argument], current: Path | None) -> tup
             )
         if path.is_file():
             named.append(path)
-            places.append(path.parent)
-            ids.append(lab_in(read_notebook(path)) or "")
+            places.append(path)
+            ids.append(lab_of_notebook(path))
         elif lab := lab_at(path.resolve()):
             places.append(path)
             ids.append(lab.id)
         elif number:
             places += [path] if path.is_dir() else []
             ids.append(number[1].zfill(2))
+        elif path.is_dir():
+            places.append(path)
         else:
             raise CourseError(f"{text!r} is neither a lab's number, such as 01, nor an existing notebook.")
     if len(labs := sorted(set(ids) - {""})) > 1:
@@ -167,7 +169,7 @@ def _folder_and_notebooks(what: Sequence[Argument], current: Path | None) -> tup
     in_kernel = lab_in(ran.cell for ran in recorder.executed())
     if not (id := labs[0] if labs else in_kernel or current_lab_id()):
         raise CourseError('Name the lab to hand in, as in hand_in("01") or labkit hand-in 01.')
-    return work_folder(id, [*places, current.parent] if current else places), named
+    return work_folder(id, [*places, current] if current else places), named
 
 
 def _refuse_unsaved_edits(

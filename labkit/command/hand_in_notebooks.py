@@ -23,7 +23,7 @@ from labkit.notebook.course.cells import (
     written_in,
 )
 from labkit.notebook.course.lab import CourseError, Lab, installed_course, load_lab
-from labkit.notebook.course.merge_conflicts import our_side
+from labkit.notebook.course.merge_conflicts import versions
 from labkit.notebook.program.project import Code, project_of
 from labkit.notebook.program.project_file import saved_code, with_embedded
 
@@ -62,6 +62,13 @@ class OtherNotebook(ValueError):
     """Raised for a valid notebook that does not belong to the lab."""
 
 
+def _has_same_text(cells: Sequence[Cell], other: bytes, path: Path) -> bool:
+    try:
+        return [cell.source for cell in cells] == [cell.source for cell in cells_in(other, path)]
+    except ValueError:
+        return False
+
+
 class LabNotebooks:
     """Matches the files in `folder` to a lab's original notebooks. `warnings` collects the problems found.
 
@@ -75,7 +82,7 @@ class LabNotebooks:
         if not history and lab.is_standalone:  # copying with * leaves out hidden files
             history = read_history(load_lab(lab.id, installed_course()).folder)
         if not history:
-            raise CourseError(f"{lab.folder} has no list of its notebooks. Run labkit lab to restore it.")
+            raise CourseError(f"{lab.folder} has no list of its notebooks. To restore it, {lab.remedy}.")
         self._names = {id: name for name, one in history.items() for id in one.digests}
         self._ids = {
             mark: id for one in history.values() for id, marks in one.digests.items() for mark in marks
@@ -153,27 +160,29 @@ class LabNotebooks:
             try:
                 cells = read_notebook(path)
             except MergeConflict as conflict:
-                return self._our_side(path, data, conflict)
+                return self._first_version(path, data, conflict)
             if data == path.read_bytes():
                 return data, cells
 
-    def _our_side(self, path: Path, data: bytes, conflict: MergeConflict) -> tuple[bytes, list[Cell]]:
-        """Return the student's own side of a merge conflict if the program is in files, or else raise."""
+    def _first_version(self, path: Path, data: bytes, conflict: MergeConflict) -> tuple[bytes, list[Cell]]:
+        """Return the first version in a merge conflict if the program is in files, or else raise."""
         project = project_of(self.lab)
         if project is None or not saved_code(project, [], path.parent, self.lab.folder).file_text:
             raise conflict
-        ours = our_side(data.decode(errors="replace")).encode()
+        first, second = (text.encode() for text in versions(data.decode(errors="replace")))
         try:
-            cells = cells_in(ours, path)
+            cells = cells_in(first, path)
         except ValueError:
             raise conflict from None
-        warning = (
-            f"{conflict.problem} The program in {project.file} is not affected. Only your side of the "
-            "notebook was used, so resolve the conflict if the other side has text to hand in."
-        )
+        warning = f"{conflict.problem} The program in {project.file} is not affected."
+        if not _has_same_text(cells, second, path):
+            warning += (
+                " The notebook's two versions differ in their text, and only the first, after <<<<<<<, is "
+                "used. That may be your partner's, so resolve the conflict before you hand in."
+            )
         if warning not in self.warnings:
             self.warnings.append(warning)
-        return ours, cells
+        return first, cells
 
     def _read(self, path: Path) -> Copy:
         data, cells = self._content(path)

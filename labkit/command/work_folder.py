@@ -57,10 +57,7 @@ class WorkFolder(NamedTuple):
 
     def other_work(self) -> Iterator[str]:
         """Yield a warning for each other folder with work that the student may have meant."""
-        if Path.cwd().is_relative_to(self.folder.resolve()):
-            return
-        copies = (lab.folder for lab in _labs_below(self.lab.id) if lab.is_standalone)
-        for folder in (Path.cwd(), *copies):
+        for folder in (Path.cwd(), *(lab.folder for lab in _labs_below(self.lab.id))):
             if folder != self.folder.resolve() and WorkFolder(self.lab, folder).has_work():
                 yield (
                     f"{folder} also has work on lab {self.lab.id}, but the files in {self.folder} were used. "
@@ -68,12 +65,26 @@ class WorkFolder(NamedTuple):
                 )
 
 
-def work_folder(id: str, places: Sequence[Path] = ()) -> WorkFolder:
+def lab_of_notebook(path: Path) -> str:
+    """Return the number of a notebook's lab, or "" if unknown. Raise ValueError if it is not a notebook."""
+    try:
+        return lab_in(read_notebook(path)) or ""
+    except MergeConflict:
+        return path.name[:2] if path.name[:2].isdecimal() else ""
+
+
+def work_folder(id: str, named: Sequence[Path] = ()) -> WorkFolder:
     """Find the student's folder for lab `id`. Raise NoWork if there is none.
 
-    `places` are the folders of the files that the student named. They are searched before the working
-    directory. The labs in the installed package never count, because they hold nobody's work.
+    The search starts at the files and folders that the student `named`, and then at the working directory.
+    The labs in the installed package never count, because they hold nobody's work.
     """
+    work = _search(id, [path if path.is_dir() else path.parent for path in named])
+    chosen = (WorkFolder(work.lab, path.resolve()) for path in named if path.is_dir())
+    return next(filter(WorkFolder.has_work, chosen), work)
+
+
+def _search(id: str, places: Sequence[Path]) -> WorkFolder:
     if packaged := next(filter(is_in_package, places), None):
         raise CourseError(f"{packaged} is part of the installed package. Name your own copy of the lab.")
     if not places:

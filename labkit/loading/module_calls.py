@@ -1,4 +1,4 @@
-"""Find the statements of a project's cells that change one of the learner's modules, but are not loaded.
+"""Find the top-level statements of a project that change one of the learner's modules.
 
 ``selection`` reads only the cells, so it leaves out a call such as ``handlers.install()`` as an experiment.
 """
@@ -6,14 +6,16 @@
 from __future__ import annotations
 
 import ast
+import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from labkit.loading.cell_loading import Omission, left_out
 from labkit.loading.mutations import READING_METHODS, Mutations, effects_of, globals_changed_by
 from labkit.loading.sections import Section
 from labkit.loading.selection import EXPERIMENTS, select
-from labkit.loading.statements import first_line, parsed
+from labkit.loading.statements import DEFINITIONS, first_line, parsed
 
+SUBCLASS_HOOKS = re.compile("__init_subclass__|__subclasses__|metaclass")
 REASON = (
     "a cell's top-level code does not run in a node if it only changes one of your modules. "
     "If your nodes need it, move it to the top level of that module"
@@ -34,6 +36,19 @@ def left_out_calls(cells: Sequence[Section], modules: Sequence[Section]) -> Iter
                 yield left_out(section.name, section.source, first_line(use.statement), REASON)
 
 
+def changes_on_import(module: Section, others: Sequence[Section]) -> bool:
+    """Whether the top-level code of `module` may change one of the `others`."""
+    effects = _Effects({one.name.removesuffix(".py"): one.source for one in others})
+    every = parsed(module.source).every
+    scope = Mutations(every)
+    return any(
+        effects.of_definition(statement, scope)
+        if isinstance(statement, DEFINITIONS)
+        else effects.of_statement(statement, scope)
+        for statement in (use.statement for use in every)
+    )
+
+
 class _Effects:
     """Follows calls into the learner's modules, whose `sources` are keyed by module name."""
 
@@ -50,6 +65,15 @@ class _Effects:
         if any(self._origin(name, scope) for name in changed):
             return True
         return any(self._of_calls_in(code, scope) for code in (statement, *functions))
+
+    def of_definition(self, definition: ast.stmt, scope: Mutations) -> bool:
+        """Whether a module may register a function or class, through a decorator or a base class."""
+        tracks_subclasses = any(SUBCLASS_HOOKS.search(source) for source in self._sources.values())
+        bases = getattr(definition, "bases", ()) if tracks_subclasses else ()
+        nodes = (
+            node for one in (*getattr(definition, "decorator_list", ()), *bases) for node in ast.walk(one)
+        )
+        return any(isinstance(node, ast.Name) and self._origin(node.id, scope) for node in nodes)
 
     def _of_calls_in(self, code: ast.stmt, scope: Mutations) -> bool:
         for call in (node for node in ast.walk(code) if isinstance(node, ast.Call)):

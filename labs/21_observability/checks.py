@@ -16,6 +16,7 @@ from labkit import dice, expect
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 from labkit.nodes.telling import cut
+from labkit.notebook.datasets import dataset_path
 
 Row = tuple[Any, ...]
 Table = tuple[str, Sequence[Row]]
@@ -30,6 +31,8 @@ HELD_OUT_SLACK = 1.5
 def model(name: str) -> Any:
     """Load the generator of a dataset."""
     path = Path(__file__).resolve().parents[2] / "datasets" / name / "make.py"
+    if not path.exists():  # the lab's folder was copied out of the course
+        path = dataset_path(name).with_name("make.py")
     return SimpleNamespace(**runpy.run_path(str(path)))
 
 

@@ -204,7 +204,7 @@ def _parse(data: bytes, path: Path) -> Any:
         if first_marker(data.decode(errors="replace")):
             raise MergeConflict(
                 f"{path.name} has an unresolved git merge conflict.",
-                "Resolve it, for example by keeping one version with git checkout --ours or --theirs.",
+                "Resolve it in a text editor, or keep one version with git checkout --ours or --theirs.",
             ) from error
         what = "it is not JSON" if data else "it is empty"
         raise NotANotebook(f"{path.name} is not a notebook: {what}.") from error

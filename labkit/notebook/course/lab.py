@@ -30,6 +30,7 @@ from labkit.notebook.course.check_modules import Importer
 from labkit.notebook.course.folder import copies_in, is_course, lab_folders, released_files, uses_labkit
 from labkit.notebook.course.lab_files import CHECKS, checked_ids, files_of, module_name
 from labkit.notebook.course.lab_files import ignored_checks as ignored_checks  # released here
+from labkit.notebook.course.merge_conflicts import first_marker
 
 COURSE = "distributed-systems"
 """The default name of the folder that ``labkit lab`` creates."""
@@ -37,6 +38,7 @@ PACKED = Path(__file__).resolve().parents[2] / "course"
 """The labs and data sets bundled with the installed package. A Git checkout has them at its root instead."""
 SOLUTIONS = PACKED.parents[1] / "labkit_solutions"
 """The reference solutions, if a self-study learner has installed them (grading/pyproject.toml)."""
+PROJECT_FILE = "project.json"
 HINTS_FILE = "hints.json"
 WITHHELD_KEY = "withheld"
 """Under this key, the hints file lists the numbers of the hints that an instructor has withheld."""
@@ -60,6 +62,8 @@ class Lab:
         This is ``given.py``, followed by the files of later notebooks, such as ``given_b_log.py``.
         """
         texts = {path.name: path.read_text(encoding="utf-8") for path in self.files("given")}
+        if conflicted := next(filter(lambda name: first_marker(texts[name]), texts), None):
+            raise CourseError(f"{self.folder / conflicted} has an unresolved git merge conflict. Resolve it.")
         return texts.pop("given.py", "") + "".join(f"\f# {name}\n{text}" for name, text in texts.items())
 
     @property
@@ -83,16 +87,21 @@ class Lab:
 
         A read-only course, such as a shared copy, uses a folder in ``~/.labkit`` named after the course's
         path. The course bundled with labkit also uses ``~/.labkit``, because upgrading labkit replaces the
-        bundled files.
+        bundled files. A standalone lab that is in no course has its own ``.labkit``.
         """
-        here, home = self.root / ".labkit", Path(os.path.expanduser("~"), ".labkit")
         if self.is_packaged:
-            return home / PACKED.name
-        if _can_write(here / "answers"):
-            if self.is_standalone:
-                _hide_from_git(here)
-            return here
-        return home / "-".join(self.root.resolve().parts[1:])
+            return folder_in_home()
+        root = (course_around(self.folder) or self.folder) if self.is_standalone else self.root
+        if not _can_write(root / ".labkit" / "answers"):
+            return folder_in_home("-".join(root.resolve().parts[1:]))
+        if root == self.folder:
+            _hide_from_git(root / ".labkit")
+        return root / ".labkit"
+
+    @property
+    def remedy(self) -> str:
+        """How the learner gets back a missing file of the lab. Only a course folder is updated."""
+        return "copy the original from a course folder" if self.is_standalone else "run labkit lab"
 
     def load_checks(self, given: types.ModuleType | None) -> list[Check]:
         """Load the public checks, in order. They import their message classes from the module `given`."""
@@ -100,7 +109,7 @@ class Lab:
 
     def load_checks_modules(self, given: types.ModuleType | None) -> dict[str, types.ModuleType]:
         """Load the modules that define the public checks, and return them by name."""
-        with _reading_checks(self.folder):
+        with _reading_checks(self.folder, self.remedy):
             return load_modules(self.files(CHECKS), given, moved=moved_modules(self.folder))
 
     def files(self, name: str) -> list[Path]:
@@ -140,7 +149,7 @@ class Lab:
         """Return the ids that have public checks, such as "9.1" and "9.E", by parsing the check files."""
         named: list[str] = []
         for path in self.files(CHECKS):
-            with _reading_checks(path):
+            with _reading_checks(path, self.remedy):
                 named += checked_ids(path.read_bytes())
         return list(dict.fromkeys(named))
 
@@ -153,7 +162,7 @@ class Lab:
         return list(self._hints_file().get(WITHHELD_KEY, ()))
 
     def _hints_file(self) -> dict[str, Any]:
-        return _by_exercise(self.folder / HINTS_FILE, list, "delete it, then run labkit lab")
+        return _by_exercise(self.folder / HINTS_FILE, list, f"delete it, then {self.remedy}")
 
     def released_answers(self) -> Mapping[str, str]:
         """The solutions that an instructor has released, by exercise."""
@@ -162,7 +171,7 @@ class Lab:
 
 
 @contextmanager
-def _reading_checks(place: Path) -> Iterator[None]:
+def _reading_checks(place: Path, remedy: str) -> Iterator[None]:
     """Turn a syntax error in a file of checks, at or under `place`, into CourseError."""
     try:
         yield
@@ -170,7 +179,7 @@ def _reading_checks(place: Path) -> Iterator[None]:
         file = place if place.is_file() else getattr(error, "filename", None) or place
         what = f"line {error.lineno}: {error.msg}" if isinstance(error, SyntaxError) else "it is not UTF-8"
         raise CourseError(
-            f"{file} is damaged ({what}). Undo your change, or delete it and run labkit lab to restore it."
+            f"{file} is damaged ({what}). Undo your change, or delete it and {remedy}."
         ) from None
 
 
@@ -205,12 +214,14 @@ def load_lab(id: str | int, root: Path | None = None) -> Lab:
     number = f"{int(id):02d}" if str(id).isdecimal() else str(id)
     if root is None:
         # In strict mode, the working directory may be a submission, whose copy of the checks must not count.
-        here = None if is_strict() else lab_containing(number, Path.cwd())
-        return here or load_lab(id, course_root())
+        here = None if is_strict() else lab_around(Path.cwd())
+        if here and here.is_standalone:
+            return load_lab(id, here.folder)
+        return (here and lab_containing(number, here.folder)) or load_lab(id, course_root())
     if standalone := lab_at(root):
         if standalone.id == number:
             return standalone
-        root = course_root(root)
+        root = course_root(root, root.parent)  # the course may be beside it
     found = [folder for folder in lab_folders(root) if folder.name.startswith(f"{number}_")]
     if not found:
         have = ", ".join(folder.name for folder in lab_folders(root)) or "none"
@@ -234,7 +245,11 @@ def lab_at(folder: Path) -> Lab | None:
     if not (os.path.isfile(folder / "given.py") and uses_labkit(folder)):
         return None
     number = next(iter(in_course.questions()), "").partition(".")[0]
-    return Lab(number.zfill(2), folder) if number.isdecimal() else None
+    if not number.isdecimal():
+        return None
+    lab = Lab(number.zfill(2), folder)
+    is_project = any(installed_course().glob(f"labs/{lab.id}_*/{PROJECT_FILE}"))
+    return None if is_project and not (folder / PROJECT_FILE).exists() else lab
 
 
 def lab_around(path: Path) -> Lab | None:
@@ -284,6 +299,11 @@ def course_root(*places: Path) -> Path:
 def installed_course() -> Path:
     """Return the course folder inside the installed package, or the repository root in a source checkout."""
     return PACKED if PACKED.exists() else PACKED.parents[1]
+
+
+def folder_in_home(name: str = PACKED.name) -> Path:
+    """Return a folder in ``~/.labkit``, by default the one for work with the installed package's labs."""
+    return Path(os.path.expanduser("~"), ".labkit", name)
 
 
 def is_in_package(path: Path) -> bool:

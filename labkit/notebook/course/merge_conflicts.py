@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 
 MARKER = re.compile(r"^(<{7}|\|{7}|={7}|>{7})(?: [^\n]*|\r)?(?:\n|\Z)", re.MULTILINE)
-START, END = "<" * 7, ">" * 7
-"""Our side of a conflict follows START, up to the next marker. The text that was merged follows END."""
+START, MIDDLE, END = "<" * 7, "=" * 7, ">" * 7
+"""The markers before the first version, before the second version, and after both."""
 
 
 def first_marker(text: str) -> int:
@@ -15,8 +15,15 @@ def first_marker(text: str) -> int:
     return text.count("\n", 0, start.start()) + 1 if start else 0
 
 
-def our_side(text: str) -> str:
-    """Resolve every conflict in favour of the branch that is checked out."""
-    first, *rest = MARKER.split(text)
-    pieces = zip(rest[::2], rest[1::2], strict=True)
-    return first + "".join(piece for marker, piece in pieces if marker in (START, END))
+def versions(text: str) -> tuple[str, str]:
+    """Return the text with the first version of every conflict, and with the second.
+
+    Either may be the user's own, since ``git rebase`` and ``git stash pop`` put theirs second.
+    """
+    before, *rest = MARKER.split(text)
+    pieces = list(zip(rest[::2], rest[1::2], strict=True))
+    first, second = (
+        before + "".join(piece for marker, piece in pieces if marker in (side, END))
+        for side in (START, MIDDLE)
+    )
+    return first, second

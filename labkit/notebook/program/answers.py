@@ -19,7 +19,15 @@ from typing import Any
 from labkit.loading.bundle import Bundle
 from labkit.nodes.atomic_file import open_atomic
 from labkit.notebook.course.cells import Cell, answered_in, program_cells
-from labkit.notebook.course.lab import SOLUTIONS, Lab, course_root, files_of, is_under_nbgrader, load_lab
+from labkit.notebook.course.lab import (
+    SOLUTIONS,
+    Lab,
+    course_root,
+    files_of,
+    folder_in_home,
+    is_under_nbgrader,
+    load_lab,
+)
 from labkit.notebook.program.project import project_of
 
 try:
@@ -164,11 +172,12 @@ def earlier_labs(given: str) -> list[str]:
 
 def _read(lab: Lab) -> dict[str, Any]:
     """Read a lab's progress file. A corrupt file gets the suffix ``.damaged`` and is treated as empty."""
-    path, in_course = _path(lab), lab.root / ".labkit" / "answers" / f"{lab.id}.json"
-    # If the course folder has become read-only, `path` is under ~/.labkit. Fall back on the answers that were
-    # saved in the course folder before that.
-    if not os.path.exists(path) and os.access(in_course, os.R_OK):
-        path = in_course
+    # Fall back on answers that were saved before the course folder became read-only, or by a release that
+    # used the installed package's lab in place of a standalone one.
+    former_folder = folder_in_home() if lab.is_standalone else lab.root / ".labkit"
+    path, former = _path(lab), former_folder / "answers" / f"{lab.id}.json"
+    if not os.path.exists(path) and os.access(former, os.R_OK):
+        path = former
     if is_under_nbgrader() or not os.path.exists(path):
         return dict(EMPTY)
     try:

@@ -6,13 +6,26 @@ it can change the program when it is imported, as a module does that adds entrie
 
 from __future__ import annotations
 
+import ast
+import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
-from labkit.loading.bundle import Section
-from labkit.loading.cell_loading import Omission, left_out
-from labkit.loading.module_calls import left_out_calls
+from labkit.loading.bundle import Bundle, Section, main_file
+from labkit.loading.cell_loading import Omission, left_out, quoted
+from labkit.loading.cell_text import lines_of
+from labkit.loading.module_calls import changes_on_import, left_out_calls
 from labkit.loading.selection import select
-from labkit.loading.statements import DEFINITIONS, Uses, answers_within, first_line, parsed
+from labkit.loading.statements import (
+    DEFINITIONS,
+    IMPORTS,
+    Uses,
+    answers_within,
+    first_line,
+    imported_names,
+    parsed,
+    rewritten,
+)
 from labkit.notebook.program.imports import (
     Found,
     Import,
@@ -24,6 +37,9 @@ from labkit.notebook.program.imports import (
 )
 from labkit.notebook.program.project_source import file_syntax_error
 
+RUN_MAGIC = re.compile(r"\s*%run\s+(?:-i\s+)?(\w+)")
+ADVICE = "If your nodes need a part of it, move that part to a module of its own"
+
 
 def modules_of_cells(cells: Sequence[Section], read: ReadModule) -> tuple[Found, list[Omission]]:
     """Return the program's modules, and a warning for each statement that is left out but may matter."""
@@ -31,21 +47,39 @@ def modules_of_cells(cells: Sequence[Section], read: ReadModule) -> tuple[Found,
     found = find_modules(imports, read, cells=cells)
     if found.over_limit:
         return found, []
-    every = [use for cell in cells for use in parsed(cell.source).every]
-    for cell, use, one in _other_imports(cells, read):
+    for cell, use, one in _other_imports(cells):
         if f"{one.name}.py" in (module.name for module in found.modules):
             continue
-        alone = find_modules([one], read, cells=cells)
-        can_change_program = _can_change(alone, found)
+        alone = find_modules([one._replace(is_call=False)], read, cells=cells)
+        can_change_program = _can_change(alone, found, is_bare=_is_bare(use, cell, cells))
         if not (can_change_program or _is_used_by_loaded_code(use, cells, alone)):
             continue
         more = find_modules([*imports, one], read, cells=cells)
         if not (reason := why_unsafe(more, found)):
             imports, found = [*imports, one], more
-        elif can_change_program and not any(use.made & other.read for other in every):
-            advice = f"{reason}. If your nodes need a part of it, move that part to a module of its own"
-            omissions.append(left_out(cell.name, cell.source, first_line(use.statement), advice))
-    return found, [*omissions, *left_out_calls(cells, found.modules)]
+        elif can_change_program:
+            omissions.append(
+                left_out(cell.name, cell.source, first_line(use.statement), f"{reason}. {ADVICE}")
+            )
+    return found, [*omissions, *left_out_calls(cells, found.modules), *_left_out_magics(cells, read, found)]
+
+
+def without_optional_modules(bundle: Bundle) -> tuple[Bundle, list[str]]:
+    """Remove the modules that no answer needs, and their imports. Also return a quotation of each import."""
+    if not bundle.modules or main_file(bundle.sections):
+        return bundle, []
+    sources = {module.name.removesuffix(".py"): module.source for module in bundle.modules}
+    needed = find_modules(needed_imports(bundle.sections, sources.get), sources.get, cells=bundle.sections)
+    optional = sources.keys() - {module.name.removesuffix(".py") for module in needed.modules}
+    sections, quotes = [], list[str]()
+    for cell in bundle.sections:
+        statements = (use.statement for use in parsed(cell.source).every)
+        dropped = [
+            one for one in statements if isinstance(one, IMPORTS) and {*imported_names(one)} <= optional
+        ]
+        quotes += [quoted(cell.name, cell.source, one.lineno) for one in dropped]
+        sections.append(Section(cell.name, rewritten(cell.source, dict.fromkeys(dropped, "pass"))))
+    return (replace(bundle, sections=tuple(sections), modules=needed.modules) if quotes else bundle), quotes
 
 
 def needed_imports(sections: Sequence[Section], read: ReadModule) -> Iterator[Import]:
@@ -59,24 +93,47 @@ def needed_imports(sections: Sequence[Section], read: ReadModule) -> Iterator[Im
                 yield found
 
 
-def _other_imports(cells: Sequence[Section], read: ReadModule) -> Iterator[tuple[Section, Uses, Import]]:
-    """Yield each import of a student's module that runs with its cell."""
+def _other_imports(cells: Sequence[Section]) -> Iterator[tuple[Section, Uses, Import]]:
+    """Yield each import that runs with the cells: at the top level, or in a function that is called there."""
+    called = {name for cell in cells for use in parsed(cell.source).every for name in use.needed}
     for cell in cells:
         for use in parsed(cell.source).every:
-            imports = () if isinstance(use.statement, DEFINITIONS) else [use.statement]
-            for one in imports_in(cell.name, cell.source, imports):
-                if is_students(one.name, read):
-                    yield cell, use, one
+            if not isinstance(use.statement, DEFINITIONS) or use.made & called:
+                yield from ((cell, use, one) for one in imports_in(cell.name, cell.source, [use.statement]))
 
 
-def _can_change(imported: Found, program: Found) -> bool:
-    """Whether the `imported` modules import one of the program's. One that does not parse might."""
-    shares_a_module = not set(imported.modules).isdisjoint(program.modules)
-    is_unreadable = any(file_syntax_error(module.source) for module in imported.modules)
-    return shares_a_module or (is_unreadable and bool(program.modules))
+def _is_bare(use: Uses, cell: Section, cells: Sequence[Section]) -> bool:
+    """Whether this is ``import name`` and no cell uses the name, so that only its side effects can matter."""
+    if not isinstance(use.statement, ast.Import) or cell.name.startswith("setup"):
+        return False
+    return not any(use.made & other.read for one in cells for other in parsed(one.source).every)
+
+
+def _can_change(imported: Found, program: Found, *, is_bare: bool) -> bool:
+    """Whether importing these modules may change the program's. If they cannot be read, it may."""
+    if not program.modules:
+        return False
+    if is_bare and (imported.errors or not set(imported.modules).isdisjoint(program.modules)):
+        return True
+    new = [module for module in imported.modules if module not in program.modules]
+    return any(file_syntax_error(one.source) or changes_on_import(one, program.modules) for one in new)
 
 
 def _is_used_by_loaded_code(statement: Uses, cells: Sequence[Section], imported: Found) -> bool:
     """Whether a definition or assignment uses an import, or a statement calls it for its side effects."""
+    if not imported.modules:
+        return False
     is_read = any(statement.made & use.read for cell in cells for use in parsed(cell.source).kept)
     return is_read or any(left_out_calls(cells, imported.modules))
+
+
+def _left_out_magics(cells: Sequence[Section], read: ReadModule, program: Found) -> Iterator[Omission]:
+    """Yield a warning for each ``%run`` of a file that changes one of the program's modules."""
+    for cell in cells:
+        for number, line in enumerate(lines_of(cell.source), 1):
+            name = found[1] if (found := RUN_MAGIC.match(line)) else ""
+            if is_students(name, read) and changes_on_import(
+                Section(name, read(name) or ""), program.modules
+            ):
+                reason = f"IPython magics do not run in a node. Write: import {name}"
+                yield left_out(cell.name, cell.source, number, reason)

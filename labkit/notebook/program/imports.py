@@ -15,12 +15,19 @@ from labkit.loading.statements import IMPORTS, imported_names, parsed
 from labkit.nodes.handle import is_given
 from labkit.notebook.program.project_source import file_syntax_error
 from labkit.notebook.program.unused_functions import MAIN_GUARDS as MAIN_GUARDS
-from labkit.notebook.program.unused_functions import TOP_LEVEL, function_name, is_main_block, used_functions
+from labkit.notebook.program.unused_functions import (
+    TOP_LEVEL,
+    function_name,
+    is_main_block,
+    is_test,
+    used_functions,
+)
 
 PROGRAM_BYTES_MAX = 200_000
 """The limit on the total size of a program's files."""
 MODULES_MAX = 20
 """The maximum number of modules in a program, not counting its main file."""
+FILE_ACCESS = frozenset({"__file__", "open"})
 TYPE_GUARDS = ("TYPE_CHECKING", "typing.TYPE_CHECKING")
 IMPORT_FUNCTIONS = ("importlib.import_module", "import_module", "__import__")
 
@@ -42,6 +49,8 @@ class Import(NamedTuple):
     """True for a call such as ``importlib.import_module("log")``, as opposed to a statement."""
     scope: tuple[str, str] | None = None
     """The file and the function that contain the import, or None for an import in a cell."""
+    is_unnamed: bool = False
+    """True if no code in the file names that function, and it is not a test."""
 
 
 class Found(NamedTuple):
@@ -58,12 +67,12 @@ def find_modules(
 ) -> Found:
     """Follow `imports` transitively. The program is in the file `main` or else in `cells`.
 
-    An import in a function that no node calls need not follow the rules. Its module is still included if that
-    is safe, because ``getattr`` can call a function without naming it.
+    An import in a function that no node calls need not follow the rules. If nothing at all names that
+    function, ``getattr`` may call it, so the module is included if that is safe.
     """
     imports = list(imports)
     found, unused = _follow(imports, read, main, cells)
-    for one in {one.name: one for one in unused if is_students(one.name, read)}.values():
+    for one in {one.name: one for one in unused if one.is_unnamed and is_students(one.name, read)}.values():
         with_it = [*imports, one._replace(scope=None)]
         more = _follow(with_it, read, main, cells)[0]
         if not why_unsafe(more, found):
@@ -107,13 +116,15 @@ def why_unsafe(more: Found, found: Found) -> str:
     for module in (one for one in more.modules if one not in found.modules):
         if error := file_syntax_error(module.source):
             return f"{module.name}, {error}"
+        if module.name.startswith("test_") or module.name.endswith("_test.py"):
+            return f"{module.name} is named like a test"
         if name := _experiment_in(module, more.modules):
             return f"{module.name} uses {name}, so it counts as an experiment"
     return ""
 
 
 def _experiment_in(module: Section, modules: Sequence[Section]) -> str:
-    """Return a function such as ``simulate``, or a third-party library, that a module uses, or ""."""
+    """Return a name such as ``simulate`` or ``open``, or a third-party library, that a module uses, or ""."""
     code = [use for use in parsed(module.source).every if not is_main_block(use.statement)]
     own = {name for use in code if not _is_from_labkit(use.statement) for name in use.made}
     names = {name for use in code for name in use.read} - own
@@ -122,7 +133,7 @@ def _experiment_in(module: Section, modules: Sequence[Section]) -> str:
     imported = {one.name for one in imports_in(module.name, module.source) if one.must_exist}
     imported -= {one.name.removesuffix(".py") for one in modules}
     libraries = {name for name in imported if not (is_standard(name) or is_given(name)) and location_of(name)}
-    return min(names & EXPERIMENTS or libraries, default="")
+    return min(names & (EXPERIMENTS | FILE_ACCESS) or libraries, default="")
 
 
 def _is_from_labkit(statement: ast.stmt) -> bool:
@@ -132,31 +143,37 @@ def _is_from_labkit(statement: ast.stmt) -> bool:
 def imports_in(name: str, source: str, statements: Iterable[ast.stmt] | None = None) -> Iterator[Import]:
     """Yield the imports at any depth of a file, or of some of the top-level `statements` of a cell."""
     every = [use.statement for use in parsed(source).every]
+    named = {name for use in parsed(source).every for name in use.read}
     uses_path = "sys.path" in source and any(
         _uses_search_path(one) for one in every if not is_main_block(one)
     )
     for statement in every if statements is None else statements:
-        scope = (name, _scope_of(statement, source)) if statements is None else None
+        function = _function_of(statement)
+        is_unnamed = not (is_test(function) or function in named)
+        if is_unnamed and _imports_dynamically(statement):
+            function = TOP_LEVEL  # such code probably calls its functions dynamically too
+        scope = (name, function) if statements is None else None
         parts = getattr(statement, "orelse", ()) if is_main_block(statement) else [statement]
         for node in (node for part in parts for node in ast.walk(part)):
             if isinstance(node, IMPORTS):
-                for module in imported_names(node):
-                    must_exist = uses_path or node is statement
-                    yield Import(module, f"{name}, line {node.lineno},", must_exist, scope=scope)
+                place, must_exist = f"{name}, line {node.lineno},", uses_path or node is statement
+                yield from (
+                    Import(one, place, must_exist, False, scope, is_unnamed) for one in imported_names(node)
+                )
             elif isinstance(node, ast.Call) and (module := _imported_by(node)):
-                yield Import(module, f"{name}, line {node.lineno},", uses_path, is_call=True, scope=scope)
+                yield Import(module, f"{name}, line {node.lineno},", uses_path, True, scope, is_unnamed)
 
 
-def _scope_of(statement: ast.stmt, source: str) -> str:
+def _function_of(statement: ast.stmt) -> str:
     """Return the name under which ``used_functions`` lists a top-level statement, if it is used."""
     if isinstance(statement, ast.If) and ast.unparse(statement.test) in TYPE_GUARDS and not statement.orelse:
         return "a block that never runs"
-    function = function_name(statement)
+    return function_name(statement)
+
+
+def _imports_dynamically(statement: ast.stmt) -> bool:
     calls = (node for node in ast.walk(statement) if isinstance(node, ast.Call))
-    imports_dynamically = _uses_search_path(statement) or any(map(_imported_by, calls))
-    if imports_dynamically and not any(function in use.read for use in parsed(source).every):
-        return TOP_LEVEL  # such code probably calls its functions dynamically too
-    return function
+    return _uses_search_path(statement) or any(map(_imported_by, calls))
 
 
 def is_students(name: str, read: ReadModule) -> bool:

@@ -24,6 +24,7 @@ from labkit.loading.statements import IMPORTS, Uses, answers_within, parsed, rew
 from labkit.nodes.handle import is_given
 from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.course.cells import Cell, is_in_program, is_stub, kind_of, program_cells
+from labkit.notebook.course.lab import PROJECT_FILE as PROJECT_FILE
 from labkit.notebook.course.lab import CourseError, Lab
 from labkit.notebook.display.report import Report, headline
 from labkit.notebook.program.cell_imports import modules_of_cells
@@ -36,7 +37,6 @@ from labkit.notebook.program.imports import (
 from labkit.notebook.program.project_source import file_syntax_error, normalized, syntax_error, without_main
 from labkit.notebook.program.project_source import in_dependency_order as in_dependency_order
 
-PROJECT_FILE = "project.json"
 MARK = '_marked = [exercise("{}")({}) for exercise in [_labkit.exercise]]'
 """A code template that applies ``@exercise`` to a class.
 
@@ -257,7 +257,7 @@ def project_of(lab: Lab) -> Project | None:
     try:
         return Project(**json.loads(path.read_text(encoding="utf-8"))) if path.exists() else None
     except (ValueError, TypeError) as error:
-        raise CourseError(f"{path} is damaged. Delete it, then run labkit lab to restore it.") from error
+        raise CourseError(f"{path} is damaged. Delete it, then {lab.remedy}.") from error
 
 
 def program_bundle(lab: Lab, text: str, bases: tuple[tuple[str, Bundle], ...] = ()) -> Bundle:

@@ -32,6 +32,7 @@ from labkit.loading.statements import (
     rewritten,
 )
 from labkit.notebook.course.cells import Cell, answered_in, exercise_of, is_in_program, kind_of, written_in
+from labkit.notebook.program.cell_imports import without_optional_modules
 
 DEFINING_MAGIC = r"\s*(%run\b|%store\s+-r|%load\s|[\w, ]*\b{name}\b[\w, ]*=\s*[%!])"
 KINDS = {"check": "check", "hint": "hint", "predict": "prediction", "text": "text"}
@@ -46,16 +47,17 @@ class Change(NamedTuple):
 
 
 def without_scratch_code(bundle: Bundle) -> tuple[Bundle, str] | None:
-    """Remove top-level scratch code, such as loops and calls, that mutates variables used by the answers.
+    """Remove top-level scratch code, such as loops, calls and imports, that changes what the answers use.
 
     A student may experiment after an answer has passed, and break the answer by accident. Return (cleaned
     bundle, warning), or None if there is nothing to remove. The warning applies when the cleaned bundle
     passes but the original fails.
     """
+    bundle, quotes = without_optional_modules(bundle)
     sources = own_sources(bundle.sections)
     selection = select(sources)
     mutations = Mutations(use for source in sources for use in parsed(source).every)
-    sections, quotes = [], list[str]()
+    sections = []
     for section, source, choices in zip(bundle.sections, sources, selection.choices, strict=True):
         cell = parsed(source)
         dropped = [cell.every[n] for n, one in choices.items() if one.run and ANSWER not in one.changed]

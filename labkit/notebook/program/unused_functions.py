@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import NamedTuple
 
-from labkit.loading.statements import parsed
+from labkit.loading.statements import DEFINITIONS, parsed
 
 MAIN_GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
 TOP_LEVEL = ""
@@ -15,7 +15,7 @@ TOP_LEVEL = ""
 
 
 class Mentions(NamedTuple):
-    """The global names that some code reads, and the attributes and imported names that it refers to."""
+    """The global names that some code reads, and the names that it takes from modules."""
 
     names: set[str]
     members: set[str]
@@ -26,15 +26,21 @@ def is_main_block(statement: ast.stmt) -> bool:
     return isinstance(statement, ast.If) and ast.unparse(statement.test) in MAIN_GUARDS
 
 
-def function_name(statement: ast.stmt) -> str:
-    """Return the name of a function that runs only if other code names it, or else TOP_LEVEL.
+def is_test(name: str) -> bool:
+    """Whether pytest collects a function or class of this name."""
+    return name.startswith(("test_", "Test"))
 
-    A decorator may register a function under another name, so such a function is never considered unused.
+
+def function_name(statement: ast.stmt) -> str:
+    """Return the name of a function or class that runs only if other code names it, or else TOP_LEVEL.
+
+    A decorator or a base class may register a definition, so such a one is never considered unused.
     """
-    if not isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef):
+    if not isinstance(statement, DEFINITIONS):
         return TOP_LEVEL
-    is_registered = statement.decorator_list and not statement.name.startswith("test_")
-    return TOP_LEVEL if is_registered else statement.name
+    if isinstance(statement, ast.ClassDef) and statement.bases:
+        return TOP_LEVEL
+    return TOP_LEVEL if statement.decorator_list and not is_test(statement.name) else statement.name
 
 
 def used_functions(files: Mapping[str, str]) -> set[tuple[str, str]]:
@@ -56,13 +62,15 @@ def used_functions(files: Mapping[str, str]) -> set[tuple[str, str]]:
 @lru_cache(maxsize=128)
 def _mentions(source: str) -> dict[str, Mentions]:
     found = {TOP_LEVEL: Mentions(set(), set())}
+    nodes = (node for use in parsed(source).every for node in ast.walk(use.statement))
+    imported = {node.asname or node.name for node in nodes if isinstance(node, ast.alias)}
     for use in parsed(source).every:
         if is_main_block(use.statement) and not getattr(use.statement, "orelse", ()):
             continue
         names, members = found.setdefault(function_name(use.statement), Mentions(set(), set()))
         names |= use.read
         for node in ast.walk(use.statement):
-            if isinstance(node, ast.Attribute):
+            if isinstance(node, ast.Attribute) and getattr(node.value, "id", "") in imported:
                 members.add(node.attr)
             elif isinstance(node, ast.alias):
                 members.add(node.name)

@@ -16,6 +16,7 @@ from tests.grading.classroom.test_project_module_submissions import (  # noqa: F
     NOTEBOOK,
     graded,
     hand_in,
+    results,
     teacher,
 )
 from tests.instructor import write_files
@@ -36,6 +37,7 @@ NEEDS_TABLE = with_addition("amount = TABLE['same'](amount)", REGISTRY)
 PLUGIN = "import accounts\naccounts.TABLE['same'] = lambda amount: amount\n"
 INSTALL = "import accounts\ndef install():\n    accounts.register('same')(lambda amount: amount)\n"
 DECORATED = "from accounts import register\n@register('same')\ndef same(amount): return {}\n"
+BREAKS = "import accounts\naccounts.INITIAL['total'] = 7\n"
 SUPPORT = {"support/__init__.py": "", "support/scorecard.py": ""}
 SCRIPT = "    from support.scorecard import scorecard\n"
 GUARD = 'if __name__ == "__main__":\n    main()\n'
@@ -85,9 +87,23 @@ PASSING = {
         | {"util.py": "ONE = 1"},
         ["util.py"],
     ),
+    "in a function": (in_cells("def load():\n    import plugins\nload()", plugins=PLUGIN), ["plugins.py"]),
+    "beside a test": (in_cells("import plugins, test_it", plugins=PLUGIN, test_it=BREAKS), ["plugins.py"]),
+    "beside a script": (
+        in_cells("import plugins\nimport data", plugins=PLUGIN, data="import accounts\nHERE = __file__"),
+        ["plugins.py"],
+    ),
+    "a variant for the main function": (
+        with_main(f"def main():\n    import variant\n{GUARD}") | {"variant.py": BREAKS},
+        [],
+    ),
+    "a function named like a method": (with_main(f"def send():\n{SCRIPT}", "accounts.py"), []),
+    "a test class": (with_main("class TestIt:\n    def test_it(self):\n        import checks\n"), []),
     "named like checks": (with_main("import checksum\n") | {"checksum.py": ""}, ["checksum.py"]),
 }
 LEFT_OUT = {
+    "import plugins": in_cells("import plugins", plugins="import pandas\n" + PLUGIN),
+    "import ext.plugins": in_cells("import ext.plugins") | {"ext/plugins.py": PLUGIN},
     "plugins.install()": in_cells("import plugins\nplugins.install()", plugins=INSTALL),
     "install()": in_cells("from plugins import *\ninstall()", plugins=INSTALL),
     "TABLE.update(same=abs)": in_cells("from accounts import TABLE\nTABLE.update(same=abs)"),
@@ -152,6 +168,40 @@ def test_an_import_that_is_left_out_begins_the_report(teacher, capsys, addition,
     first = report(capsys, teacher.lab).partition("✗")[0]
     assert "`import plugins` is left out of the program" in first
     assert reason in first
+
+
+@pytest.mark.parametrize(
+    ("cell", "statement"),
+    [
+        ("from plugins import same\nsame(1)", "from plugins import same"),
+        ("%run plugins.py", "%run plugins.py"),
+        ("__import__('plugins')", "__import__('plugins')"),
+    ],
+)
+def test_another_way_to_load_a_module_is_named(teacher, capsys, cell, statement):
+    files = in_cells(cell, plugins="import pytest\n" + DECORATED.format("amount"))
+    write_files(teacher.lab.lab.folder, saved(teacher.lab, files))
+    assert report(capsys, teacher.lab).partition(" is left out")[0].endswith(f"`{statement}`")
+
+
+@pytest.mark.slow
+def test_imports_run_in_their_order_in_a_separate_process(teacher, capsys):
+    cell = "import zeros\nimport fixes\nfrom accounts import TABLE\nSAME = TABLE['same']"
+    files = in_cells(cell, fixes=PLUGIN, zeros=PLUGIN.replace(": amount", ": 0"))
+    files[NOTEBOOK][1] = NODES.replace("message.amount)", "SAME(message.amount))")
+    assert hand_in(teacher.lab, capsys, saved(teacher.lab, files))[0] == 0
+    teacher.run("collect", str(teacher.lab.lab.folder / ARCHIVE), "--student", "ada")
+    teacher.grade("--host", "process")
+    assert results(teacher) == {"ada": (10, "")}
+
+
+@pytest.mark.slow
+def test_an_experiment_that_changes_a_module_costs_no_points(teacher, capsys):
+    files = MODULES | {"variant.py": BREAKS, NOTEBOOK: notebook(teacher.lab, NODES, below=["import variant"])}
+    status, printed = hand_in(teacher.lab, capsys, files)
+    assert (status, "`import variant`" in printed) == (0, True)
+    score, flags = grade_of_hand_in(teacher)
+    assert (score, "`import variant`" in flags) == (10, True)
 
 
 def test_a_call_that_changes_nothing_is_not_blamed(teacher, capsys):

@@ -125,7 +125,11 @@ def test_each_kind_of_submission_gets_its_score_and_flag(teacher):
         "given": ({NOTEBOOK: embedded(lab, PROGRAM | {"given.py": forged})}, 10, "embedded given.py was not"),
         "loose given": (blank | PROGRAM | {"given.py": forged, "checks.py": ""}, 10, ""),
         "checks": (
-            {NOTEBOOK: embedded(lab, WRONG | {"checks.py": "", FILE: NODES + "def f(): import checks"})},
+            {
+                NOTEBOOK: embedded(
+                    lab, WRONG | {"checks.py": "", FILE: NODES + "def f(): import checks\ng = f"}
+                )
+            },
             0,
             "imports checks, but that name is reserved",
         ),

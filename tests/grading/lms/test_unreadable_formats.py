@@ -61,6 +61,12 @@ def test_the_flag_follows_the_files_in_the_folder(c):
     assert c.flags() == {}
 
 
+def test_an_export_is_named_beside_a_notebook_without_answers(c):
+    write({"lab.ipynb": c.instructor.notebook(), "lab.py": "x = 1", "given.py": ""}, f"submitted/ada/{LAB}")
+    c.instructor.grade()
+    assert c.instructor.records()["ada"]["flags"] == [f"lab.py was not read: {WHY}"]
+
+
 def test_the_flag_follows_the_latest_upload(c):
     c.collect({"ada/lab.py": "x = 1"}, status=1)
     c.collect({"ada/lab.pdf": "%PDF"}, source="second", status=1)

@@ -9,6 +9,7 @@ import sys
 
 import pytest
 
+from grading.content.course import open_lab
 from labkit import load_project
 from labkit.__main__ import main
 from labkit.command import open as opening
@@ -17,10 +18,12 @@ from labkit.notebook.checking.check import check
 from labkit.notebook.course import lab as labs
 from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.datasets import dataset_path
+from labkit.notebook.program import answers
 from labkit.notebook.program.exercise import recorder
 from labkit.notebook.program.hand_in_file import notebooks_in
 from tests.course_files import ROOT
 from tests.mirror import FILE, FORGETFUL, NAME, REFERENCE, copy_project, notebook
+from tests.sample_class import save, with_answers
 from tests.updates import snapshot
 
 NOTEBOOK, ARCHIVE = f"{NAME}.ipynb", "lab91-hand-in.zip"
@@ -258,16 +261,66 @@ def test_a_merge_conflict_in_the_notebook_stops_only_a_program_in_cells(copy, ru
         load_project()
 
 
+@pytest.mark.skipif(not shutil.which("git"), reason="needs git")
+def test_a_conflict_in_the_notebooks_text_is_not_resolved_silently(copy, run):
+    folder = copy("team")
+    text = (folder / NOTEBOOK).read_text()
+    merge(folder, NOTEBOOK, *(text.replace("# Lab 91", f"# {who} 91") for who in ("Ada", "Bob")), "merge")
+    assert run(folder, "check", NOTEBOOK)[0] == 0
+    status, output = run(folder, "hand-in", NOTEBOOK)
+    assert (status, "two versions differ in their text" in output) == (0, True)
+    assert b"# Ada 91" in notebooks_in(folder / ARCHIVE)[NOTEBOOK]
+
+
 def test_a_merge_conflict_in_a_python_file_is_named(copy, run):
     folder = copy("team", "import enum\n<<<<<<< HEAD\nx = 1\n=======\nx = 2\n>>>>>>> main\n" + REFERENCE)
     assert f"{FILE}, line 2: this is an unresolved git merge conflict" in run(folder, "check")[1]
+    with (folder / "given.py").open("a") as given:
+        given.write("<<<<<<< HEAD\n=======\n>>>>>>> main\n")
+    assert "given.py has an unresolved git merge conflict" in run(folder, "check")[1]
+
+
+def test_a_copy_without_the_projects_definition_is_still_a_project(copy, run):
+    folder = copy("team")
+    (folder / "project.json").unlink()
+    assert run(folder, "hand-in", "91")[0] == 0
+    assert handed_in(folder).endswith(REFERENCE)
+
+
+def test_a_named_folder_with_work_is_the_one_that_is_used(built, copy, home, run):
+    copy(f"labs/{NAME}", FORGETFUL)
+    (folder := home / "labs" / "mine").mkdir()
+    (folder / NOTEBOOK).write_text(notebook(built, REFERENCE))
+    assert run(folder, "check", ".", "91.2")[0] == 0
+    assert run(home, "hand-in", "91", folder)[0] == 0
+    assert (folder / ARCHIVE).exists()
+
+
+def test_a_copy_keeps_the_answers_that_were_saved_before(copy, home, monkeypatch):
+    original = labs.Lab("91", copy(f"course/labs/{NAME}"))
+    answers.remember(original, "passed", "91.1", "in the course")
+    answers.remember(load_lab("91"), "passed", "91.1", "with the package")
+    for name, expected in {"course/labs/mine": "in the course", "team": "with the package"}.items():
+        monkeypatch.chdir(copy(name))
+        assert answers.kept(load_lab("91"))["passed"] == {"91.1": expected}
+
+
+def test_a_copy_builds_on_the_labs_of_the_course_beside_it(copy, home, monkeypatch):
+    earlier = copy("distributed-systems/labs/90_earlier")
+    monkeypatch.chdir(copy("team"))
+    assert load_lab("90").folder == earlier
+
+
+@pytest.mark.slow
+def test_lab_21_finds_its_data_in_a_copied_folder(tmp_path, run):
+    lab = open_lab("21")
+    folder = shutil.copytree(lab.lab.folder, tmp_path / "team")
+    save(with_answers(lab, lambda cell: cell.solved), folder)
+    assert run(folder, "check", "21.1", "--budget", "small")[0] == 0
 
 
 @pytest.mark.slow
 def test_a_later_notebook_is_checked_with_a_partners_earlier_answers(tmp_path, run, monkeypatch):
-    from grading.content.course import open_lab
-    from tests.sample_class import save, with_answers
-
     lab = open_lab("04")
     folder = shutil.copytree(lab.lab.folder, tmp_path / "team")
     monkeypatch.setattr("labkit.notebook.program.answers.course_sources", lambda _lab: [])
