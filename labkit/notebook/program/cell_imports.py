@@ -26,6 +26,7 @@ from labkit.loading.statements import (
     parsed,
     rewritten,
 )
+from labkit.nodes.handle import GIVEN
 from labkit.notebook.program.imports import (
     Found,
     Import,
@@ -38,7 +39,6 @@ from labkit.notebook.program.imports import (
 from labkit.notebook.program.project_source import file_syntax_error
 
 RUN_MAGIC = re.compile(r"\s*%run\s+(?:-i\s+)?(\w+)")
-ADVICE = "If your nodes need a part of it, move that part to a module of its own"
 
 
 def modules_of_cells(cells: Sequence[Section], read: ReadModule) -> tuple[Found, list[Omission]]:
@@ -58,9 +58,7 @@ def modules_of_cells(cells: Sequence[Section], read: ReadModule) -> tuple[Found,
         if not (reason := why_unsafe(more, found)):
             imports, found = [*imports, one], more
         elif can_change_program:
-            omissions.append(
-                left_out(cell.name, cell.source, first_line(use.statement), f"{reason}. {ADVICE}")
-            )
+            omissions.append(left_out(cell.name, cell.source, first_line(use.statement), reason))
     return found, [*omissions, *left_out_calls(cells, found.modules), *_left_out_magics(cells, read, found)]
 
 
@@ -111,12 +109,12 @@ def _is_bare(use: Uses, cell: Section, cells: Sequence[Section]) -> bool:
 
 def _can_change(imported: Found, program: Found, *, is_bare: bool) -> bool:
     """Whether importing these modules may change the program's. If they cannot be read, it may."""
-    if not program.modules:
-        return False
-    if is_bare and (imported.errors or not set(imported.modules).isdisjoint(program.modules)):
-        return True
     new = [module for module in imported.modules if module not in program.modules]
-    return any(file_syntax_error(one.source) or changes_on_import(one, program.modules) for one in new)
+    if any(changes_on_import(one, [*program.modules, Section(GIVEN, "")]) for one in new):
+        return True
+    is_unreadable = (is_bare and imported.errors) or any(file_syntax_error(one.source) for one in new)
+    shares_a_module = not set(imported.modules).isdisjoint(program.modules)
+    return bool(program.modules and is_unreadable) or (is_bare and shares_a_module)
 
 
 def _is_used_by_loaded_code(statement: Uses, cells: Sequence[Section], imported: Found) -> bool:

@@ -27,6 +27,7 @@ PROGRAM_BYTES_MAX = 200_000
 """The limit on the total size of a program's files."""
 MODULES_MAX = 20
 """The maximum number of modules in a program, not counting its main file."""
+SPLIT = "If your nodes need a part of it, move that part to a module of its own"
 FILE_ACCESS = frozenset({"__file__", "open"})
 TYPE_GUARDS = ("TYPE_CHECKING", "typing.TYPE_CHECKING")
 IMPORT_FUNCTIONS = ("importlib.import_module", "import_module", "__import__")
@@ -117,9 +118,9 @@ def why_unsafe(more: Found, found: Found) -> str:
         if error := file_syntax_error(module.source):
             return f"{module.name}, {error}"
         if module.name.startswith("test_") or module.name.endswith("_test.py"):
-            return f"{module.name} is named like a test"
+            return f"{module.name} is named like a test. {SPLIT}"
         if name := _experiment_in(module, more.modules):
-            return f"{module.name} uses {name}, so it counts as an experiment"
+            return f"{module.name} uses {name}, so it counts as an experiment. {SPLIT}"
     return ""
 
 

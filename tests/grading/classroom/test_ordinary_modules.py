@@ -88,6 +88,11 @@ PASSING = {
         ["util.py"],
     ),
     "in a function": (in_cells("def load():\n    import plugins\nload()", plugins=PLUGIN), ["plugins.py"]),
+    "changes the given code": (
+        in_cells("import tune\nfrom given import Sum\nfrom accounts import TABLE\nTABLE['same'] = Sum.SAME")
+        | {"tune.py": "import given\ngiven.Sum.SAME = abs"},
+        ["tune.py"],
+    ),
     "beside a test": (in_cells("import plugins, test_it", plugins=PLUGIN, test_it=BREAKS), ["plugins.py"]),
     "beside a script": (
         in_cells("import plugins\nimport data", plugins=PLUGIN, data="import accounts\nHERE = __file__"),
