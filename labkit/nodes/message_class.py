@@ -247,7 +247,18 @@ def _refuse_field(message: Any, name: str, value: Any, wanted: Any) -> None:
     what = f"{type(message).__name__}.{name}"
     check_field(value, what)
     declared = wanted.__name__ if isinstance(wanted, type) else wanted
-    raise NotPlainData(f"{what} is {value!r}, but it is declared as {declared}. Pass a value of that type.")
+    fits = compile_annotation(wanted)[1]
+    if fits and fits(_with_ints_for_bools(value)):
+        advice = "In a message, a bool does not count as a number: convert it with int(), or declare a bool."
+    else:
+        advice = "Pass a value of that type."
+    raise NotPlainData(f"{what} is {value!r}, but it is declared as {declared}. {advice}")
+
+
+def _with_ints_for_bools(value: Any) -> Any:
+    if type(value) in (tuple, frozenset):
+        return type(value)(map(_with_ints_for_bools, value))
+    return int(value) if type(value) is bool else value
 
 
 def ignores_fields(cls: Any) -> bool:

@@ -160,12 +160,12 @@ def _is_bounded(wanted: Any, enclosing: tuple[type, ...]) -> bool:
     if typing.get_origin(wanted) is typing.Literal or wanted is Ellipsis or wanted is None:
         return True
     if typing.get_origin(wanted) in (*_UNIONS, tuple, frozenset):
-        return all(_is_bounded(part, enclosing) for part in typing.get_args(wanted))
+        return _lists_items(wanted) and all(_is_bounded(part, enclosing) for part in typing.get_args(wanted))
     if not is_value_class(wanted):
         return isinstance(wanted, type) and wanted in SCALARS
     if issubclass(wanted, Enum):
         return True
-    if wanted in enclosing:
+    if wanted in enclosing or wanted.__subclasses__():  # a subclass can add any fields
         return False
     return all(_is_bounded(hint, (*enclosing, wanted)) for hint in field_types(wanted).values())
 
@@ -187,7 +187,7 @@ def field_types(cls: Any) -> dict[str, Any]:
     """Return the annotation of each field of a message class. One that cannot be resolved counts as Any."""
     try:
         hints = typing.get_type_hints(cls)
-    except (NameError, TypeError):
+    except Exception:  # an annotation can be any expression, or any text
         hints = {}
     return {name: hints.get(name, Any) for name in cls.__message_fields__}
 
@@ -250,6 +250,8 @@ def compile_annotation(wanted: Any) -> tuple[frozenset[type], Fits | None, Any]:
             leaves.add(option)
         else:
             tests.append(_test_of(option))
+    if bases := tuple(leaves - {type(None), bool}):
+        tests.append(_test_of_instances(bases))
     if not tests:
         return frozenset(leaves), None, wanted
     return frozenset(leaves), tests[0] if len(tests) == 1 else lambda v: any(t(v) for t in tests), wanted
@@ -264,19 +266,30 @@ def _needs_no_test(wanted: Any) -> bool:
 def _test_of(wanted: Any) -> Fits:
     if wanted is Validated:
         return lambda _value: True
-    if is_value_class(wanted):
-        return lambda value: type(value) is wanted and _is_plain(value)
+    if is_value_class(wanted) or wanted in (tuple, frozenset):
+        return _test_of_instances((wanted,))
     if wanted is int:
-        return lambda value: type(value) is int and -_INT_LIMIT < value < _INT_LIMIT
+        is_subclass = _test_of_instances((int,))
+        return lambda value: -_INT_LIMIT < value < _INT_LIMIT if type(value) is int else is_subclass(value)
     if wanted is float:
-        return lambda value: type(value) in (int, float) and _is_plain(value)
-    if typing.get_origin(wanted) is typing.Literal:
-        return lambda value: any(type(value) is type(a) and value == a for a in typing.get_args(wanted))
-    if typing.get_origin(wanted) in (tuple, frozenset):
-        return _test_of_items(typing.get_origin(wanted), typing.get_args(wanted))
-    if wanted in (tuple, frozenset):
-        return lambda value: type(value) is wanted and _is_plain(value)
-    return _is_plain  # Any, a type variable or an unsupported annotation accepts all plain data
+        return _test_of_instances((int, float))
+    kind, parts = typing.get_origin(wanted), typing.get_args(wanted)
+    if kind is typing.Literal:
+        return lambda value: any(type(value) is type(part) and value == part for part in parts)
+    if kind in (tuple, frozenset):
+        return _test_of_items(kind, parts) if _lists_items(wanted) else _test_of_instances((kind,))
+    return _is_plain  # Any, an abstract type, an alias or an unsupported annotation accepts all plain data
+
+
+def _test_of_instances(classes: tuple[type, ...]) -> Fits:
+    """Accept plain instances of `classes` and their subclasses. A bool for a number is usually a mistake."""
+    return lambda value: isinstance(value, classes) and type(value) is not bool and _is_plain(value)
+
+
+def _lists_items(wanted: Any) -> bool:
+    """Whether a generic annotation has a type for each item, unlike ``Tuple`` and ``tuple[int, *Rest]``."""
+    origins: list[Any] = [typing.get_origin(part) for part in typing.get_args(wanted)]
+    return hasattr(wanted, "__args__") and typing.Unpack not in origins
 
 
 def _test_of_items(kind: type[tuple[Any, ...] | frozenset[Any]], wanted: tuple[Any, ...]) -> Fits:
@@ -286,9 +299,10 @@ def _test_of_items(kind: type[tuple[Any, ...] | frozenset[Any]], wanted: tuple[A
         def fit_all(value: Any) -> bool:
             if type(value) is not kind:
                 return False
-            if fits is None:
-                return not value or leaves.issuperset(map(type, value))
-            return all(map(fits, [v for v in value if type(v) not in leaves] if leaves else value))
+            if leaves.issuperset(map(type, value)):
+                return True
+            others = [item for item in value if type(item) not in leaves] if leaves else value
+            return fits is not None and all(map(fits, others))
 
         return fit_all
     tests = [(place, *compile_annotation(item)) for place, item in enumerate(wanted)]

@@ -103,6 +103,29 @@ _CHAIN = (
     "@message\nclass Cons:\n    rest: {}\n"
     "def chain(n):\n    return functools.reduce(lambda rest, _: Cons(rest), range(n), None)"
 )
+_BASE_FIELDS = """
+class Ordered(enum.Enum): ...
+class Duties(Ordered):
+    BACKUP = 1
+class Grade(enum.IntEnum):
+    GOOD = 3
+@message
+class Shape: ...
+@message
+class Square(Shape):
+    side: int
+@message
+class Bases:
+    role: enum.Enum
+    roles: tuple[Ordered, ...]
+    shape: Shape | None
+    done: Done
+@message
+class Finished(Done):
+    at: int
+BASES = Bases(Duties.BACKUP, (Duties.BACKUP,), Square(Grade.GOOD), Finished(Grade.GOOD, 2))
+"""
+_SUBCLASS_CHAIN = "@message\nclass Rest: ...\n" + _CHAIN.format("Rest | None").replace("Cons:", "Cons(Rest):")
 _NEST = "def nest(n, wrap):\n    return functools.reduce(lambda inner, _: wrap(inner), range(n), 0)"
 
 ACKS: dict[str, Style] = {
@@ -178,6 +201,7 @@ VALUES: dict[str, Style] = {
     "IntFlag": (f"class Mask(enum.IntFlag):{_FLAGS}", "(Mask(0), Mask.A | Mask.C, Mask(8))"),
     "Enum of another module": ("from library import Level as Priority", "Priority.HIGH"),
     "Enum of Python": ("from uuid import SafeUUID", "SafeUUID.safe"),
+    "fields that are declared with base classes": (_BASE_FIELDS, "BASES"),
     "linked messages": (_CHAIN.format("'Cons | None'"), "chain(49)"),
     "deep tuples": (_NEST, "nest(50, lambda inner: (inner,))"),
 }
@@ -247,6 +271,7 @@ REFUSED: dict[str, tuple[Style, str]] = {
     "deep tuples": ((_NEST, "nest(60, lambda inner: (inner,))"), "nested too deeply"),
     "linked messages": ((_CHAIN.format("'Cons | None'"), "chain(60)"), "nested too deeply"),
     "linked messages of any type": ((_CHAIN.format("object"), "chain(60)"), "nested too deeply"),
+    "linked messages of a base class": ((_SUBCLASS_CHAIN, "chain(60)"), "nested too deeply"),
     "Enum made in a handler": ((_LATE_ENUM, "late()"), "Define it at the top level"),
     "message made in a handler": ((_LATE_MESSAGE, "later()"), "Define it at the top level"),
     "Enum that was not imported": (("", "http.HTTPMethod.GET"), "Add `from http import HTTPMethod`"),
