@@ -6,6 +6,7 @@ They behave like the originals, with these differences:
   load. Like ``warnings``, it writes to the handler's step, even if it is configured to write to a file.
 - Calls that read the wall clock or use unseeded randomness are recorded (``nodes.nondeterminism``).
 - Operations that the grader's sandbox forbids are recorded too (``system_calls``).
+- ``random`` behaves the same on every version of Python (``nodes.portable_random``).
 - ``time.sleep`` raises during a check (``nodes.blocking``).
 - ``functools.lru_cache`` remembers mutable results, so that a check can tell whether a node modified one.
 """
@@ -23,13 +24,14 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
-from types import CodeType, ModuleType
+from types import CodeType, MethodType, ModuleType
 from typing import Any
 
 from labkit.loading import system_calls
 from labkit.nodes import running
 from labkit.nodes.blocking import guarded_time
 from labkit.nodes.nondeterminism import CLOCK, RANDOM, note, watched_call
+from labkit.nodes.portable_random import METHODS, portable
 from labkit.nodes.snapshots import CachedFunction
 from labkit.nodes.streams import OTHER_LINES_MAX, StepStream
 
@@ -131,6 +133,7 @@ class _LikeItsBase(type):
         return type.__instancecheck__(cls.__bases__[0] if is_substitute else cls, instance)
 
 
+@portable
 class Random(random.Random, metaclass=_LikeItsBase):
     """A generator whose use is recorded, unless a handler created it with a seed."""
 
@@ -172,8 +175,11 @@ def _datetime() -> ModuleType:
 
 @cache
 def _random() -> ModuleType:
-    functions = [name for name in random.__all__ if name.islower()]
-    return _watching(random, functions, RANDOM, Random=Random)
+    methods = {method.__name__: MethodType(method, vars(random)["_inst"]) for method in METHODS}
+    names = sorted({*random.__all__, *methods})
+    return _watching(
+        _copy(random, **methods, __all__=names), filter(str.islower, names), RANDOM, Random=Random
+    )
 
 
 @cache

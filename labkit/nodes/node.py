@@ -22,6 +22,7 @@ from typing import Any, ClassVar
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId, NotPlainData, is_message, plain
 from labkit.nodes.plain import SENDABLE, is_sendable, surely_plain
+from labkit.nodes.portable_random import portable
 
 Effect = tuple[Any, ...]
 """An action that a handler requests from the runtime. The first item is its kind:
@@ -39,6 +40,7 @@ TIMER_MS_MAX = 10_000_000
 _SENDABLE_MESSAGES: set[type] = set()
 
 
+@portable
 class NodeRandom(random.Random):
     """A counter-based random number generator, so that node states are cheap to compare and restore.
 
