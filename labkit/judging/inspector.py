@@ -13,6 +13,7 @@ from typing import Any
 from labkit.judging.evidence import Cause
 from labkit.judging.shared import SharedState
 from labkit.loading.bundle import CLASH
+from labkit.loading.deprecations import DEPRECATED
 from labkit.loading.system_calls import FORBIDDEN
 from labkit.nodes import nondeterminism
 from labkit.nodes.class_mistakes import class_mistakes
@@ -22,7 +23,7 @@ ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE)
 """The causes that fail a check whose properties all held."""
 EXPLAIN = (Cause.CLASS_MISTAKE, Cause.WALL_CLOCK)
 """The causes that come first in the report of a failure. After a pass, they are only warnings."""
-ONLY_WARN = (Cause.FORBIDDEN_OPERATION, Cause.RANDOMNESS, Cause.NONDETERMINISM)
+ONLY_WARN = (Cause.FORBIDDEN_OPERATION, Cause.RANDOMNESS, Cause.NONDETERMINISM, Cause.DEPRECATION)
 INSPECTED = (*ALWAYS_FAIL, *EXPLAIN, *ONLY_WARN)
 
 _OBSERVED = {
@@ -55,6 +56,8 @@ class Inspector:
         for names in namespaces_of(self._namespace):
             if FORBIDDEN in names:
                 found.setdefault(Cause.FORBIDDEN_OPERATION, names[FORBIDDEN])
+            if DEPRECATED in names:
+                found.setdefault(Cause.DEPRECATION, names[DEPRECATED])
         if has_failed and ran_nodes and self._class_mistake:
             found[Cause.CLASS_MISTAKE] = self._class_mistake
         return found

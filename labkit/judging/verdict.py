@@ -23,6 +23,7 @@ from labkit.judging.goals import goals_line
 from labkit.judging.inspector import ALWAYS_FAIL, EXPLAIN, Inspector
 from labkit.judging.replayed import Replayed, base_seed_of
 from labkit.judging.watchdog import StillRunning, watched
+from labkit.loading.deprecations import recording_deprecations
 from labkit.nodes import nondeterminism, printing
 from labkit.nodes.counterexample import NODE_HARNESS, Counterexample
 from labkit.nodes.counterexample_summary import condensed
@@ -260,7 +261,7 @@ def _inspected(trial: Trial, program: Any) -> Verdict:
         _inspectors[program] = Inspector(program.namespace)
     nodes = program.nodes
     nondeterminism.observed.clear()  # a simulation outside of any check may have left entries
-    with output_by_step():
+    with output_by_step(), recording_deprecations():
         verdict = _verdict(trial, program)
     has_failed = not verdict.passed and trial.explains  # the analysis of the source only explains a failure
     causes = _inspectors[program].causes(ran_nodes=program.nodes > nodes, has_failed=has_failed)

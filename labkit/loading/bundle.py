@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Any
 
 from labkit.loading.cell_loading import optional_imports, run_statements
+from labkit.loading.deprecations import recording_deprecations
 from labkit.loading.modules import fresh_module, program_builtins
 from labkit.loading.own_modules import OwnModules, import_libraries
 from labkit.loading.sections import (
@@ -88,7 +89,8 @@ class Loaded:
         """
         sections, token = list(sections), _loading.set(self)
         try:
-            with output_by_step():  # the program may keep a reference to sys.stderr, as a log handler does
+            # The program may keep a reference to sys.stderr, as a log handler does.
+            with output_by_step(), recording_deprecations():
                 if modules:
                     self._run_with_modules(sections, of, modules)
                 else:

@@ -1,0 +1,42 @@
+"""Record the deprecation warnings that a learner's code causes, which Python hides by default.
+
+A deprecated feature may be gone in the grader's version of Python, so the check warns about it.
+"""
+
+from __future__ import annotations
+
+import sys
+import warnings
+from collections.abc import Iterator
+from contextlib import contextmanager
+from types import FrameType
+from typing import Any
+
+from labkit.nodes.namespaces import LEARNERS, is_learners
+
+DEPRECATED = "__deprecated_feature__"
+"""This global of a program's file holds the message about its first deprecation warning."""
+
+
+@contextmanager
+def recording_deprecations() -> Iterator[None]:
+    """Within the block, record the program's deprecation warnings. Other warnings are handled as before."""
+    show_other = warnings.showwarning
+
+    def show(message: Warning | str, category: type[Warning], file: str, line: int, *rest: Any) -> None:
+        frame: FrameType | None = sys._getframe(1)
+        while frame is not None and frame.f_code.co_filename != file:
+            frame = frame.f_back
+        if frame is None or not is_learners(frame.f_globals) or not issubclass(category, DeprecationWarning):
+            show_other(message, category, file, line, *rest)
+            return
+        frame.f_globals.setdefault(
+            DEPRECATED,
+            f"{file}, line {line} uses a deprecated feature, which may fail if the grader has a newer "
+            f"version of Python or of a package: {message}",
+        )
+
+    with warnings.catch_warnings():
+        warnings.filterwarnings("default", category=DeprecationWarning, module=LEARNERS)
+        warnings.showwarning = show  # type: ignore[assignment]
+        yield
