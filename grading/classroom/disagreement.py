@@ -73,6 +73,6 @@ def _may_depend_on_version(verdict: Verdict) -> bool:
 def _obstacle(program: Bundle, theirs: int | None) -> str:
     """Describe the first line that this Python cannot run, but that the student's Python may have run."""
     for one in obstacles_in(program):
-        if RUNNING not in one.versions and (not one.is_guess if theirs is None else theirs in one.versions):
+        if RUNNING not in one.versions and (theirs is None or theirs in one.versions):
             return str(one)
     return ""

@@ -35,6 +35,7 @@ from labkit.loading.sections import (
     precompile_files,
     precompiled,
     register_source,
+    run_own_file,
     run_text,
 )
 from labkit.loading.selection import Choice, select
@@ -113,7 +114,7 @@ class Loaded:
         main, sources = main_file(sections), {one.name: one.source for one in modules}
         files = sources | ({main.name: main.source} if main else {})
         import_libraries(files.values(), files)
-        own = OwnModules(self.namespace, sources, run_text, main.name if main else "the notebook")
+        own = OwnModules(self.namespace, sources, run_own_file, main.name if main else "the notebook")
         if main:  # the analysis of cells cannot see what other files need, so run every statement
             self.problems += own.run_main(main.source)
         self._run([one for one in sections if one is not main], of)

@@ -16,6 +16,7 @@ from contextlib import contextmanager
 from functools import lru_cache
 from typing import Any
 
+from labkit.loading.annotations import compile_statements
 from labkit.loading.cell_text import lines_of
 from labkit.loading.mutations import effects_of
 from labkit.loading.selection import COPY_THE_RESULT, SPLIT, Choice
@@ -92,7 +93,7 @@ def optional_imports(use: Uses, needed: Set[str]) -> set[str]:
 
 @lru_cache(maxsize=512)
 def _compiled(body: tuple[ast.stmt, ...], name: str) -> types.CodeType:
-    return compile(ast.Module(list(body), []), name, "exec", dont_inherit=True)
+    return compile_statements(body, name)
 
 
 def _lacks(name: str | None) -> str:

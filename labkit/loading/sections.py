@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
+from labkit.loading.annotations import compile_statements
 from labkit.loading.selection import select
 from labkit.loading.statements import parsed, statements, uses
 
@@ -44,11 +45,22 @@ def _compiled(source: str, name: str) -> types.CodeType:
     return compile(source, name, "exec", dont_inherit=True)
 
 
+def run_own_file(source: str, name: str, namespace: dict[str, Any]) -> None:
+    """Like ``run_text``, for a learner's main file or module."""
+    register_source(source, name)
+    exec(_compiled_own_file(source, name), namespace)
+
+
+@lru_cache(maxsize=256)
+def _compiled_own_file(source: str, name: str) -> types.CodeType:
+    return compile_statements(ast.parse(source, name).body, name)
+
+
 @lru_cache(maxsize=256)
 def compiled_cell(source: str, name: str) -> types.CodeType:
     """Compile the statements of a cell that always run, with a cache."""
     kept = [] if name.startswith(REFERENCE) else [use.statement for use in uses(source)]
-    return compile(ast.Module(kept, []) if kept else statements(source), name, "exec", dont_inherit=True)
+    return compile_statements(kept or statements(source).body, name)
 
 
 def precompiled(sections: Sequence[Section]) -> list[Section | types.CodeType]:
@@ -69,7 +81,7 @@ def precompile_files(files: Iterable[Section]) -> None:
     """Compile whole files now, so that forked processes inherit the result. Errors are reported on load."""
     for file in files:
         with suppress(SyntaxError, ValueError):
-            _compiled(file.source, file.name)
+            _compiled_own_file(file.source, file.name)
 
 
 def own_sources(sections: Iterable[Section | types.CodeType]) -> tuple[str, ...]:

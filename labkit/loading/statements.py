@@ -31,6 +31,8 @@ NOTEBOOK_API = {
 
 FOR_ANNOTATIONS = frozenset({"__annotations__", "__annotate__", "__conditional_annotations__"})
 """Names that Python creates implicitly for annotations (the last two from 3.14). They are no dependencies."""
+GLOBAL_LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
+"""The instructions that read a global. From Python 3.14, the annotations in a class use the last one."""
 COMPREHENSIONS = ("<listcomp>", "<setcomp>", "<dictcomp>", "<genexpr>")
 Located = TypeVar("Located", bound=ast.stmt | ast.expr)
 
@@ -69,8 +71,7 @@ def parsed(source: str) -> Parsed:
     """Parse and analyze a cell. The result has no statements if the cell is not valid Python."""
     try:
         text, tree = as_python(source)
-        is_lazy = any(map(_postpones_annotations, tree.body))
-        every = tuple(use for use in (_uses_of(one, is_lazy) for one in tree.body) if use)
+        every = tuple(filter(None, map(_uses_of, tree.body)))
     except Exception:  # invalid syntax or excessive nesting, which is reported when the cell loads
         return Parsed(source, (), ())
     return Parsed(text, every, tuple(use for use in every if is_always_loaded(use.statement)))
@@ -118,7 +119,7 @@ def missing_input(use: Uses, names: Container[str], more: Container[str] = ()) -
 
 def global_names(code: types.CodeType, *, later: bool = True) -> Iterator[str]:
     """Yield the global names that `code` reads. If `later` is true, include those in nested functions."""
-    yield from (i.argval for i in dis.get_instructions(code) if i.opname in ("LOAD_GLOBAL", "LOAD_NAME"))
+    yield from (i.argval for i in dis.get_instructions(code) if i.opname in GLOBAL_LOADS)
     for inner in (constant for constant in code.co_consts if isinstance(constant, types.CodeType)):
         if later or inner.co_name in COMPREHENSIONS or not inner.co_flags & inspect.CO_OPTIMIZED:
             yield from global_names(inner, later=later)
@@ -180,17 +181,9 @@ def _answers(node: ast.AST) -> Iterator[ast.FunctionDef | ast.ClassDef]:
             yield from _answers(child)
 
 
-def _postpones_annotations(statement: ast.stmt) -> bool:
-    if not (isinstance(statement, ast.ImportFrom) and statement.module == "__future__"):
-        return False
-    return any(alias.name == "annotations" for alias in statement.names)
-
-
-def _uses_of(statement: ast.stmt, postpones_annotations: bool = False) -> Uses | None:
+def _uses_of(statement: ast.stmt) -> Uses | None:
     try:
         flags = 0 if is_always_loaded(statement) else ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
-        if postpones_annotations and isinstance(statement, ast.AnnAssign):  # do not evaluate the annotation
-            flags |= __future__.annotations.compiler_flag
         code = compile(ast.Module([statement], []), "a cell", "exec", flags, dont_inherit=True)
     except SyntaxError:  # a stray ``return``, for example, must not prevent the cell from loading
         if isinstance(statement, KEPT):
@@ -202,11 +195,12 @@ def _uses_of(statement: ast.stmt, postpones_annotations: bool = False) -> Uses |
         made |= {alias.name for alias in statement.names}  # "*" stands for any name
     elif not isinstance(statement, KEPT):
         made |= {"*" for node in ast.walk(statement) if isinstance(node, ast.alias) and node.name == "*"}
-    needed, own = frozenset(global_names(code, later=False)), _temporaries(statement, steps)
-    own |= FOR_ANNOTATIONS
-    return Uses(
-        statement, frozenset(made - FOR_ANNOTATIONS), frozenset(global_names(code)) - own, needed - own
-    )
+    read, own = frozenset(global_names(code)), _temporaries(statement, steps) | FOR_ANNOTATIONS
+    if isinstance(statement, ast.AnnAssign):  # it runs even if a name in its annotation is undefined
+        flags |= __future__.annotations.compiler_flag
+        code = compile(ast.Module([statement], []), "a cell", "exec", flags, dont_inherit=True)
+    needed = frozenset(global_names(code, later=False))
+    return Uses(statement, frozenset(made - FOR_ANNOTATIONS), read - own, needed - own)
 
 
 def _temporaries(statement: ast.stmt, steps: list[dis.Instruction]) -> set[str]:

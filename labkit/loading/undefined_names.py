@@ -37,6 +37,7 @@ def _functions(value: Any, module: Any) -> Iterator[types.FunctionType]:
     if isinstance(value, types.FunctionType) and value.__module__ == module:
         yield value
     elif isinstance(value, type) and value.__module__ == module:
-        methods = (f for f in vars(value).values() if isinstance(f, types.FunctionType))
+        members = (member for name, member in vars(value).items() if name != "__annotate_func__")
+        methods = (f for f in members if isinstance(f, types.FunctionType))
         # skip generated methods, such as those of a dataclass
         yield from (f for f in methods if f.__globals__.get("__name__") == module)

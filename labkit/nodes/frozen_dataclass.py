@@ -8,6 +8,7 @@ template.
 from __future__ import annotations
 
 import inspect
+import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from copy import copy
@@ -22,6 +23,8 @@ OPTIONS = frozenset({
     "init", "repr", "eq", "order", "unsafe_hash", "frozen", "match_args", "kw_only", "slots", "weakref_slot",
 })  # fmt: skip
 """The options of ``dataclass``."""
+FORWARD_REFERENCES: dict[str, Any] = {"format": 3} if sys.version_info >= (3, 14) else {}
+"""Selects ``annotationlib.Format.FORWARDREF``, which tolerates annotations that cannot be evaluated yet."""
 
 
 class Frozen:
@@ -94,7 +97,7 @@ def _undecorated(cls: type) -> dict[str, Any]:
         del members["__hash__"]
     if "__dataclass_fields__" in vars(cls):
         declared = vars(cls)["__dataclass_fields__"]
-        for name in filter(declared.__contains__, inspect.get_annotations(cls)):
+        for name in filter(declared.__contains__, inspect.get_annotations(cls, **FORWARD_REFERENCES)):
             if declared[name] in fields(cls) or name not in members:  # not a class variable with a value
                 members[name] = copy(declared[name])
     return members | {"__qualname__": cls.__qualname__}

@@ -130,6 +130,11 @@ _NEST = "def nest(n, wrap):\n    return functools.reduce(lambda inner, _: wrap(i
 
 ACKS: dict[str, Style] = {
     "top level": ("@message\nclass Ack:\n    number: int", "Ack"),
+    "annotations that name a later class": (
+        "@message\nclass Ack:\n    number: int\n    last: Later | None = None\n"
+        "    def copy(self) -> Ack | Undefined: ...\n@message\nclass Later: ...",
+        "Ack",
+    ),
     "nested": (f"class Msg:\n{_ACK}", "Msg.Ack"),
     "namesakes": (f"class One:\n{_ACK}        other: str\nclass Two:\n{_ACK}", "Two.Ack"),
     "namesake of a given class": (f"class Msg:\n{_ACK.replace('Ack', 'Put')}", "Msg.Put"),

@@ -9,7 +9,9 @@ The decorator therefore patches the notebook's class first, and later the bundle
 """
 
 from __future__ import annotations
+import __future__
 
+import ast
 import dis
 import inspect
 import re
@@ -22,6 +24,7 @@ from itertools import groupby, pairwise
 from pathlib import Path
 from typing import Any, TypeVar
 
+from labkit.loading.annotations import with_safe_annotations
 from labkit.loading.bundle import Bundle, Section, loading
 from labkit.nodes import stops
 from labkit.nodes.lint import advice_on
@@ -253,6 +256,17 @@ def _project_code(lab: Lab, project: Project) -> Code:
     return replace(code, unwritten=NOT_RUN_ADVICE) if code.unwritten and project.defining(saved) else code
 
 
+class _SafeAnnotations(ast.NodeTransformer):
+    """Makes the kernel treat a cell's annotations as a check does."""
+
+    def __init__(self, shell: Any) -> None:
+        self._shell = shell
+
+    def visit_Module(self, node: ast.Module) -> ast.Module:
+        is_postponed = self._shell.compile.flags & __future__.annotations.compiler_flag  # by an earlier cell
+        return node if is_postponed else ast.Module(with_safe_annotations(node.body), [])
+
+
 def record_cells() -> None:
     """In a notebook, start recording executed cells, including those that ran before labkit was imported."""
     shell = notebook_shell()
@@ -260,6 +274,7 @@ def record_cells() -> None:
         return
     shell._labkit_records = True
     sys.meta_path.append(GivenFinder())
+    shell.ast_transformers.append(_SafeAnnotations(shell))
     # Use the raw history, because IPython's ``In`` list has magics already translated to Python.
     for source in shell.history_manager.input_hist_raw[1:-1]:
         recorder.note(source, None)

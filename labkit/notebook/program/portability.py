@@ -14,13 +14,10 @@ from labkit.loading.bundle import REFERENCE, Bundle, Section
 from labkit.loading.selection import select
 from labkit.loading.statements import IMPORTS, answers_within, imported_names, parsed
 from labkit.nodes.handle import is_given
-from labkit.notebook.program.annotations import Namespace
 from labkit.notebook.program.imports import MAIN_GUARDS, is_standard, location_of
 from labkit.notebook.program.libraries import SUPPORTED, is_course_package, versions_since, versions_with
-from labkit.notebook.program.newer_syntax import OLDEST, REMEDIES, RUNNING, newer_syntax
+from labkit.notebook.program.newer_syntax import OLDEST, REMEDIES, newer_syntax
 
-LAZY_ANNOTATIONS = versions_since(14)
-"""The versions that evaluate an annotation only on request (PEP 649)."""
 GUARDS = ("TYPE_CHECKING", "version_info", "hasattr(")
 CAUGHT = ("ImportError", "ModuleNotFoundError", "AttributeError", "NameError", "Exception")
 WARNINGS_MAX = 5
@@ -34,8 +31,6 @@ class Obstacle(NamedTuple):
     what: str
     versions: frozenset[int]
     remedy: str = ""
-    is_guess: bool = False
-    """True if a deleted definition would explain the code equally well."""
 
     def __str__(self) -> str:
         first, last = min(self.versions), max(self.versions)
@@ -49,7 +44,6 @@ def portability_warnings(bundle: Bundle, course: Path) -> list[str]:
         f"{one}, and the grader may have Python 3.{min(SUPPORTED - one.versions)}, which cannot run it. "
         f"{one.remedy or 'Write it another way.'}"
         for one in obstacles_in(bundle)
-        if RUNNING in one.versions or not one.is_guess
     ]
     warnings += _foreign_imports(bundle, course)
     more = len(warnings) - WARNINGS_MAX
@@ -60,27 +54,15 @@ def obstacles_in(bundle: Bundle) -> list[Obstacle]:
     """Return the code that answers depend on, and that some supported Python cannot run."""
     found: list[Obstacle] = []
     imported: dict[str, str] = {}
-    cells = Namespace(bundle)
     for section, statements in _relevant(bundle):
         if statements or not parsed(section.source).every:
             found += [
                 Obstacle(section.name, line, name, versions_since(since), REMEDIES.get(name, ""))
                 for line, name, since in newer_syntax(section.source)
             ]
-        is_module = section in bundle.modules  # a module has its own namespace
-        visible = {} if is_module else imported
+        visible = {} if section in bundle.modules else imported  # a module has its own namespace
         found += (one for statement in statements for one in _library_names(section, statement, visible))
-        annotations = (Namespace(bundle) if is_module else cells).load(section)
-        found += [_annotation(bundle, section, *one) for one in annotations if statements]
     return list({(one.section, one.line, one.versions): one for one in found}.values())
-
-
-def _annotation(bundle: Bundle, section: Section, line: int, name: str) -> Obstacle:
-    what = f"using {name} in an annotation before it is defined" if name else "`|` with a quoted type"
-    every = (use for one in (*bundle.sections, *bundle.modules) for use in parsed(one.source).every)
-    is_undefined = bool(name) and not any(name in use.made for use in every)
-    remedy = f"Define or import {name} first." if is_undefined else "Put the whole annotation in quotes."
-    return Obstacle(section.name, line, what, LAZY_ANNOTATIONS, remedy, is_undefined)
 
 
 def _relevant(bundle: Bundle) -> Iterator[tuple[Section, list[ast.stmt]]]:

@@ -117,7 +117,6 @@ def test_an_exception_that_only_the_sandbox_raises_is_flagged(instructor):
 NEEDS_NEWER = {
     "type Key = str\n" + DOUBLE: "exercise 90.2, line 1: a `type` statement needs Python 3.12 or newer",
     DOUBLE.replace("2 * number", 'int(f"{"2"}") * number'): "line 3: an f-string with its own quotes",
-    DOUBLE.replace("(number)", "(number: Number)") + "Number = int": "line 2: using Number in an annotation",
     "from typing import override\n" + DOUBLE: "line 1: typing.override needs Python 3.12 or newer",
 }
 
@@ -130,7 +129,7 @@ def test_newer_python_earns_its_points_or_is_named(instructor, answer, cause, ha
     else:
         instructor.submit("ada", ex1=ADD, ex2=answer)
     record = graded(instructor)
-    if (14 if "annotation" in cause else 12) <= RUNNING:
+    if RUNNING >= 12:
         assert (record["score"], record["flags"]) == (6, [])
     else:
         (flag,) = (flag for flag in record["flags"] if flag.startswith("90.2"))

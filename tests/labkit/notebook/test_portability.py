@@ -42,13 +42,6 @@ NEWER = {
     "import os.path\ndef f(x):\n    return os.path.splitroot(x)": (3, 12),
     "from string import templatelib": (1, 14),
     "import annotationlib": (1, 14),
-    "class A:\n    last: B | None = None\nclass B: ...": (2, 14),
-    "class A:\n    def copy(self) -> A: ...": (2, 14),
-    "def f(x: list[B]): ...\nclass B: ...": (1, 14),
-    "x: dict[str, B] = {}\nclass B: ...": (1, 14),
-    "def f(x: Optional[int]): ...": (1, 14),
-    "import typing\nif typing.TYPE_CHECKING:\n    from uuid import UUID\ndef f(x: UUID): ...": (4, 14),
-    "def f(x: 'B' | None): ...\nclass B: ...": (1, 14),
 }
 PORTABLE = [
     "type = 3\nprint(type)",
@@ -59,7 +52,7 @@ PORTABLE = [
     'x = f"{x"',
     "from __future__ import annotations\nclass A:\n    def copy(self) -> A: ...",
     "class A:\n    def copy(self, a: 'A') -> 'A | None':\n        self.x: B = 1\n        y: B = 2",
-    "class A:\n    class B: ...\n    x: B",
+    "class A:\n    last: B | None = None\n    def copy(self) -> A: ...\nclass B: ...",
     "from typing import *\nfrom given import *\nfrom labkit import *\nx: Optional[Given | Node]",
     "try:\n    from itertools import batched\nexcept ImportError:\n    batched = None",
     "import sys\nif sys.version_info >= (3, 12):\n    from typing import override",
@@ -121,11 +114,9 @@ def test_only_cells_that_answers_depend_on_are_searched():
     assert [one.section for one in obstacles_in(Bundle("", (scratch, helper, answer)))] == ["cell 4"]
 
 
-def test_a_module_does_not_see_the_names_of_the_main_file():
-    main, module = (
-        Section("raft.py", "class Entry: ...\nimport log"),
-        Section("log.py", "def f(x: Entry): ..."),
-    )
+def test_a_module_does_not_see_the_imports_of_the_main_file():
+    main = Section("raft.py", "import copy, log")
+    module = Section("log.py", "from itertools import batched\ndef f(x):\n    return copy.replace(x)")
     assert [one.section for one in obstacles_in(Bundle("", (main,), (), (module,)))] == ["log.py"]
 
 
