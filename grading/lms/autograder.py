@@ -31,8 +31,10 @@ from grading.untrusted import sandbox
 from grading.untrusted.limits import Limits
 from labkit.command.update.folder import learners_files
 from labkit.notebook.course.lab import PACKED, CourseError
+from labkit.notebook.program import libraries
 
-PACKAGES = ("altair", "cryptography", "greenlet", "msgpack", "nbformat", "pandas", "pyyaml", "tzdata")
+PACKAGES = (*libraries.PACKAGES.values(), "greenlet", "nbformat", "pyyaml", "tzdata")
+"""The packages that a program may import, and those that only the grader needs."""
 SETUP = """\
 #!/usr/bin/env bash
 set -euo pipefail
@@ -146,8 +148,9 @@ def _unwanted(folder: str, names: list[str]) -> set[str]:
 
 
 def _pinned(package: str) -> str:
+    """Require the version that is installed here, or an earlier one if the image's Python needs that."""
     try:
-        return f"{package}=={metadata.version(package)}\n"
+        return f"{package}<={metadata.version(package)}\n"
     except metadata.PackageNotFoundError:
         return f"{package}\n"
 

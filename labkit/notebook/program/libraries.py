@@ -1,4 +1,4 @@
-"""Which Python versions have a name of the standard library, and which packages the course installs.
+"""Which Python versions have a name of the standard library, and which packages every grader has.
 
 The versions of a module's members come from typeshed, the standard library's type stubs. Jedi, which
 JupyterLab needs for code completion, includes a copy. Without Jedi, only whole modules are known.
@@ -10,7 +10,6 @@ import ast
 import re
 from collections.abc import Iterator, Sequence
 from functools import cache
-from importlib import metadata
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -31,6 +30,23 @@ REMOVED = {
     15: "sre_compile sre_constants sre_parse",
 }
 """Modules, by the version that removed them."""
+PACKAGES = {
+    "altair": "altair",
+    "anywidget": "anywidget",
+    "cryptography": "cryptography",
+    "dateutil": "python-dateutil",
+    "IPython": "ipython",
+    "ipywidgets": "ipywidgets",
+    "msgpack": "msgpack",
+    "numpy": "numpy",
+    "pandas": "pandas",
+    "pytest": "pytest",
+    "typing_extensions": "typing-extensions",
+}
+"""The packages that a program may import, as {module: distribution}. A check warns about any other.
+
+Each is installed with labkit and by the Gradescope autograder, and can be imported in the sandbox.
+"""
 
 
 def versions_since(first: int) -> frozenset[int]:
@@ -99,30 +115,3 @@ def _is_true(test: ast.expr, version: int) -> bool | None:
     """Evaluate a stub's condition for a Python version. Return None if it depends on anything else."""
     found = re.fullmatch(r"sys\.version_info (>=|<) \(3, (\d+)\)", ast.unparse(test))
     return (version >= int(found[2])) == (found[1] == ">=") if found else None
-
-
-@cache
-def is_course_package(module: str) -> bool:
-    """Whether installing the course installs this top-level module. True if that cannot be determined."""
-    has_course = False
-    for distribution in _dependencies("labkit"):
-        has_course = True
-        files = (distribution.read_text("RECORD") or "", distribution.read_text("top_level.txt") or "")
-        if re.search(rf"(?m)^{re.escape(module)}(?:[/.]|$)", "\n".join(files)):
-            return True
-    return not has_course
-
-
-def _dependencies(name: str) -> Iterator[metadata.Distribution]:
-    """Yield an installed distribution and all that it requires without extras, breadth first."""
-    names = [name]
-    for name in names:  # the list grows
-        try:
-            distribution = metadata.distribution(name)
-        except metadata.PackageNotFoundError:  # it is required only on other platforms
-            continue
-        yield distribution
-        for requirement in distribution.requires or ():
-            required = re.split(r"[^\w.-]", requirement)[0].lower()
-            if required not in names and not re.search(r"\bextra\s*==", requirement):
-                names.append(required)

@@ -1,4 +1,4 @@
-"""Find code that works on this machine, but not on every supported Python with only the course's packages.
+"""Find code that works on this machine, but not on every supported Python with only the grader's packages.
 
 The grader may run another version of Python than the student. The code is parsed, never run.
 """
@@ -15,7 +15,7 @@ from labkit.loading.selection import select
 from labkit.loading.statements import IMPORTS, answers_within, imported_names, parsed
 from labkit.nodes.handle import is_given
 from labkit.notebook.program.imports import MAIN_GUARDS, is_standard, location_of
-from labkit.notebook.program.libraries import SUPPORTED, is_course_package, versions_since, versions_with
+from labkit.notebook.program.libraries import PACKAGES, SUPPORTED, versions_since, versions_with
 from labkit.notebook.program.newer_syntax import OLDEST, REMEDIES, newer_syntax
 
 GUARDS = ("TYPE_CHECKING", "version_info", "hasattr(")
@@ -137,7 +137,7 @@ def _dotted(node: ast.expr) -> str:
 
 
 def _foreign_imports(bundle: Bundle, course: Path) -> Iterator[str]:
-    """Yield a warning for each import of a library that is installed here, but is not part of the course."""
+    """Yield a warning for each import of a library that is installed here, but may not be in the grader."""
     seen = {one.name.removesuffix(".py") for one in (*bundle.sections, *bundle.modules)}
     for section, statements in _relevant(bundle):
         for node in (node for node in _unguarded(statements) if isinstance(node, IMPORTS)):
@@ -147,8 +147,8 @@ def _foreign_imports(bundle: Bundle, course: Path) -> Iterator[str]:
                 seen.add(name)
                 path = location_of(name)
                 is_library = path and ("site-packages" in path.parts or not path.is_relative_to(course))
-                if is_library and not is_course_package(name):
+                if is_library and name not in PACKAGES:
                     yield (
-                        f"{section.name}, line {node.lineno}: {name} is not among the course's packages, "
+                        f"{section.name}, line {node.lineno}: {name} is not among the grader's packages, "
                         "so the grader may be unable to import it. Use the standard library instead."
                     )

@@ -10,11 +10,13 @@ import random
 import subprocess
 import sys
 import zipfile
+from importlib import metadata
 from pathlib import Path
 
 import pytest
 
 from grading.classroom.tables import read_table
+from labkit.notebook.program.libraries import PACKAGES
 from tests.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
 from tests.tiny import ADD, DOUBLE
 
@@ -178,6 +180,8 @@ def test_the_autograder_grades_a_late_submission_as_gradescope_runs_it(instructo
     base = tmp_path / "autograder"
     with zipfile.ZipFile("upload.zip") as archive:
         archive.extractall(base / "source")
+    required = (base / "source/requirements.txt").read_text().split()
+    assert {f"{name}<={metadata.version(name)}" for name in ("pytest", *PACKAGES.values())} <= set(required)
     about = {"created_at": "2027-02-02T14:22:32.365935-07:00", "users": [{"name": "Ann Lee"}]}
     about["assignment"] = {"due_date": "2027-02-01T23:00:00.000000-07:00"}
     files = {

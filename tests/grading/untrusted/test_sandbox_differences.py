@@ -13,6 +13,7 @@ from grading.content.course import CourseLab
 from grading.untrusted.judge import LabJudge, judging
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.checking.runner import check_bundle
+from labkit.notebook.program.libraries import PACKAGES
 from labkit.notebook.program.project import program_bundle
 from tests.counter_project import COURSE
 from tests.grading.untrusted.test_ordinary_python import case, checked
@@ -84,3 +85,16 @@ def test_the_sandbox_fails_exactly_the_programs_that_got_a_warning(lab: CourseLa
     for name, source in [*ALLOWED.items(), *FORBIDDEN]:
         (verdict,) = judge.verdicts(program_bundle(lab.lab, source), {"adds_up"}, lambda _: "seed", "small")
         assert verdict.passed == (name in ALLOWED), (name, verdict.what)
+
+
+@pytest.mark.slow
+@needs_sandbox
+@pytest.mark.parametrize("package", PACKAGES)
+def test_a_package_without_a_warning_works_in_the_sandbox(
+    lab: CourseLab, judge: LabJudge, package: str
+) -> None:
+    source = case(f"assert {package}.__name__", f"import {package}")
+    report = checked(lab, source)
+    assert (report.passed, report.warnings) == (True, ()), str(report)
+    (verdict,) = judge.verdicts(program_bundle(lab.lab, source), {"adds_up"}, lambda _: "seed", "small")
+    assert verdict.passed, verdict.what

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 
 import pytest
@@ -12,7 +13,7 @@ from grading.content.course import ROOT, all_labs, open_lab
 from labkit.command.saved import SavedNotebook
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.cells import Cell
-from labkit.notebook.program.libraries import REMOVED, is_course_package
+from labkit.notebook.program.libraries import PACKAGES, REMOVED
 from labkit.notebook.program.newer_syntax import RUNNING
 from labkit.notebook.program.portability import WARNINGS_MAX, obstacles_in, portability_warnings
 from tests.labkit.command.test_hand_in import NOTEBOOK, folder, main, run, write  # noqa: F401
@@ -62,6 +63,7 @@ PORTABLE = [
     "def f(copy):\n    return copy.replace('a', 'b')",
     "import copy\ndef f(text):\n    copy = text\n    return copy.replace('a', 'b')",
     "import numpy, pandas, msgpack, cryptography.exceptions, labkit.nodes",
+    "import pytest, IPython.display, ipywidgets, dateutil",
 ]
 
 
@@ -101,10 +103,15 @@ def test_a_removed_module_is_reported():
 
 
 @pytest.mark.slow
-def test_a_package_that_only_this_machine_has_is_reported():
-    (warning,) = portability_warnings(program("import os\nfrom hypothesis import strategies"), ROOT)
-    assert warning.startswith("raft.py, line 2: hypothesis is not among the course's packages")
-    assert (is_course_package("dateutil"), is_course_package("mypy")) == (True, False)
+@pytest.mark.parametrize("package", ["hypothesis", "jupyterlab", "tornado"])
+def test_a_package_that_a_grader_may_lack_is_reported(package):
+    (warning,) = portability_warnings(program(f"import os\nimport {package}"), ROOT)
+    assert warning.startswith(f"raft.py, line 2: {package} is not among the grader's packages")
+
+
+def test_the_documentation_lists_the_packages_that_a_program_may_import():
+    page = (ROOT / "docs" / "grading.md").read_text(encoding="utf-8")
+    assert re.findall(r"`(\w+)`", page.partition("| Packages |")[2].partition("\n")[0]) == list(PACKAGES)
 
 
 def test_only_cells_that_answers_depend_on_are_searched():
