@@ -33,7 +33,7 @@ from labkit.command.update.folder import learners_files
 from labkit.notebook.course.lab import PACKED, CourseError
 from labkit.notebook.program import libraries
 
-PACKAGES = (*libraries.PACKAGES.values(), "greenlet", "nbformat", "pyyaml", "tzdata")
+PACKAGES = (*libraries.PACKAGES.values(), "nbformat", "pyyaml", "tzdata")
 """The packages that a program may import, and those that only the grader needs."""
 SETUP = """\
 #!/usr/bin/env bash
