@@ -1,11 +1,10 @@
 """The methods of ``random.Random`` that differ between the supported Python versions, made the same on all.
 
-A call that some version accepts works everywhere, and gives the draws that it gives on that version.
+A call that some version accepts works everywhere. Only ``binomialvariate`` gives other draws than Python's.
 """
 
 from __future__ import annotations
 
-import math
 import operator
 from numbers import Number
 from random import Random
@@ -51,41 +50,7 @@ def binomialvariate(self: Random, n: int = 1, p: float = 0.5) -> int:
     """Count the successes in `n` trials that each have the probability `p`. Python 3.11 lacks this."""
     if n < 0 or not 0 <= p <= 1:
         raise ValueError(f"binomialvariate needs n >= 0 and 0 <= p <= 1, not n={n!r} and p={p!r}")
-    if p in (0, 1):
-        return n if p else 0
-    if n == 1:
-        return int(self.random() < p)
-    if p > 0.5:
-        return n - binomialvariate(self, n, 1 - p)
-    return _by_waiting_times(self, n, p) if n * p < 10 else _by_rejection(self, n, p)
-
-
-def _by_waiting_times(generator: Random, n: int, p: float) -> int:
-    """Devroye's geometric method: skip from each success to the next."""
-    successes, trials, scale = 0, 0, math.log2(1 - p)
-    while scale and (trials := trials + math.floor(math.log2(generator.random()) / scale) + 1) <= n:
-        successes += 1
-    return successes
-
-
-def _by_rejection(generator: Random, n: int, p: float) -> int:
-    """Hörmann's algorithm BTRS (transformed rejection with squeeze), with his names and constants."""
-    spq, m = math.sqrt(n * p * (1 - p)), math.floor((n + 1) * p)
-    b = 1.15 + 2.53 * spq
-    a = -0.0873 + 0.0248 * b + 0.01 * p
-    alpha, h = (2.83 + 5.1 / b) * spq, math.lgamma(m + 1) + math.lgamma(n - m + 1)
-    while True:
-        u = generator.random() - 0.5
-        us = 0.5 - abs(u)
-        k = math.floor((2 * a / us + b) * u + (n * p + 0.5))
-        if not 0 <= k <= n:
-            continue
-        v = generator.random()
-        if us >= 0.07 and v <= 0.92 - 4.2 / b:
-            return k
-        bound = h - math.lgamma(k + 1) - math.lgamma(n - k + 1) + (k - m) * math.log(p / (1 - p))
-        if math.log(v * (alpha / (a / (us * us) + b))) <= bound:
-            return k
+    return sum(self.random() < p for _ in range(n))
 
 
 METHODS = (randrange, randint, sample, expovariate, binomialvariate)
