@@ -8,11 +8,18 @@ import os
 import shutil
 from collections.abc import Iterator
 
-import hypothesis
 import pytest
 from packaging.markers import default_environment
 
 from tests.network_namespace import loopback_only
+
+try:
+    import hypothesis
+except ModuleNotFoundError:
+    raise pytest.UsageError(
+        "In this folder, pytest runs the tests of labkit itself, which need more packages: run make test. "
+        "To run your own tests of a project, run: pytest labs"
+    ) from None
 
 hypothesis.settings.register_profile(
     "labkit",

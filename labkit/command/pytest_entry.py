@@ -1,17 +1,56 @@
-"""labkit's pytest entry point.
+"""labkit's pytest entry point, which pytest loads for every project in this environment.
 
-This module loads the grader's plugin if the grader is installed, and labkit's own plugin otherwise. Without
-nbval, it loads neither. The hooks for a learner's own tests are always active.
+The hooks for a learner's own tests are always active. A plugin for notebooks is loaded only if nbval is
+switched on: the grader's if it is installed, and labkit's own otherwise.
 """
 
+from __future__ import annotations
+
+import os
+from collections.abc import Generator
 from importlib.util import find_spec
+from itertools import pairwise
 from pathlib import Path
 
+import pytest
+
+from labkit.command.pytest_labs import enter_first_project
 from labkit.command.pytest_labs import pytest_collectstart as pytest_collectstart
-from labkit.command.pytest_labs import pytest_load_initial_conftests as pytest_load_initial_conftests
 from labkit.command.pytest_labs import pytest_runtest_setup as pytest_runtest_setup
 
-_HAS_GRADER = (Path(__file__).parents[2] / "grading" / "nbval" / "plugin.py").exists()
-_PLUGIN = "grading.nbval_plugin" if _HAS_GRADER else "labkit.command.nbval_plugin"
+GRADER_PLUGIN, KIT_PLUGIN = "grading.nbval_plugin", "labkit.command.nbval_plugin"
+GRADER_OPTIONS = ("--course", "--lab-budget", "--points-csv")
+GRADER_FOLDER = Path(__file__).resolve().parents[2] / "grading"
 
-pytest_plugins = [_PLUGIN] if find_spec("nbval") else []
+
+@pytest.hookimpl(wrapper=True)
+def pytest_load_initial_conftests(early_config: pytest.Config, args: list[str]) -> Generator[None]:
+    """Load the plugin for notebooks after the project's ``conftest.py``, whose names take precedence."""
+    options = early_config.known_args_namespace
+    uses_nbval = getattr(options, "nbval", False) or getattr(options, "nbval_lax", False)
+    needs_plugin = uses_nbval and not early_config.pluginmanager.has_plugin(GRADER_PLUGIN)
+    if needs_plugin:  # pytest takes the value of an option that it does not know yet for a path to test
+        for option, value in pairwise(args):
+            if option in GRADER_OPTIONS and value in options.file_or_dir:
+                options.file_or_dir.remove(value)
+    enter_first_project(options.file_or_dir)
+    yield
+    if needs_plugin:
+        early_config.pluginmanager.import_plugin(_notebook_plugin(early_config))
+
+
+def _notebook_plugin(config: pytest.Config) -> str:
+    has_grader = (GRADER_FOLDER / "nbval" / "plugin.py").exists()
+    return GRADER_PLUGIN if has_grader and _are_graders_names_free(config) else KIT_PLUGIN
+
+
+def _are_graders_names_free(config: pytest.Config) -> bool:
+    """Whether the tested project has neither one of the grader's options nor a module ``grading``."""
+    if any(config.getoption(option, NotImplemented) is not NotImplemented for option in GRADER_OPTIONS):
+        return False
+    # pytest adds these folders to sys.path only later, when it collects their tests.
+    folders = [config.rootpath, ".", *config.known_args_namespace.file_or_dir]
+    modules = [Path(folder, name) for folder in folders for name in ("grading.py", "grading/__init__.py")]
+    if (importable := find_spec("grading")) and importable.origin:
+        modules.append(Path(importable.origin))
+    return all(module.resolve().parent == GRADER_FOLDER for module in filter(os.path.isfile, modules))

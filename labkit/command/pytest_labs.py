@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import sys
+from collections.abc import Iterable
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -16,10 +17,13 @@ _current: Path | None = None
 _set_aside: dict[Path, dict[str, ModuleType]] = {}
 
 
-def pytest_load_initial_conftests(early_config: Any) -> None:
-    """Enter the first argument's project, whose ``conftest.py`` pytest imports before it collects."""
-    first = next(iter(early_config.known_args_namespace.file_or_dir), "")
-    path = Path(os.path.abspath(first.partition("::")[0]))
+def enter_first_project(arguments: Iterable[str]) -> None:
+    """Enter the first path's project, whose ``conftest.py`` pytest imports before it collects.
+
+    `arguments` also has the values of options that a ``conftest.py`` defines, which can be any text.
+    """
+    paths = (argument.partition("::")[0] for argument in arguments)
+    path = Path(os.path.abspath(next(filter(os.path.exists, paths), "")))
     for folder in (*path.parents, path, *path.glob("test*")):
         _enter_for_conftest(folder)
 
@@ -42,9 +46,8 @@ def _enter_for_conftest(folder: Path) -> None:
 
 def _enter(file: Path) -> None:
     global _current
-    labs = (folder for folder in file.parents if folder.parent.name == "labs")
-    folder = next((folder for folder in labs if (folder / "project.json").is_file()), None)
-    if file.suffix != ".py" or folder is None or folder == _current:
+    folder = next(filter(_is_project, file.parents), None) if file.suffix == ".py" else None
+    if folder is None or folder == _current:
         return
     if _current is not None:
         names = [name for name, module in list(sys.modules.items()) if _is_from(module, _current)]
@@ -53,6 +56,11 @@ def _enter(file: Path) -> None:
     sys.modules.update(_set_aside.pop(folder, {}))
     sys.path.insert(0, str(folder))
     _current = folder
+
+
+def _is_project(folder: Path) -> bool:
+    """Whether this is a project's folder, which a team may copy out of the course under any name."""
+    return all(os.path.isfile(folder / name) for name in ("project.json", "given.py"))
 
 
 def _is_from(module: object, folder: Path) -> bool:

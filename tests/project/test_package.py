@@ -8,6 +8,7 @@ import subprocess
 import sys
 import zipfile
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -96,9 +97,9 @@ def test_pytest_loads_the_kits_plugin_if_the_grader_is_not_installed(package: di
     module = re.search(r"\[pytest11\]\nlabkit = (\S+)", entries)
     assert module is not None
     source = package[module[1].replace(".", "/") + ".py"].decode()
-    names: dict[str, object] = {"__file__": "/somewhere/site-packages/labkit/command/pytest_entry.py"}
+    names: dict[str, Any] = {"__file__": "/somewhere/site-packages/labkit/command/pytest_entry.py"}
     exec(compile(ast.parse(source), "entry", "exec"), names)
-    assert names["pytest_plugins"] == ["labkit.command.nbval_plugin"]
+    assert names["_notebook_plugin"](None) == "labkit.command.nbval_plugin"
 
 
 def test_the_reference_solutions_are_a_separate_package(

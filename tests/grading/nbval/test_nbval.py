@@ -11,7 +11,6 @@ import os
 import re
 import subprocess
 import sys
-from importlib.metadata import entry_points
 from pathlib import Path
 
 import pytest
@@ -112,12 +111,6 @@ def test_pytest_runs_without_nbval_installed(tmp_path: Path) -> None:
         text=True,
     )
     assert "1 passed" in done.stdout, done.stdout + done.stderr
-
-
-def test_the_installed_entry_point_loads_the_nbval_plugin() -> None:
-    """Plain ``pytest --nbval-lax SUBMISSION.ipynb`` depends on it."""
-    (entry,) = (one for one in entry_points(group="pytest11") if one.dist and one.dist.name == "labkit")
-    assert entry.load().pytest_plugins == ["grading.nbval_plugin"]
 
 
 @pytest.mark.slow

@@ -9,6 +9,7 @@ import sys
 
 import pytest
 
+from grading.content.course import ROOT
 from labkit import Node, System, debug, drive, node_harness, scenarios, verify
 from labkit.notebook.checking import saved_tests
 from labkit.notebook.course.lab import CourseError
@@ -94,6 +95,32 @@ def test_a_conftest_imports_the_given_code_of_its_own_project(folder):
     assert "2 passed" in python(folder.parents[1], "-P", *PYTEST, "labs")
     assert "1 passed" in python(other, "-P", *PYTEST)
     assert "1 passed" in python(other, "-P", *PYTEST, "tests/test_mirror.py::test_restart")
+
+
+@pytest.mark.slow
+def test_pytest_recognizes_a_project_folder_under_any_name(folder, tmp_path):
+    copy = shutil.copytree(folder, tmp_path / "team-repo", ignore=shutil.ignore_patterns("test_*"))
+    (copy / "tests").mkdir()
+    (copy / "tests" / "conftest.py").write_text("from given import Add\n")
+    (copy / "tests" / "test_given.py").write_text("from given import Sum\ndef test_sum(): assert Sum(1)\n")
+    assert "1 passed" in python(copy, "-P", *PYTEST)
+    assert "1 passed" in python(tmp_path, "-P", *PYTEST, "team-repo")
+
+
+@pytest.mark.slow
+def test_the_settings_of_a_clone_do_not_apply_to_the_labs(lab, folder):
+    shutil.copy(ROOT / "pyproject.toml", lab.lab.root)
+    shutil.copy(ROOT / "labs" / "pytest.ini", folder.parent)
+    (folder / "experiment.py").write_text("raise RuntimeError('this is not a test')")
+    for place, arguments in (folder, []), (folder.parent, []), (lab.lab.root, ["labs"]):
+        assert python(place, *PYTEST, *arguments).splitlines()[-1].startswith("1 passed in")
+
+
+@pytest.mark.slow
+def test_pytest_at_the_top_of_a_students_clone_says_where_to_run_it():
+    without_hypothesis = "import sys, pytest; sys.modules['hypothesis'] = None; pytest.main()"
+    output = python(ROOT, "-c", without_hypothesis, "--disable-plugin-autoload", "--collect-only")
+    assert "To run your own tests of a project, run: pytest labs" in output
 
 
 @pytest.mark.slow

@@ -1,0 +1,57 @@
+"""The pytest plugin loads the grader for nbval, and leaves other projects alone."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from grading.content.course import ROOT
+from labkit.command.pytest_entry import GRADER_OPTIONS
+from tests.project_folders import python
+
+pytestmark = pytest.mark.slow
+PYTEST = "-P", "-m", "pytest", "-p", "no:cacheprovider"
+WITH_AND_WITHOUT_NBVAL = pytest.mark.parametrize("nbval", [[], ["--nbval-lax"]], ids=["plain", "nbval"])
+OWN_OPTION = "def pytest_addoption(parser): parser.addoption('--course')"
+
+
+def assert_passes(folder, test, *options):
+    (folder / "test_one.py").write_text(f"import sys\ndef test_one(request):\n    {test}\n")
+    done = python(folder, *PYTEST, *options)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def test_without_nbval_neither_the_grader_nor_the_simulator_is_imported(tmp_path):
+    assert_passes(tmp_path, "assert not {'grading', 'labkit.nodes.node'} & sys.modules.keys()")
+
+
+@WITH_AND_WITHOUT_NBVAL
+def test_a_project_keeps_its_own_course_option(tmp_path, nbval):
+    (tmp_path / "conftest.py").write_text(OWN_OPTION)
+    assert_passes(tmp_path, "assert request.config.option.course == 'math'", *nbval, "--course", "math")
+
+
+@WITH_AND_WITHOUT_NBVAL
+def test_a_project_keeps_its_own_grading_module(tmp_path, nbval):
+    (tmp_path / "grading.py").write_text("BEST = 'A'")
+    assert_passes(tmp_path, "import grading; assert grading.BEST == 'A'", *nbval)
+
+
+def test_the_value_of_an_option_may_be_too_long_for_a_file_name(tmp_path):
+    (tmp_path / "conftest.py").write_text(OWN_OPTION)
+    assert_passes(tmp_path, "assert len(request.config.option.course) == 300", "--course", "x" * 300)
+
+
+def test_nbval_loads_the_grader_and_does_not_take_the_course_for_tests(tmp_path):
+    (tmp_path / "course" / "tests").mkdir(parents=True)
+    (tmp_path / "course" / "tests" / "conftest.py").write_text("raise RuntimeError('not to be loaded')")
+    options = "--nbval-lax", "--course", "course", "test_one.py"
+    output = assert_passes(tmp_path, "assert request.config.option.course == 'course'", *options)
+    assert "submitted code runs with your permissions" in output
+
+
+def test_the_entry_point_lists_every_option_of_the_grader():
+    plugin = (ROOT / "grading" / "nbval" / "plugin.py").read_text(encoding="utf-8")
+    assert sorted(re.findall(r'addoption\(\s*"(--[\w-]+)"', plugin)) == sorted(GRADER_OPTIONS)
