@@ -8,12 +8,14 @@ import shlex
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 from labkit.cluster.limits import cores
 from labkit.command.check_targets import Target, targets_of
 from labkit.command.seed_sweep import SeedSweep
 from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Check, Verdict
+from labkit.nodes.source_files import located_in
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.runner import Executor, in_process, in_workers, replaying
 from labkit.notebook.course.lab import CourseError
@@ -49,7 +51,8 @@ def main(argv: Sequence[str]) -> int:
 
 
 def _execute(options: argparse.Namespace) -> int:
-    targets = _selected(targets_of(options.what, needs_work=not options.list), options.keyword)
+    with located_in(Path.cwd()):  # the lab is not known yet, and only its given code runs
+        targets = _selected(targets_of(options.what, needs_work=not options.list), options.keyword)
     if options.list:
         for check in (check for target in targets for check in target.checks):
             print(f"{check.exercise:<5} {check.name}: {check.title}")
@@ -66,7 +69,8 @@ def _run(targets: Sequence[Target], options: argparse.Namespace) -> int:
     explained: set[str] = set()  # the projects whose first failure has been shown
     first_collapsed = ""
     for target in targets:
-        report, seed = _report(target, options)
+        with located_in(target.lab.folder):
+            report, seed = _report(target, options)
         left -= 1
         is_later = target.lab.id in explained
         if report.has_failed and project_of(target.lab):
@@ -159,7 +163,8 @@ def _replay(targets: Sequence[Target], options: argparse.Namespace) -> int:
     target, name = targets[0], options.replay
     file = name if name.endswith(".json") else None
     path = failures.path_of(target.lab, target.exercise, name, file)
-    report = target.report(options.budget, replaying(path))
+    with located_in(target.lab.folder):
+        report = target.report(options.budget, replaying(path))
     print(replace(report, whole=True))
     return 0 if report.passed else 1
 

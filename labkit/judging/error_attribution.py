@@ -14,6 +14,7 @@ from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 
 from labkit.nodes.counterexample import brief
 from labkit.nodes.plain import is_message
+from labkit.nodes.source_files import label_of
 
 ODD_FORM = "your code produced a value that this check cannot interpret"
 
@@ -66,7 +67,7 @@ def _has_bad_arguments(error: Exception) -> bool:
 
 
 def _location(error: Exception) -> str:
-    return f"{Path(_frame(error).filename).name}, line {_frame(error).lineno}"
+    return f"{Path(label_of(_frame(error).filename)).name}, line {_frame(error).lineno}"
 
 
 def _frame(error: Exception) -> traceback.FrameSummary:

@@ -19,6 +19,7 @@ from typing import Any
 from labkit.judging.alarms import SignalAlarm, ThreadAlarm
 from labkit.nodes import blocking, handle, running
 from labkit.nodes.program import LocalProgram, ProgramError
+from labkit.nodes.source_files import label_of
 
 HAS_SIGALRM = sys.platform != "win32"
 
@@ -125,7 +126,7 @@ def _raise_on_next_line(frame: FrameType | None, call: FrameType) -> None:
 
 def _is_library(frame: FrameType | None) -> bool:
     """Whether `frame` is in the standard library or in an installed package other than the kit."""
-    file = frame.f_code.co_filename if frame else ""
+    file = label_of(frame.f_code.co_filename) if frame else ""
     return file.startswith(handle.NOT_THEIRS) and not file.startswith(handle.KIT)
 
 

@@ -271,12 +271,12 @@ def _load_section(
         if not isinstance(section, Section):
             exec(section, loaded.namespace)
             return
-        register_source(section.source, name)
+        file = register_source(section.source, name)
         runs_whole = not choices and not any(optional_imports(use, needed) for use in uses(section.source))
         if runs_whole and reachable(section.source, loaded.namespace)[0] == section.source:
-            exec(compiled_cell(section.source, name), loaded.namespace)
+            exec(compiled_cell(section.source, file), loaded.namespace)
             return
-        for omission, missed in run_statements(name, section.source, choices, needed, loaded.namespace):
+        for omission, missed in run_statements(file, section.source, choices, needed, loaded.namespace):
             loaded.omissions += [omission] if omission else []
             loaded.left_out |= missed
     except SyntaxError as error:

@@ -24,6 +24,7 @@ from labkit.loading.statements import IMPORTS, Uses, first_line, imported_names,
 from labkit.nodes.legacy_text import OMISSION as OMISSION  # a released name
 from labkit.nodes.loading_guard import StartedExperiment, is_optional
 from labkit.nodes.loading_guard import refuse_while_loading as refuse_while_loading  # released here
+from labkit.nodes.source_files import label_of
 
 QUOTE_CHARS_MAX = 60
 CPU_S = 2.0
@@ -80,7 +81,7 @@ def run_statements(
                 if error.name not in optional_imports(use, needed):
                     raise
         if reason or missed:
-            yield reason and left_out(name, source, first_line(use.statement), reason), missed
+            yield reason and left_out(label_of(name), source, first_line(use.statement), reason), missed
 
 
 def optional_imports(use: Uses, needed: Set[str]) -> set[str]:

@@ -13,6 +13,7 @@ from types import FrameType
 from typing import Any
 
 from labkit.nodes.namespaces import LEARNERS, is_learners
+from labkit.nodes.source_files import label_of
 
 DEPRECATED = "__deprecated_feature__"
 """This global of a program's file holds the message about its first deprecation warning."""
@@ -32,8 +33,8 @@ def recording_deprecations() -> Iterator[None]:
             return
         frame.f_globals.setdefault(
             DEPRECATED,
-            f"{file}, line {line} uses a deprecated feature, which may fail if the grader has a newer "
-            f"version of Python or of a package: {message}",
+            f"{label_of(file)}, line {line} uses a deprecated feature, which may fail if the grader has a "
+            f"newer version of Python or of a package: {message}",
         )
 
     with warnings.catch_warnings():

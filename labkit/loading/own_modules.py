@@ -129,4 +129,4 @@ def import_libraries(sources: Iterable[str], own_files: Collection[str]) -> None
             names = [name.partition(".")[0] for name in imported_names(statement)]
             if not any(is_given(name) or f"{name}.py" in own_files for name in names):
                 with suppress(Exception, SystemExit):
-                    exec(compile(ast.Module([statement], []), "imports", "exec"), {})
+                    exec(compile(ast.Module([statement], []), "<imports>", "exec"), {})

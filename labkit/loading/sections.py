@@ -14,6 +14,7 @@ from typing import Any
 from labkit.loading.annotations import compile_statements
 from labkit.loading.selection import select
 from labkit.loading.statements import parsed, statements, uses
+from labkit.nodes.source_files import file_name, label_of
 
 REFERENCE = "reference solution"
 """The name prefix of sections whose source lines must never appear in a traceback."""
@@ -35,8 +36,7 @@ def main_file(sections: Sequence[Section | types.CodeType]) -> Section | None:
 
 def run_text(source: str, name: str, namespace: dict[str, Any]) -> None:
     """Execute `source` in `namespace` so that tracebacks find its lines under `name`."""
-    register_source(source, name)
-    exec(_compiled(source, name), namespace)
+    exec(_compiled(source, register_source(source, name)), namespace)
 
 
 @lru_cache(maxsize=256)
@@ -47,8 +47,7 @@ def _compiled(source: str, name: str) -> types.CodeType:
 
 def run_own_file(source: str, name: str, namespace: dict[str, Any]) -> None:
     """Like ``run_text``, for a learner's main file or module."""
-    register_source(source, name)
-    exec(_compiled_own_file(source, name), namespace)
+    exec(_compiled_own_file(source, register_source(source, name)), namespace)
 
 
 @lru_cache(maxsize=256)
@@ -59,7 +58,7 @@ def _compiled_own_file(source: str, name: str) -> types.CodeType:
 @lru_cache(maxsize=256)
 def compiled_cell(source: str, name: str) -> types.CodeType:
     """Compile the statements of a cell that always run, with a cache."""
-    kept = [] if name.startswith(REFERENCE) else [use.statement for use in uses(source)]
+    kept = [] if label_of(name).startswith(REFERENCE) else [use.statement for use in uses(source)]
     return compile_statements(kept or statements(source).body, name)
 
 
@@ -91,7 +90,9 @@ def own_sources(sections: Iterable[Section | types.CodeType]) -> tuple[str, ...]
     )
 
 
-def register_source(source: str, name: str) -> None:
-    """Register `source` in ``linecache`` for tracebacks, unless it is a reference solution."""
+def register_source(source: str, name: str) -> str:
+    """Register `source` for tracebacks, unless it is a reference solution. Return its file name."""
+    file = file_name(name)
     if not name.startswith(REFERENCE):
-        linecache.cache[name] = (len(source), None, source.splitlines(keepends=True), name)
+        linecache.cache[file] = (len(source), None, source.splitlines(keepends=True), file)
+    return file

@@ -14,6 +14,7 @@ from types import FrameType
 from typing import Any
 
 from labkit.nodes.namespaces import is_learners
+from labkit.nodes.source_files import label_of
 
 FORBIDDEN = "__forbidden_operation__"
 """This global of a program's file holds the message about its first forbidden operation."""
@@ -65,8 +66,8 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
         subject = "Your program" if code.co_name == "<module>" else code.co_qualname
         frame.f_globals.setdefault(
             FORBIDDEN,
-            f"{subject} {what} ({code.co_filename}, line {frame.f_lineno}). The grader's sandbox forbids "
-            f"that, so this code fails there and earns no points. {advice}",
+            f"{subject} {what} ({label_of(code.co_filename)}, line {frame.f_lineno}). The grader's sandbox "
+            f"forbids that, so this code fails there and earns no points. {advice}",
         )
 
 
@@ -86,7 +87,7 @@ def _responsible(frame: FrameType | None) -> FrameType | None:
         module = str(frame.f_globals.get("__name__"))
         if is_learners(frame.f_globals):
             own = own or frame
-            if frame.f_code.co_name == "<module>" and not frame.f_code.co_filename.endswith(".py"):
+            if frame.f_code.co_name == "<module>" and not label_of(frame.f_code.co_filename).endswith(".py"):
                 return None
         elif not own and module != __name__ and module.startswith(("labkit.", "importlib", "_frozen")):
             return None

@@ -17,6 +17,7 @@ from labkit.nodes.frozen_dataclass import functions_in
 from labkit.nodes.lint import syntax_tree
 from labkit.nodes.namespaces import is_learners, namespaces_of
 from labkit.nodes.node import Client, Node, why_it_never_runs
+from labkit.nodes.source_files import label_of
 
 ACTIONS = ("send", "broadcast", "set_timer", "cancel_timer", "complete", "fail", "give_up")
 QUERIES = ("observe", "facts")
@@ -30,7 +31,7 @@ def class_mistakes(namespace: Mapping[str, Any]) -> Iterator[str]:
             for function in (one for one in functions_in(member) if is_learners(one.__globals__)):
                 tree, first = syntax_tree(function.__code__)
                 for line, what, advice in _in_method(cls, name, function, tree):
-                    place = f"{function.__code__.co_filename}, line {first + line - 1}"
+                    place = f"{label_of(function.__code__.co_filename)}, line {first + line - 1}"
                     yield f"{cls.__name__}.{name} {what} ({place}). {advice}"
 
 

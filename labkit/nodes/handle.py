@@ -25,6 +25,7 @@ from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Client, Effect, Node, make_node, newly_stated, own_attributes
 from labkit.nodes.plain import BYTES_MAX, size_estimate
+from labkit.nodes.source_files import label_of
 from labkit.nodes.views import view, within_size_limit, without_module_numbers
 
 __all__ = [
@@ -182,9 +183,10 @@ def explain(error: BaseException) -> str:
     only if the traceback contains no frames from the learner's code. The result is a data format, which
     ``legacy_text.read_exception`` parses.
     """
-    frames = [f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(NOT_THEIRS)]
-    own = [f for f in frames if not is_given(f.filename.partition(".py")[0])] or frames
-    lines = (f"  {f.filename}, line {f.lineno}, in {f.name}: {f.line}" for f in own)
+    every = [(label_of(f.filename), f) for f in traceback.extract_tb(error.__traceback__)]
+    frames = [(label, f) for label, f in every if not label.startswith(NOT_THEIRS)]
+    own = [(label, f) for label, f in frames if not is_given(label.partition(".py")[0])] or frames
+    lines = (f"  {label}, line {f.lineno}, in {f.name}: {f.line}" for label, f in own)
     what = without_module_numbers(f"{type(error).__name__}: {error}")
     return "\n".join([what, *list(dict.fromkeys(lines))[-LINES_MAX:]])
 

@@ -16,6 +16,7 @@ from typing import Any
 from labkit.nodes import running
 from labkit.nodes.lint import syntax_tree
 from labkit.nodes.namespaces import is_learners
+from labkit.nodes.source_files import label_of
 
 CLOCK, RANDOM, OTHER = "clock", "random", "other"
 _MESSAGES = {
@@ -52,7 +53,7 @@ def note(call: str, kind: str) -> None:
     while frame is not None and not is_learners(frame.f_globals):
         frame = frame.f_back
     if frame is not None and frame.f_lineno not in _output_lines(frame.f_code):
-        place = f"{frame.f_code.co_filename}, line {frame.f_lineno}"
+        place = f"{label_of(frame.f_code.co_filename)}, line {frame.f_lineno}"
         observed[kind] = _MESSAGES[kind].format(function=frame.f_code.co_qualname, call=call, place=place)
 
 

@@ -19,6 +19,7 @@ from labkit.nodes.handle import is_given
 from labkit.nodes.node import Node, Storage
 from labkit.nodes.plain import is_message
 from labkit.nodes.reprs import Record, Source, as_source, parse
+from labkit.nodes.source_files import label_of
 
 DEPTH_MAX, SAMPLE, PATHS_MAX = 6, 4, 500
 """A layout covers this many levels, this many items at the end of a container, and this many paths."""
@@ -138,4 +139,4 @@ def _private_names(cls: type) -> frozenset[str]:
 
 
 def _is_given(code: CodeType) -> bool:
-    return is_given(code.co_filename.replace("\\", "/").rpartition("/")[2].partition(".py")[0])
+    return is_given(label_of(code.co_filename).replace("\\", "/").rpartition("/")[2].partition(".py")[0])

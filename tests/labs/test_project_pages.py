@@ -32,16 +32,25 @@ def example(text):
     return code
 
 
-def run_example_test(lab, course, program):
+def run_example_test(lab, course, program, *runner):
     text, folder = section(lab, "Your own tests"), student_folder(lab, course, program)
     (folder / re.search(r"Save it as `(\w+\.py)`", text)[1]).write_text(example(text), encoding="utf-8")
-    return python(folder, *PYTEST).stdout
+    return python(folder, *runner, *PYTEST).stdout
 
 
 @pytest.mark.slow
 def test_the_example_test_passes_with_the_reference_solution(id, tmp_path):
     lab = open_project(id)
     assert run_example_test(lab, tmp_path, program_of(lab)).splitlines()[-1].startswith("1 passed")
+
+
+@pytest.mark.slow
+def test_coverage_reports_on_the_program_after_the_example_test(id, tmp_path):
+    lab = open_project(id)
+    run_example_test(lab, tmp_path, program_of(lab), "-m", "coverage", "run", "--source=.")
+    done = python(tmp_path / "labs" / lab.name, "-m", "coverage", "report")
+    assert done.returncode == 0, done.stdout
+    assert re.search(rf"(?m)^{lab.project.file} .* [5-9]\d%$", done.stdout)
 
 
 @pytest.mark.slow

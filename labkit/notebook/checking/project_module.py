@@ -12,6 +12,7 @@ from pathlib import Path
 
 from labkit.loading.bundle import Bundle
 from labkit.nodes.namespaces import namespaces_of
+from labkit.nodes.source_files import located_in
 from labkit.notebook.course.cells import Cell, lab_in, read_notebook
 from labkit.notebook.course.lab import CourseError, Lab, lab_around
 from labkit.notebook.course.lab_files import notebooks_of
@@ -46,7 +47,8 @@ def project_module(lab: Lab) -> types.ModuleType:
     given = _given_module(lab)
     bundle = current_bundle(lab) if is_in_notebook() else _saved_bundle(lab, project, given)
     loaded = Bundle().load_given(given=given)
-    loaded.add(bundle.sections, modules=bundle.modules)
+    with located_in(lab.folder):
+        loaded.add(bundle.sections, modules=bundle.modules)
     if loaded.problems and not loaded.namespace.keys() >= {*project.classes}:
         raise ProjectError("\n".join(loaded.problems))
     for warning in (*loaded.omissions, *loaded.problems):
