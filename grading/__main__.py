@@ -34,6 +34,7 @@ from grading.teaching import command as teaching
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import HOSTS
 from labkit.judging.verdict import BUDGETS
+from labkit.nodes import breakpoints
 from labkit.notebook.course.changes import CHANGED, RELAXED, REWORDED, Change
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.display.console import print_anything, until_pipe_closes
@@ -47,6 +48,7 @@ def main(argv: Sequence[str]) -> int:
     return until_pipe_closes(lambda: _execute(_parser().parse_args(argv)))
 
 
+@breakpoints.ignored()
 def _execute(given: argparse.Namespace) -> int:
     try:
         require_matching_kit()

@@ -41,11 +41,17 @@ CAUSES = (
 Each is a key of ``Verdict.causes``, or (regex, flag template) for an exception in the student's code.
 """
 FLAG_CHARS_MAX = 400
+BREAKPOINT = "has a breakpoint, which was ignored and did not affect the points"
 
 
 def flags_for(verdicts: Iterable[Verdict]) -> list[str]:
-    """Return one flag for each cause of failure that needs review, listing the affected questions."""
-    return grouped((verdict.check.exercise, cause_of(verdict)) for verdict in verdicts)
+    """Return one flag for each cause that needs review, listing the affected questions."""
+    causes = []
+    for verdict in verdicts:
+        causes.append((verdict.check.exercise, cause_of(verdict)))
+        if Cause.IGNORED_BREAKPOINT in verdict.causes:
+            causes.append((verdict.check.exercise, BREAKPOINT))
+    return grouped(causes)
 
 
 def grouped(causes: Iterable[tuple[str, str]]) -> list[str]:

@@ -15,6 +15,7 @@ from labkit.command.check_targets import Target, targets_of
 from labkit.command.seed_sweep import SeedSweep
 from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Check, Verdict
+from labkit.nodes import breakpoints
 from labkit.nodes.source_files import located_in
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.runner import Executor, in_process, in_workers, replaying
@@ -44,7 +45,8 @@ def main(argv: Sequence[str]) -> int:
     if options.replay is not None and (options.seed or options.keyword):
         parser.error("a counterexample has its own check and seed, so --replay takes neither -k nor --seed")
     try:
-        return _execute(options)
+        with breakpoints.managed():
+            return _execute(options)
     except KeyboardInterrupt:
         print("\nInterrupted.", file=sys.stderr)
         return 130
@@ -69,8 +71,7 @@ def _run(targets: Sequence[Target], options: argparse.Namespace) -> int:
     explained: set[str] = set()  # the projects whose first failure has been shown
     first_collapsed = ""
     for target in targets:
-        with located_in(target.lab.folder):
-            report, seed = _report(target, options)
+        report, seed = _report(target, options)
         left -= 1
         is_later = target.lab.id in explained
         if report.has_failed and project_of(target.lab):
@@ -163,8 +164,7 @@ def _replay(targets: Sequence[Target], options: argparse.Namespace) -> int:
     target, name = targets[0], options.replay
     file = name if name.endswith(".json") else None
     path = failures.path_of(target.lab, target.exercise, name, file)
-    with located_in(target.lab.folder):
-        report = target.report(options.budget, replaying(path))
+    report = target.report(options.budget, replaying(path))
     print(replace(report, whole=True))
     return 0 if report.passed else 1
 

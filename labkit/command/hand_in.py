@@ -21,6 +21,7 @@ from labkit.command.work_folder import WorkFolder, lab_of_notebook, work_folder
 from labkit.judging.verdict import main_cause
 from labkit.loading.selection import select
 from labkit.loading.statements import parsed, rewritten
+from labkit.nodes import breakpoints
 from labkit.nodes.plain import counted
 from labkit.notebook.course.cells import Cell, answered_in, is_in_program, lab_in
 from labkit.notebook.course.lab import CourseError, Lab, current_lab_id, is_in_package, is_strict, lab_at
@@ -63,6 +64,7 @@ def hand_in(*what: Argument, to: str | os.PathLike[str] | None = None, budget: s
         raise HandInError(str(error)) from None
 
 
+@breakpoints.ignored()
 def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> int:
     """Write the submission ZIP and run the public checks. Return 0 if they all pass, and 1 otherwise."""
     if budget not in ("small", "public"):

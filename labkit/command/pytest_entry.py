@@ -17,10 +17,14 @@ import pytest
 from labkit.command.pytest_labs import enter_first_project
 from labkit.command.pytest_labs import pytest_collectstart as pytest_collectstart
 from labkit.command.pytest_labs import pytest_runtest_setup as pytest_runtest_setup
+from labkit.nodes import breakpoints
+from labkit.nodes.interrupts import Interrupt
 
 GRADER_PLUGIN, KIT_PLUGIN = "grading.nbval_plugin", "labkit.command.nbval_plugin"
 GRADER_OPTIONS = ("--course", "--lab-budget", "--points-csv")
 GRADER_FOLDER = Path(__file__).resolve().parents[2] / "grading"
+
+breakpoints.remember_terminal()  # pytest imports this module before it starts to capture output
 
 
 @pytest.hookimpl(wrapper=True)
@@ -37,6 +41,17 @@ def pytest_load_initial_conftests(early_config: pytest.Config, args: list[str]) 
     yield
     if needs_plugin:
         early_config.pluginmanager.import_plugin(_notebook_plugin(early_config))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call() -> Generator[None]:
+    """End the session if the user has quit the debugger in a handler. ``--pdb`` would open it again."""
+    try:
+        yield
+    except KeyboardInterrupt as stop:
+        if isinstance(stop, Interrupt) or isinstance(stop.__context__, Interrupt):
+            pytest.exit("Quitting debugger")
+        raise
 
 
 def _notebook_plugin(config: pytest.Config) -> str:

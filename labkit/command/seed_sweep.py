@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
+from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.plain import counted
 from labkit.notebook.checking import workers
@@ -50,6 +51,7 @@ class SeedSweep:
             return Report(suite.job.exercise, tuple(map(suite.run, suite.checks)))
         passes: Counter[str] = Counter()
         not_passed: dict[str, Verdict] = {}
+        causes: dict[Cause, str] = {}  # the report of a pass shows these as warnings
         with _ProgressBar(suite.job.exercise, len(tasks)) as bar:
             for (verdict, _), (check, seed) in zip(
                 workers.verdicts(suite, tasks, self._processes), tasks, strict=True
@@ -62,20 +64,21 @@ class SeedSweep:
                     return Report(suite.job.exercise, (verdict,), (note,))
                 if verdict.passed:
                     passes[check.name] += 1
+                    causes |= verdict.causes
                 elif check.name not in not_passed:
                     self._not_passed.append((verdict, seed))
                     not_passed[check.name] = verdict
         verdicts = [
             *not_passed.values(),
-            *(_passed(c, passes[c.name]) for c in checks if c.name not in not_passed),
+            *(_passed(c, passes[c.name], causes) for c in checks if c.name not in not_passed),
         ]
         skipped = len(suite.checks) - len(checks)
         warnings = [f"--seeds leaves out {counted(skipped, 'check')} on real processes."] if skipped else []
         return Report(suite.job.exercise, tuple(verdicts), tuple(warnings))
 
 
-def _passed(check: Check, seeds: int) -> Verdict:
-    return Verdict(replace(check, not_shown=""), "passed", evidence=counted(seeds, "seed"))
+def _passed(check: Check, seeds: int, causes: dict[Cause, str]) -> Verdict:
+    return Verdict(replace(check, not_shown=""), "passed", evidence=counted(seeds, "seed"), causes=causes)
 
 
 class _ProgressBar:

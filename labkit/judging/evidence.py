@@ -15,7 +15,7 @@ class Cause(StrEnum):
     CHECK_CRASHED = auto()
     NEVER_RETURNED = auto()  # the watchdog interrupted a call
     NOT_LOADED = auto()  # the code that the check needs failed to load
-    # The following are found by ``inspector.Inspector``. A check that passed can have the last six.
+    # The following are found by ``inspector.Inspector``. A check that passed can have the last seven.
     REDEFINED_CLASS = auto()
     SHARED_STATE = auto()
     CLASS_MISTAKE = auto()  # a name clash, or a method whose body never runs
@@ -24,6 +24,7 @@ class Cause(StrEnum):
     NONDETERMINISM = auto()  # another source of it, such as threads or hash()
     FORBIDDEN_OPERATION = auto()  # the sandbox does not allow it, such as writing a file
     DEPRECATION = auto()  # the program caused a DeprecationWarning
+    IGNORED_BREAKPOINT = auto()
     # Only the grader reports the following.
     OMISSION = auto()  # a statement that an answer needs was skipped
     TIME_LIMIT = auto()

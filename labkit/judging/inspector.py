@@ -15,7 +15,7 @@ from labkit.judging.shared import SharedState
 from labkit.loading.bundle import CLASH
 from labkit.loading.deprecations import DEPRECATED
 from labkit.loading.system_calls import FORBIDDEN
-from labkit.nodes import nondeterminism
+from labkit.nodes import breakpoints, nondeterminism
 from labkit.nodes.class_mistakes import class_mistakes
 from labkit.nodes.namespaces import namespaces_of
 
@@ -23,7 +23,13 @@ ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE)
 """The causes that fail a check whose properties all held."""
 EXPLAIN = (Cause.CLASS_MISTAKE, Cause.WALL_CLOCK)
 """The causes that come first in the report of a failure. After a pass, they are only warnings."""
-ONLY_WARN = (Cause.FORBIDDEN_OPERATION, Cause.RANDOMNESS, Cause.NONDETERMINISM, Cause.DEPRECATION)
+ONLY_WARN = (
+    Cause.FORBIDDEN_OPERATION,
+    Cause.RANDOMNESS,
+    Cause.NONDETERMINISM,
+    Cause.DEPRECATION,
+    Cause.IGNORED_BREAKPOINT,
+)
 INSPECTED = (*ALWAYS_FAIL, *EXPLAIN, *ONLY_WARN)
 
 _OBSERVED = {
@@ -51,6 +57,8 @@ class Inspector:
                 f"a node modified {name}, which all simulated nodes share; "
                 "real nodes share no memory, so keep this state in an attribute of self"
             )
+        if warning := breakpoints.take_warning():
+            found[Cause.IGNORED_BREAKPOINT] = warning
         if CLASH in self._namespace:
             found[Cause.REDEFINED_CLASS] = self._namespace[CLASH]
         for names in namespaces_of(self._namespace):

@@ -24,7 +24,7 @@ from labkit.judging.inspector import ALWAYS_FAIL, EXPLAIN, Inspector
 from labkit.judging.replayed import Replayed, base_seed_of
 from labkit.judging.watchdog import StillRunning, watched
 from labkit.loading.deprecations import recording_deprecations
-from labkit.nodes import nondeterminism, printing
+from labkit.nodes import breakpoints, nondeterminism, printing
 from labkit.nodes.counterexample import NODE_HARNESS, Counterexample
 from labkit.nodes.counterexample_summary import condensed
 from labkit.nodes.handle import Handle, origin
@@ -255,6 +255,7 @@ def run_trial(current: Trial, program: Program) -> Verdict:
 _inspectors: WeakKeyDictionary[LocalProgram, Inspector] = WeakKeyDictionary()
 
 
+@breakpoints.managed()  # the inspector takes the warning about a breakpoint
 def _inspected(trial: Trial, program: Any) -> Verdict:
     """Run a check on nodes in this process. Collect their output, and look for misuse of Python."""
     if program not in _inspectors:

@@ -17,7 +17,7 @@ from types import FrameType
 from typing import Any
 
 from labkit.judging.alarms import SignalAlarm, ThreadAlarm
-from labkit.nodes import blocking, handle, running
+from labkit.nodes import blocking, breakpoints, handle, running
 from labkit.nodes.program import LocalProgram, ProgramError
 from labkit.nodes.source_files import label_of
 
@@ -105,7 +105,12 @@ class _Watch:
 
 
 def _call_of(frame: FrameType | None) -> FrameType | None:
-    """Return the frame of the innermost call into the learner's code, if there is one."""
+    """Return the frame of the innermost call into the learner's code, if there is one.
+
+    A call that is paused in a debugger does not count, so its time starts again when it continues.
+    """
+    if breakpoints.is_paused(frame):
+        return None
     while frame is not None and frame.f_code not in CALLS:
         frame = frame.f_back
     return frame
@@ -142,6 +147,8 @@ def watched() -> Iterator[None]:
         name, lines = _location(stuck)
         why = WAITS if running.node else f"it loops forever or blocks, or needs over {CPU_S:g} s of CPU time"
         raise StillRunning(f"{name} does not return: {why}\n{lines}") from None
+    except Stopped:  # from an inner block, which knew the location
+        raise
     except KeyboardInterrupt as stop:
         name, lines = _location(stop)
         raise Stopped(f"stopped while {name} was running\n{lines}" if name else "stopped") from None

@@ -22,7 +22,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from labkit.loading.cell_loading import optional_imports, run_statements
+from labkit.loading.cell_loading import optional_imports, run_statements, top_level_breakpoints
 from labkit.loading.deprecations import recording_deprecations
 from labkit.loading.modules import fresh_module, program_builtins
 from labkit.loading.own_modules import OwnModules, import_libraries
@@ -43,7 +43,7 @@ from labkit.loading.statements import reachable, uses
 from labkit.loading.substitutes import Substitutes
 from labkit.loading.system_calls import watched_open
 from labkit.loading.undefined_names import undefined_names
-from labkit.nodes.blocking import guarded_input
+from labkit.nodes.blocking import forbidden, guarded_input
 from labkit.nodes.handle import GIVEN, explain
 from labkit.nodes.message import canonical, classes_of
 from labkit.nodes.namespaces import file_of, namespaces_of
@@ -91,7 +91,7 @@ class Loaded:
         sections, token = list(sections), _loading.set(self)
         try:
             # The program may keep a reference to sys.stderr, as a log handler does.
-            with output_by_step(), recording_deprecations():
+            with forbidden(), output_by_step(), recording_deprecations():
                 if modules:
                     self._run_with_modules(sections, of, modules)
                 else:
@@ -272,6 +272,8 @@ def _load_section(
             exec(section, loaded.namespace)
             return
         file = register_source(section.source, name)
+        if name.endswith(".py"):  # in a cell, the kernel has already stopped there
+            choices = {**dict(top_level_breakpoints(section.source)), **choices}
         runs_whole = not choices and not any(optional_imports(use, needed) for use in uses(section.source))
         if runs_whole and reachable(section.source, loaded.namespace)[0] == section.source:
             exec(compiled_cell(section.source, file), loaded.namespace)

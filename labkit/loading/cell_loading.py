@@ -21,6 +21,7 @@ from labkit.loading.cell_text import lines_of
 from labkit.loading.mutations import effects_of
 from labkit.loading.selection import COPY_THE_RESULT, SPLIT, Choice
 from labkit.loading.statements import IMPORTS, Uses, first_line, imported_names, missing_input, parsed
+from labkit.nodes.breakpoints import is_paused
 from labkit.nodes.legacy_text import OMISSION as OMISSION  # a released name
 from labkit.nodes.loading_guard import StartedExperiment, is_optional
 from labkit.nodes.loading_guard import refuse_while_loading as refuse_while_loading  # released here
@@ -92,6 +93,14 @@ def optional_imports(use: Uses, needed: Set[str]) -> set[str]:
     return packages - sys.stdlib_module_names - {"labkit", "given"}
 
 
+def top_level_breakpoints(source: str) -> Iterator[tuple[int, Choice]]:
+    """Yield a choice to run each statement that calls a debugger. By default, such a call is left out."""
+    for index, use in enumerate(parsed(source).every):
+        match use.statement:
+            case ast.Expr(ast.Call(ast.Name("breakpoint" | "set_trace") | ast.Attribute(attr="set_trace"))):
+                yield index, Choice(use.statement)
+
+
 @lru_cache(maxsize=512)
 def _compiled(body: tuple[ast.stmt, ...], name: str) -> types.CodeType:
     return compile_statements(body, name)
@@ -140,8 +149,10 @@ def time_limit() -> Iterator[None]:
     """Raise OutOfTime after ``CPU_S``, unless the timer is unavailable or the grader is using it."""
     is_running = True
 
-    def interrupt(_signal: int, _frame: object) -> None:
-        if is_running:
+    def interrupt(_signal: int, frame: types.FrameType | None) -> None:
+        if is_running and is_paused(frame):
+            signal.setitimer(signal.ITIMER_PROF, CPU_S, 0.01)
+        elif is_running:
             raise OutOfTime
 
     try:

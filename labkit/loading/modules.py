@@ -9,6 +9,7 @@ import types
 from collections.abc import Mapping
 from typing import Any
 
+from labkit.nodes.breakpoints import Breakpoint
 from labkit.nodes.handle import capture_print, is_given
 
 _serial = itertools.count(1)
@@ -34,4 +35,5 @@ def program_builtins(known: Mapping[str, types.ModuleType]) -> dict[str, Any]:
             return known[resolved]
         return builtins.__import__(name, *rest, **more)
 
-    return {**vars(builtins), "__import__": import_, "print": capture_print}
+    own = {"__import__": import_, "print": capture_print, "breakpoint": Breakpoint(lambda: breakpoint)}
+    return vars(builtins) | own

@@ -8,6 +8,7 @@ They behave like the originals, with these differences:
 - Operations that the grader's sandbox forbids are recorded too (``system_calls``).
 - ``random`` behaves the same on every version of Python (``nodes.portable_random``).
 - ``time.sleep`` raises during a check (``nodes.blocking``).
+- ``pdb.set_trace`` and its relatives are ignored where no debugger can open (``debugger_modules``).
 - ``functools.lru_cache`` remembers mutable results, so that a check can tell whether a node modified one.
 """
 
@@ -27,7 +28,7 @@ from importlib.util import find_spec
 from types import CodeType, MethodType, ModuleType
 from typing import Any
 
-from labkit.loading import system_calls
+from labkit.loading import debugger_modules, system_calls
 from labkit.nodes import running
 from labkit.nodes.blocking import guarded_time
 from labkit.nodes.nondeterminism import CLOCK, RANDOM, note, watched_call
@@ -53,6 +54,9 @@ class Substitutes:
             system_calls.watch()
         if name in _SHARED and not level:
             return _SHARED[name]()
+        # An import from C, as by breakpoint(), passes an empty list, and then needs the real module.
+        if name in debugger_modules.MODULES and not level and fromlist != []:
+            return debugger_modules.debugger_module(name if fromlist else name.partition(".")[0])
         if name == "warnings" and not level:
             return self._own.setdefault(name, _warnings())
         if name not in LOGGING or level:

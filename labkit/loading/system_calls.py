@@ -24,6 +24,17 @@ MODULES = frozenset({
 })  # fmt: skip
 """A program is watched once it has imported one of these modules, or has called ``open``."""
 
+_NOT_FOR_THE_PROGRAM = (
+    "labkit.",
+    "importlib",
+    "_frozen",
+    "bdb",
+    "pdb",
+    "ipdb",
+    "IPython",
+    "pydevd",
+    "_pydev",
+)
 _FILES = "Use print or logging for output, and self.storage for state."
 _CONCURRENCY = "Call the code directly, or set a timer to run it later."
 _EVENTS = {
@@ -79,8 +90,8 @@ def _is_write(path: Any, _mode: Any, flags: int) -> bool:
 def _responsible(frame: FrameType | None) -> FrameType | None:
     """Return the innermost frame of the learner's code, unless the operation does not matter to the grader.
 
-    The kit and Python's import system have their own reasons, and the grader leaves out most of the top-level
-    statements of a notebook.
+    The kit, Python's import system and debuggers have their own reasons, and the grader leaves out most of
+    the top-level statements of a notebook.
     """
     own = None
     while frame is not None:
@@ -89,7 +100,7 @@ def _responsible(frame: FrameType | None) -> FrameType | None:
             own = own or frame
             if frame.f_code.co_name == "<module>" and not label_of(frame.f_code.co_filename).endswith(".py"):
                 return None
-        elif not own and module != __name__ and module.startswith(("labkit.", "importlib", "_frozen")):
+        elif not own and module != __name__ and module.startswith(_NOT_FOR_THE_PROGRAM):
             return None
         frame = frame.f_back
     return own

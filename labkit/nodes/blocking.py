@@ -1,7 +1,7 @@
 """During a check, turn a learner's calls to ``time.sleep`` and ``input`` into errors.
 
-A check calls a handler thousands of times, so even a short sleep would stall the check. These calls are still
-allowed in a real cluster, where a sleeping handler slows down only its own node.
+A check calls a handler thousands of times, so even a short sleep would stall the check. Sleeping is still
+allowed in a real cluster, where it slows down only one node.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
+from labkit.nodes import breakpoints, running
 from labkit.nodes.legacy_text import BLOCKED_CALL as BLOCKED_CALL  # a released name
 
 _is_forbidden: ContextVar[bool] = ContextVar("is_forbidden", default=False)
@@ -25,25 +26,29 @@ class BlockingCall(RuntimeError):
 
 @contextmanager
 def forbidden() -> Iterator[None]:
-    """Within the block, make the program's ``time.sleep`` and ``input`` raise BlockingCall."""
+    """Within the block, make the program's ``time.sleep`` and ``input`` raise BlockingCall.
+
+    A breakpoint blocks too, and is handled by ``breakpoints``.
+    """
     token = _is_forbidden.set(True)
     try:
-        yield
+        with breakpoints.managed():
+            yield
     finally:
         _is_forbidden.reset(token)
 
 
-def _guarded(function: Callable[..., Any], advice: str) -> Callable[..., Any]:
+def _guarded(function: Callable[..., Any], advice: str, *, in_clusters: bool = False) -> Callable[..., Any]:
     @functools.wraps(function)
     def guard(*arguments: Any) -> Any:
-        if _is_forbidden.get():
+        if _is_forbidden.get() or (in_clusters and running.node is not None):
             raise BlockingCall(f"{function.__name__}() blocks, but a handler must return at once. {advice}")
         return function(*arguments)
 
     return guard
 
 
-guarded_input = _guarded(input, "A node receives its input as messages.")
+guarded_input = _guarded(input, "A node receives its input as messages.", in_clusters=True)
 guarded_time = types.ModuleType("time")
 """The module that ``import time`` returns in a learner's program."""
 vars(guarded_time).update(

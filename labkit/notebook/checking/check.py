@@ -11,6 +11,7 @@ Errors in the learner's code are reported, never raised, and nothing is written 
 from __future__ import annotations
 
 import os
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
@@ -18,6 +19,7 @@ from typing import NoReturn
 
 from labkit.judging.watchdog import watched
 from labkit.loading.bundle import Bundle
+from labkit.nodes import breakpoints
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.debugging import DebuggableReport, debug, debug_failure
 from labkit.notebook.checking.project_module import latest_bundle
@@ -75,7 +77,7 @@ def check(
     job = Job(lab, program.bundle(), exercise, budget or os.environ.get("LABKIT_BUDGET", "public"))
     attempt = answers.count(lab, "attempts", exercise)
     executor = on_ray(address) if on == "ray" else _local_executor(program, exercise, strict=strict)
-    with Ticker(exercise) as ticker:
+    with breakpoints.ignored() if strict else nullcontext(), Ticker(exercise) as ticker:
         result = run_job(job, executor, ticker)
 
     report = mark_not_run(result, lab, job.bundle)
@@ -128,6 +130,7 @@ def _with_debugger(report: Report, lab: Lab, bundle: Bundle, path: Path) -> Debu
     return DebuggableReport(**vars(report), open_debugger=open_debugger)
 
 
+@breakpoints.managed()  # the ticker holds back output, but a debugger must be seen at once
 def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> DebuggableReport:
     """Replay a counterexample on your current code, and show every step with its printed output.
 

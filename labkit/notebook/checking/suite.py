@@ -10,6 +10,7 @@ from labkit.judging.verdict import Check, Verdict, run_check
 from labkit.loading.bundle import Bundle
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram
+from labkit.nodes.source_files import located_in
 from labkit.notebook.checking.failures import checks_of
 from labkit.notebook.course.lab import Lab
 
@@ -43,7 +44,8 @@ class Suite:
 
     def __init__(self, job: Job) -> None:
         self.job = job
-        self.loaded = job.bundle.load()
+        with located_in(job.lab.folder):
+            self.loaded = job.bundle.load()
         self.program = LocalProgram(self.loaded.namespace)
         checks = checks_of(job.lab, self.loaded, job.exercise)
         self.checks = [check for check in checks if not job.names or check.name in job.names]

@@ -63,6 +63,8 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
 
     own = Check("", getattr(check, "__name__", "check").replace("<lambda>", "check"), run)
     verdict = run_check(own, saved_tests.program_of(classes), seed=str(seed))
+    if Cause.IGNORED_BREAKPOINT in verdict.causes:
+        warn(verdict.causes[Cause.IGNORED_BREAKPOINT], stacklevel=2)
     if verdict.passed:
         # pytest does not show the returned summary
         if Outcome.GOALS_MISSED in verdict.outcomes and not is_in_notebook():

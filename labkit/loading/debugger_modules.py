@@ -1,0 +1,51 @@
+"""The versions of ``pdb``, ``ipdb`` and ``IPython`` that a learner's program imports.
+
+They import the real module only when it is needed. An ignored ``set_trace()`` therefore takes no time, and
+works even if the grader does not have that debugger.
+"""
+
+from __future__ import annotations
+
+from functools import cache, partial
+from types import ModuleType
+from typing import Any
+
+from labkit.nodes.breakpoints import Breakpoint
+
+DEBUGGERS = (
+    "pdb.set_trace",
+    "ipdb.set_trace",
+    "IPython.core.debugger.set_trace",
+    "IPython.terminal.debugger.set_trace",
+)
+SHELLS = ("IPython.embed", "code.interact")
+"""These are always ignored, because a check cannot suspend its time limits for them."""
+MODULES = frozenset(
+    path.rsplit(".", parts)[0] for path in (*DEBUGGERS, *SHELLS) for parts in range(1, path.count(".") + 1)
+)
+"""The modules that have one of these functions, and their packages."""
+
+
+@cache
+def debugger_module(name: str) -> ModuleType:
+    """Return the substitute for one of ``MODULES``."""
+    module = ModuleType(name)
+    vars(module)["__getattr__"] = partial(_member, name)
+    return module
+
+
+def _member(module: str, name: str) -> Any:
+    path = f"{module}.{name}"
+    if path in MODULES:
+        return debugger_module(path)
+    if path in DEBUGGERS:
+        return Breakpoint(partial(_real, module, name))
+    if path in SHELLS:
+        return Breakpoint()
+    if name.startswith("__") and name not in ("__all__", "__version__"):  # Python probes for these
+        raise AttributeError(name)
+    return _real(module, name)
+
+
+def _real(module: str, name: str) -> Any:
+    return getattr(__import__(module, fromlist=[name]), name)

@@ -1,0 +1,196 @@
+"""Decide what a breakpoint in a learner's code does: open a debugger, or leave a warning.
+
+A debugger opens if somebody can answer it, unless breakpoints are ``ignored``. pdb, IPython's debugger, ipdb
+and pytest's debugger all extend ``bdb.Bdb``, so adapting that class covers each of them. The changes apply
+only while a handler or a ``managed`` block runs.
+"""
+
+from __future__ import annotations
+
+import bdb
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, redirect_stdout
+from dataclasses import dataclass
+from functools import cache
+from types import FrameType
+from typing import Any, TextIO
+
+from labkit.nodes import running
+from labkit.nodes.interrupts import Interrupt
+from labkit.nodes.source_files import label_of
+
+PROMPTS = ("Bdb.trace_dispatch", "PyDB.do_wait_suspend")
+"""The functions in which a paused program waits: under pdb, and under debugpy or PyCharm."""
+PAUSED = "{} is paused, and time limits are suspended. Type c to continue, or q to end the run."
+WHEN_GRADED = "Handing in and grading never stop in a debugger, so you can remove it."
+ELSEWHERE = (
+    "A debugger needs a terminal or a notebook, and cannot run in a worker process or a real cluster. "
+    "To stop there, run labkit check without -x and --seeds, or pytest, in a terminal. "
+    "In a notebook, use replay(...), simulate(...) or verify(...)."
+)
+
+
+@dataclass
+class _State:
+    output: TextIO | None = None
+    """In a ``managed`` block, the stream that stdout was before the kit redirected it."""
+    is_ignoring: bool = False
+    had_terminal: bool = False
+    warning: str = ""
+
+
+_state = _State()
+
+
+@contextmanager
+def managed() -> Iterator[None]:
+    """Handle breakpoints within the block. At its end, print the warning if no report has taken it."""
+    if _state.output is not None:
+        yield
+        return
+    _adapt_bdb()
+    hook = sys.breakpointhook
+    _state.output, sys.breakpointhook = sys.stdout, Breakpoint(lambda: _working(hook))
+    try:
+        yield
+    finally:
+        _state.output, sys.breakpointhook = None, hook
+        if warning := take_warning():
+            print(f"! {warning}")
+
+
+@contextmanager
+def ignored() -> Iterator[None]:
+    """Within the block, open no debugger, and suspend no time limit for one that is already attached."""
+    before, _state.is_ignoring = _state.is_ignoring, True
+    try:
+        with managed():
+            yield
+    finally:
+        _state.is_ignoring = before
+
+
+def remember_terminal() -> None:
+    """Note whether this process has a terminal, before pytest hides it. pytest's debugger restores it."""
+    _state.had_terminal = _has_terminal()
+
+
+def take_warning() -> str:
+    """Return the warning about the first breakpoint that was ignored since the last call, or ""."""
+    warning, _state.warning = _state.warning, ""
+    return warning
+
+
+def is_paused(frame: FrameType | None) -> bool:
+    """Whether a debugger is in control of the stack that ends in `frame`, so that no time limit applies."""
+    while frame is not None and frame.f_code.co_qualname not in PROMPTS:
+        frame = frame.f_back
+    return frame is not None and not _state.is_ignoring
+
+
+class Breakpoint:
+    """A replacement for a function that starts a debugger. `find` returns it; without `find`, it never runs.
+
+    ``__call__`` is a property, so that the debugger's caller is the learner's frame and not one of ours.
+    """
+
+    def __init__(self, find: Callable[[], Callable[..., Any]] | None = None) -> None:
+        self._find = find
+
+    @property
+    def __call__(self) -> Callable[..., Any]:
+        if self._find and not _state.is_ignoring and (_can_prompt() or _is_editor_attached()):
+            return self._find()
+        _warn(sys._getframe(1))
+        return lambda *_, **__: None
+
+
+def _has_terminal() -> bool:
+    streams = sys.stdin, _state.output or sys.stdout
+    return all(stream is not None and not stream.closed and stream.isatty() for stream in streams)
+
+
+def _can_prompt() -> bool:
+    shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
+    if kernel := getattr(shell, "kernel", None):  # nbval and nbclient do not allow input
+        return bool(kernel.get_parent("shell").get("content", {}).get("allow_stdin"))
+    return _state.had_terminal or _has_terminal()
+
+
+def _is_editor_attached() -> bool:
+    debugpy = sys.modules.get("debugpy")
+    return bool(debugpy.is_client_connected()) if debugpy else "pydevd" in sys.modules  # PyCharm's debugger
+
+
+def _working(hook: Callable[..., Any]) -> Callable[..., Any]:
+    """Return the hook to use. Every kernel has debugpy's hook, which does nothing without a client."""
+    is_debugpy = str(getattr(hook, "__module__", "")).startswith("debugpy.")
+    return sys.__breakpointhook__ if is_debugpy and not _is_editor_attached() else hook
+
+
+def _warn(frame: FrameType) -> None:
+    if _state.warning:
+        return
+    place = f"{label_of(frame.f_code.co_filename)}, line {frame.f_lineno}"
+    _state.warning = f"A breakpoint was ignored ({place}). {WHEN_GRADED if _state.is_ignoring else ELSEWHERE}"
+    if _state.output is None and running.node is not None:  # there is no report, as in a real cluster
+        running.node._effects.append(("print", _state.warning))
+
+
+def _is_active() -> bool:
+    return _state.output is not None or running.node is not None
+
+
+@cache
+def _adapt_bdb() -> None:
+    members = vars(bdb.Bdb)
+    for name in [name for name in members if name.startswith("dispatch_")]:
+        setattr(bdb.Bdb, name, _outside_handler(members[name]))
+    bdb.Bdb.set_trace = _guarded(members["set_trace"])  # type: ignore[method-assign]
+
+
+def _guarded(set_trace: Callable[..., None]) -> Callable[..., None]:
+    """Wrap the method that starts a debugger. It is also reached from classes that the kit did not load."""
+
+    def guarded(debugger: Any, frame: FrameType | None = None) -> None:
+        frame = frame or sys._getframe(1)
+        if _is_active():
+            if _state.is_ignoring or not _can_prompt():
+                _warn(frame)
+                return
+            if not getattr(debugger, "stdout", sys.stdout).isatty():
+                debugger.stdout = _state.output or sys.stdout
+            debugger.nosigint = True  # Ctrl-C ends the run, instead of stopping somewhere in the kit
+            subject = f"Node {running.node.id}" if running.node else "Your program"
+            with _at_prompt(debugger):
+                print(PAUSED.format(subject))
+        set_trace(debugger, frame)
+
+    return guarded
+
+
+def _outside_handler(dispatch: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap a method that may show the prompt. Quitting, which each debugger does its own way, interrupts."""
+
+    def wrapped(debugger: bdb.Bdb, *arguments: Any) -> Any:
+        if not _is_active():
+            return dispatch(debugger, *arguments)
+        try:
+            with _at_prompt(debugger):
+                return dispatch(debugger, *arguments)
+        except (Exception, SystemExit):
+            raise Interrupt from None
+
+    return wrapped
+
+
+@contextmanager
+def _at_prompt(debugger: bdb.Bdb) -> Iterator[None]:
+    """Show the block's output at once, instead of recording it as the output of the running handler."""
+    node, running.node = running.node, None
+    try:
+        with redirect_stdout(getattr(debugger, "stdout", sys.stdout)):
+            yield
+    finally:
+        running.node = node
