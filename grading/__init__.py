@@ -4,6 +4,7 @@ The numbered folders hold each lab's source. The subpackages are described in ``
 """
 
 import sys
+from importlib import import_module
 from importlib.util import find_spec
 
 from grading import released_paths
@@ -15,6 +16,6 @@ def command() -> int:
     """Run the ``labkit-grader`` script. Unlike ``python -m``, it never imports from the current folder."""
     if find_spec("labkit") is None:
         sys.exit("The grader needs the labkit package. Install it from the same URL; see docs/grading.md.")
-    from grading.__main__ import main
+    from labkit.command.interruption import until_interrupted
 
-    return main(sys.argv[1:])
+    return until_interrupted(lambda: import_module("grading.__main__").main(sys.argv[1:]))

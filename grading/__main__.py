@@ -9,6 +9,11 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+if __name__ == "__main__":  # ``command`` imports this module again, once it handles Ctrl-C
+    from grading import command
+
+    sys.exit(command())
+
 from grading.authoring import project_command
 from grading.authoring.answers import AnswersError
 from grading.authoring.attempt import as_json, as_line, try_answers
@@ -249,7 +254,3 @@ def _add_soak_command(commands: Any) -> None:
         help="the number of worker processes (projects only)",
     )
     one.set_defaults(run=_soak)
-
-
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))

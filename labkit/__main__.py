@@ -8,8 +8,7 @@ from collections.abc import Sequence
 from importlib import import_module
 from pathlib import Path
 
-from labkit.notebook.course.lab import CourseError, course_around, renamed_course
-from labkit.notebook.display.console import print_anything, until_pipe_closes
+from labkit.command.interruption import until_interrupted
 
 OF_THEIR_OWN = {
     "lab": "labkit.command.open",
@@ -21,9 +20,17 @@ OF_THEIR_OWN = {
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run a subcommand. Return 0 on success, 1 if a check failed, 2 for a usage error or a bad notebook."""
+    return until_interrupted(lambda: _with_error_messages(sys.argv[1:] if argv is None else argv))
+
+
+def _with_error_messages(argv: Sequence[str]) -> int:
+    # The kit is imported inside functions, so that Ctrl-C is already handled while it loads.
+    from labkit.notebook.course.lab import CourseError
+    from labkit.notebook.display.console import print_anything, until_pipe_closes
+
     print_anything()
     try:
-        return until_pipe_closes(lambda: _dispatch(sys.argv[1:] if argv is None else argv))
+        return until_pipe_closes(lambda: _dispatch(argv))
     except (CourseError, ValueError, OSError) as error:
         print(error, file=sys.stderr)
         return 2
@@ -41,6 +48,7 @@ def _run(arguments: argparse.Namespace) -> int:
 
         return write_and_check(arguments.what, arguments.to, arguments.budget)
     if arguments.command == "progress":
+        from labkit.notebook.course.lab import course_around, renamed_course
         from labkit.notebook.study.help import progress
 
         if course_around(Path.cwd()) is None:

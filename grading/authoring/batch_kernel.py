@@ -6,9 +6,11 @@ the process that executes the notebooks. That process starts the engine only onc
 
 from __future__ import annotations
 
+import asyncio
 import atexit
 import gc
 import os
+import signal
 import sys
 import threading
 from collections.abc import Callable, Iterator
@@ -25,10 +27,32 @@ def run_notebook(client: Any) -> None:
     if os.name != "posix":
         client.execute()
         return
-    with chart_server() as connection:
+    with chart_server() as connection, _interruptible(client):
         command = [sys.executable, __file__, str(connection.fileno()), "-f", "{connection_file}"]
         client.create_kernel_manager().kernel_spec.argv = command
         client.execute(pass_fds=[connection.fileno()])
+
+
+@contextmanager
+def _interruptible(client: Any) -> Iterator[None]:
+    """Make Ctrl-C kill the kernel and raise KeyboardInterrupt. nbclient's own handler causes a traceback."""
+    previous, was_pressed = signal.getsignal(signal.SIGINT), threading.Event()
+    if threading.current_thread() is not threading.main_thread() or previous is signal.SIG_IGN:
+        yield
+        return
+
+    def stop() -> None:
+        was_pressed.set()
+        if client.km and client.km.has_kernel:
+            client.km.provisioner.process.kill()
+
+    client.on_cell_start = lambda **_: asyncio.get_running_loop().add_signal_handler(signal.SIGINT, stop)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGINT, previous)
+        if was_pressed.is_set():
+            raise KeyboardInterrupt
 
 
 @contextmanager

@@ -24,6 +24,7 @@ from grading.authoring.programs import REFERENCE, Runner, all_checks, designs, o
 from grading.authoring.soak_inputs import inputs_digest
 from grading.authoring.variants import Variant, Variants
 from grading.content.course import CourseLab
+from labkit.command.interruption import ignore_in_worker, starting_workers
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.lab import CourseError
 
@@ -124,12 +125,18 @@ def _results(units: Sequence[Unit], jobs: int) -> Iterator[Done]:
     if jobs == 1:
         yield from map(_run, units)
         return
-    pool = ProcessPoolExecutor(jobs, multiprocessing.get_context("spawn"), _exit_with_parent)
-    try:
-        for future in as_completed([pool.submit(_run, unit) for unit in units]):
-            yield future.result()
-    finally:
-        pool.shutdown(wait=False, cancel_futures=True)
+    others = set(multiprocessing.active_children())
+    with ProcessPoolExecutor(jobs, multiprocessing.get_context("spawn"), _exit_with_parent) as pool:
+        try:
+            with starting_workers():
+                futures = [pool.submit(_run, unit) for unit in units]
+            for future in as_completed(futures):
+                yield future.result()
+        except BaseException:
+            for process in multiprocessing.active_children():
+                if process not in others:
+                    process.kill()
+            raise
 
 
 def _exit_with_parent() -> None:
@@ -141,6 +148,7 @@ def _exit_with_parent() -> None:
         parent.join()
         os._exit(1)
 
+    ignore_in_worker()
     threading.Thread(target=watch, daemon=True).start()
 
 

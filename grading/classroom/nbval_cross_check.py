@@ -7,8 +7,10 @@ disagree about a public check.
 from __future__ import annotations
 
 import csv
+import os
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 from typing import Any
 
@@ -36,6 +38,7 @@ def run_nbval(submission: Submission, lab: CourseLab, questions: dict[str, Any],
         ran = subprocess.run(
             command,
             cwd=Path(__file__).resolve().parents[2],
+            env=os.environ | {"TMPDIR": tempfile.gettempdir()},  # the run's scratch folder, deleted after it
             capture_output=True,
             timeout=WHOLE_TIMEOUT_S,
         )

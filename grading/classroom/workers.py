@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import multiprocessing
 import os
-import signal
 import tempfile
 import threading
 from collections.abc import Callable, Generator, Iterable
@@ -21,6 +20,7 @@ from grading.classroom.submissions import Location, read_submission
 from grading.content.course import CourseLab, open_lab
 from grading.untrusted import sandbox
 from grading.untrusted.affinity import use_share_of_cores
+from labkit.command.interruption import ignore_in_worker, starting_workers
 
 Task = TypeVar("Task")
 Result = TypeVar("Result")
@@ -70,9 +70,7 @@ def map_in_processes(
     with ProcessPoolExecutor(jobs, context, _start, setup) as pool:
         running: set[Future[Result]] = set()
         try:
-            while running := running | {
-                pool.submit(_call, one) for one in islice(ahead, 2 * jobs - len(running))
-            }:
+            while running := running | _submit(pool, islice(ahead, 2 * jobs - len(running))):
                 done, running = wait(running, return_when=FIRST_COMPLETED)
                 yield from (future.result() for future in done)
         except BrokenProcessPool:
@@ -84,14 +82,18 @@ def map_in_processes(
             raise
 
 
+def _submit(pool: ProcessPoolExecutor, tasks: Iterable[Any]) -> set[Future[Any]]:
+    with starting_workers():
+        return {pool.submit(_call, task) for task in tasks}
+
+
 _function: Callable[[Any], Any]
 
 
 def _start(function: Callable[[Any], Any], scratch: str, started: Synchronized[int], jobs: int) -> None:
     global _function
     _function, tempfile.tempdir = function, scratch
-    # Ignore Ctrl-C in the workers. The parent process also receives the signal, and stops the workers.
-    signal.signal(signal.SIGINT, lambda *_: None)
+    ignore_in_worker()
     threading.Thread(target=_exit_with_parent, daemon=True).start()
     with started.get_lock():
         use_share_of_cores(started.value, jobs)

@@ -20,6 +20,7 @@ from grading.teaching.pages import data_url, render
 from labkit.figures import spacetime
 from labkit.figures.assets import stylesheet
 from labkit.figures.replicas import html
+from labkit.nodes.atomic_file import open_atomic
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.handle import origin
 from labkit.nodes.plain import counted
@@ -76,7 +77,7 @@ def write_archive(records: Sequence[Record], pages: dict[str, Path], path: Path)
     """Zip one lab's feedback pages, named so that Canvas or Moodle can match each page to its student."""
     if len({record["assignment"] for record in records}) > 1:
         raise CourseError("An archive holds the feedback for one lab. Choose it with --lab.")
-    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
+    with open_atomic(path) as file, zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED) as archive:
         for record in records:
             source = pages[record["student"]]
             archive.write(source, record.get("origin", {}).get("return_as") or source.name)

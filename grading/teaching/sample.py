@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import random
 import re
+import shutil
 import zipfile
 from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta
@@ -57,6 +58,14 @@ def write_sample(lab: CourseLab, folder: Path, students: int) -> None:
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
         raise CourseError(f"{folder} already exists. Name a new folder.")
     folder.mkdir(parents=True, exist_ok=True)
+    try:
+        _write_class(lab, folder, students)
+    except KeyboardInterrupt:  # a partial class would keep the same command from running again
+        shutil.rmtree(folder)
+        raise
+
+
+def _write_class(lab: CourseLab, folder: Path, students: int) -> None:
     numbers, project = range(1, students + 1), sample_project.project_beside(lab)
     settings = SETTINGS.format(lab=lab.id, due=DUE, extension=DUE + timedelta(days=3))
     columns = {f"Lab {lab.id} (77)": sum(lab.points.values())}

@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import re
 import shlex
-import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -44,12 +43,8 @@ def main(argv: Sequence[str]) -> int:
         parser.error("--jobs works only with --seeds")
     if options.replay is not None and (options.seed or options.keyword):
         parser.error("a counterexample has its own check and seed, so --replay takes neither -k nor --seed")
-    try:
-        with breakpoints.managed():
-            return _execute(options)
-    except KeyboardInterrupt:
-        print("\nInterrupted.", file=sys.stderr)
-        return 130
+    with breakpoints.managed():
+        return _execute(options)
 
 
 def _execute(options: argparse.Namespace) -> int:

@@ -1,0 +1,86 @@
+"""End a command on Ctrl-C: finish the file that it is writing, clean up, and show no traceback."""
+
+from __future__ import annotations
+
+import atexit
+import shutil
+import signal
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from types import FrameType
+from typing import Any
+
+from labkit.nodes.interrupts import Interrupt, interrupt_later
+
+INTERRUPTED = 130
+"""The exit status that shells use for a command that SIGINT has ended."""
+WRITERS = (Path.write_text.__code__, Path.write_bytes.__code__, shutil.copyfile.__code__)
+"""The functions that write a whole file. The first Ctrl-C waits for them."""
+
+
+def until_interrupted(command: Callable[[], int]) -> int:
+    """Run a command and return its exit status, or ``INTERRUPTED``. It should import its modules itself."""
+    was_pressed = False
+    previous, previous_hook = signal.getsignal(signal.SIGINT), sys.unraisablehook
+
+    def on_sigint(_signal: int, frame: FrameType | None) -> None:
+        nonlocal was_pressed
+        caller = None if was_pressed else _caller_of_writer(frame)
+        was_pressed = True
+        if caller is None:
+            raise Interrupt
+        interrupt_later(caller)
+
+    def on_unraisable(unraisable: Any) -> None:
+        if unraisable.exc_type is Interrupt:  # it arrived in a callback whose exceptions Python ignores
+            interrupt_later(sys._getframe(1))
+        else:
+            previous_hook(unraisable)
+
+    try:
+        if previous is not signal.SIG_IGN:  # a background job ignores Ctrl-C
+            signal.signal(signal.SIGINT, on_sigint)
+        sys.unraisablehook = on_unraisable
+        return command()
+    except BaseException as error:
+        # Code that is interrupted may raise another exception, as the import of a compiled module does.
+        if not (was_pressed or isinstance(error, KeyboardInterrupt)):
+            raise
+        print("\nInterrupted.", file=sys.stderr)
+        return INTERRUPTED
+    finally:
+        atexit.register(signal.signal, signal.SIGINT, signal.SIG_IGN)  # let the other exit handlers finish
+        signal.signal(signal.SIGINT, previous)
+        sys.unraisablehook = previous_hook
+
+
+@contextmanager
+def starting_workers() -> Iterator[None]:
+    """Postpone Ctrl-C within the block, and in the processes that it starts until ``ignore_in_worker``.
+
+    Otherwise a worker that is still importing its modules would print a traceback.
+    """
+    _mask_sigint("SIG_BLOCK")
+    try:
+        yield
+    finally:
+        _mask_sigint("SIG_UNBLOCK")
+
+
+def ignore_in_worker() -> None:
+    """Leave Ctrl-C to the parent process, which receives it too and stops its workers."""
+    signal.signal(signal.SIGINT, lambda *_: None)  # the worker's own children would inherit SIG_IGN
+    _mask_sigint("SIG_UNBLOCK")
+
+
+def _mask_sigint(how: str) -> None:
+    if sys.platform != "win32":
+        signal.pthread_sigmask(getattr(signal, how), {signal.SIGINT})
+
+
+def _caller_of_writer(frame: FrameType | None) -> FrameType | None:
+    while frame is not None and frame.f_code not in WRITERS:
+        frame = frame.f_back
+    return frame and frame.f_back
