@@ -11,9 +11,8 @@ from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wai
 from concurrent.futures.process import BrokenProcessPool
 from dataclasses import dataclass, field
 from itertools import islice
-from multiprocessing.sharedctypes import Synchronized
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from grading.classroom.grade import Grading, Record
 from grading.classroom.submissions import Location, read_submission
@@ -21,6 +20,9 @@ from grading.content.course import CourseLab, open_lab
 from grading.untrusted import sandbox
 from grading.untrusted.affinity import use_share_of_cores
 from labkit.command.interruption import ignore_in_worker, starting_workers
+
+if TYPE_CHECKING:
+    from multiprocessing.sharedctypes import Synchronized
 
 Task = TypeVar("Task")
 Result = TypeVar("Result")
