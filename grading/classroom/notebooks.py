@@ -105,20 +105,20 @@ def choose(lab: CourseLab, folder: Path, uncollected: str = "") -> tuple[list[No
             or (other.path.name == names[other.number] and _is_displaced(other, best))
         ]
     if not lab.project and not any(one.content.written for one in chosen):
-        flags += _other_formats(lab, folder, only_own=True)  # the answers may be in an export
+        flags += _other_formats(lab, folder, only_scripts=True)  # the answers may be in an export
     return chosen, flags
 
 
-def _other_formats(lab: CourseLab, folder: Path, *, only_own: bool = False) -> Iterator[str]:
-    """Yield flags that name the other files of a submission. `only_own` omits the lab's own files."""
+def _other_formats(lab: CourseLab, folder: Path, *, only_scripts: bool = False) -> Iterator[str]:
+    """Yield flags that name the other files of a submission. `only_scripts` keeps only its own Python files."""
     programs = [path.name for path in python_files(folder)] if lab.project else []
     if programs:
         yield f"{programs[0]} was not graded; add the lab's notebook to its folder"
     flagged = {*programs, *(path.name for path in unread_files(folder))}  # ``unread_flag`` names the latter
     names = [name for name in other_files(folder) if name not in flagged]
     names.sort(key=lambda name: (lab.lab.folder / name).exists())  # the student's own files come first
-    if only_own:
-        names = [name for name in names if not (lab.lab.folder / name).exists()]
+    if only_scripts:
+        names = [name for name in names if name.endswith(".py") and not (lab.lab.folder / name).exists()]
     if names:
         verb = "was" if len(names) == 1 else "were"
         yield f"{', '.join(names[:NAMES_SHOWN])} {verb} not read: {wrong_format(len(names))}"

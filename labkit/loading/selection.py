@@ -22,7 +22,7 @@ from labkit.loading.statements import ASSIGNMENTS, DEFINITIONS, KEPT, NOTEBOOK_A
 EXPERIMENTS = frozenset({*NOTEBOOK_API, "Cluster", "Simulation", "practice", "reveal", "verify"})
 OUTPUT = frozenset({"display", "pprint", "print"})
 EXTERNAL = frozenset({
-    "breakpoint", "exit", "get_ipython", "input", "open", "quit",
+    "exit", "get_ipython", "input", "open", "quit",
     "asyncio", "datetime", "glob", "multiprocessing", "os", "pathlib", "random", "ray", "requests", "secrets",
     "shutil", "socket", "subprocess", "tempfile", "threading", "time", "timeit", "urllib", "uuid",
 })  # fmt: skip

@@ -11,6 +11,8 @@ from pathlib import Path
 from labkit.nodes.handle import is_given
 
 CHECKS = "checks"
+OTHER_WORD = re.compile(r"checks[^\W\d_]")
+"""Matches a name such as ``checksum``, in which a letter follows "checks"."""
 DECLARATION = re.compile(rb"(?m)^[ \t]*@checks\(")
 
 
@@ -45,7 +47,7 @@ def _flat_files(folder: Path, name: str) -> list[Path]:
     if name == "given":
         return [path for path in found if is_given(path.stem)]
     if name == CHECKS:
-        return [path for path in found if is_checks(path.stem) or _declares_checks(path)]
+        return [path for path in found if not OTHER_WORD.match(path.stem) or _declares_checks(path)]
     return found
 
 

@@ -101,6 +101,14 @@ def test_a_program_of_one_file_stops_at_its_top_level(lab, form):
     assert f"A breakpoint was ignored ({FILE}, line" in python(lab.lab.folder, *HAND_IN).stdout
 
 
+def test_a_loop_with_a_breakpoint_is_not_left_out(lab):
+    loop = "DONE = []\nfor name in 'ab':\n    breakpoint()\n    DONE.append(name)\n"
+    program = loop + REFERENCE.replace("account.total + amount", "account.total + amount * len(DONE) // 2")
+    (lab.lab.folder / FILE).write_text(program)
+    result = python(lab.lab.folder, *HAND_IN)
+    assert (result.returncode, "A breakpoint was ignored" in result.stdout) == (0, True), result.stdout
+
+
 def test_observe_stops_too(tmp_path):
     (tmp_path / "script.py").write_text(
         "from labkit import Node, node_harness, verify\n"

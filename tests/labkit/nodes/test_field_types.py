@@ -60,7 +60,7 @@ def holder(declared):
         (int | Shape | Ordered, Square(1)),
         (tuple[Enum, ...], (Role.BACKUP, Rank.LOW)),
         (tuple[str, Shape], (Word.GO, Square(1))),
-        (frozenset[str], frozenset({"stop", Word.GO})),
+        (frozenset[str], frozenset({Word.GO})),
         (tuple[int, *tuple[str, ...]], (1, "a", "b")),
         (typing.Tuple, (1, 2)),  # noqa: UP006
         (typing.FrozenSet, frozenset({1})),  # noqa: UP006
