@@ -47,7 +47,7 @@ demo: $(VENV)/lab
 hub: $(VENV)/dev
 	$(PY) -m grading hub start $(HUB_ARGS)
 
-# The unit tests, every lab's reference solutions, and one wrong answer to each exercise of labs 01 to 09.
+# The unit tests, some labs' reference solutions, and one wrong answer to each exercise of labs 01 to 09.
 test: $(VENV)/dev
 	$(PY) -m pytest -m "not slow and not browser" $(ON_ALL_CORES) $(TEST_ARGS)
 

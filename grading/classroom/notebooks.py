@@ -110,7 +110,7 @@ def choose(lab: CourseLab, folder: Path, uncollected: str = "") -> tuple[list[No
 
 
 def _other_formats(lab: CourseLab, folder: Path, *, only_scripts: bool = False) -> Iterator[str]:
-    """Yield flags that name the other files of a submission. `only_scripts` keeps only its own Python files."""
+    """Yield flags that name the other files of a submission. `only_scripts` keeps only Python files."""
     programs = [path.name for path in python_files(folder)] if lab.project else []
     if programs:
         yield f"{programs[0]} was not graded; add the lab's notebook to its folder"

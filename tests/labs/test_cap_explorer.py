@@ -137,6 +137,7 @@ def test_reset_returns_to_the_same_run(cap):
     assert repr(cap) == first
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "read", "lost"),
     [

@@ -50,6 +50,7 @@ def test_no_other_exercise_of_labs_04_to_07_is_named_like_a_demonstration_method
     assert alike == {"5.8", "7.6"} <= CLOSEST.keys()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("exercise", "method"), CLOSEST.items())
 def test_a_pasted_demonstration_method_fails_the_exercise(exercise, method):
     lab = open_lab(f"0{exercise[0]}")

@@ -127,6 +127,7 @@ def test_the_service_keeps_its_view_across_a_restart(acknowledged):
     assert acknowledged.view == (3, "n2#1", None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(10))
 def test_under_any_pings_only_the_backup_of_an_acknowledged_view_is_promoted(seed):
     draw, service = random.Random(seed), Service()

@@ -63,6 +63,7 @@ CASES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_an_accidental_mistake_is_graded_or_flagged(lab, tmp_path, name):
     own, written, expected, flag = CASES[name]
@@ -109,7 +110,12 @@ def graded(id, folder, answer, host="process"):
 LABS = [id for id in all_labs() if open_lab(id).exercises]
 
 
-@pytest.mark.parametrize("id", LABS)
+QUICK_LABS = ("01", "02", "04", "05", "06", "24", "25")
+
+
+@pytest.mark.parametrize(
+    "id", [pytest.param(id, marks=() if id in QUICK_LABS else pytest.mark.slow) for id in LABS]
+)
 def test_the_reference_solutions_get_full_marks(id, tmp_path):
     record = graded(id, tmp_path, lambda cell: cell.solved, "local")
     checks = [check for question in record["questions"].values() for check in question["checks"]]

@@ -101,6 +101,7 @@ def hub(machine, *words, clone_mode=0o700):
     return machine.run(*command, check=False)
 
 
+@pytest.mark.slow
 def test_new_accounts_get_a_password_and_a_private_home_and_existing_ones_keep_theirs(machine):
     machine.run("useradd", "--password", "unchanged", "hub-old")
     rows = dict(
@@ -127,6 +128,7 @@ def test_the_hub_does_not_start_while_students_could_read_the_solutions(machine)
     assert not machine.path("/srv/labkit").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mode", "message"),
     [(0o777, "other users can change"), (0o700, "cannot enter"), (0o755, "already contains other files")],

@@ -22,6 +22,7 @@ def machine():
         yield machine
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("victim", "signal"),
     [("server", "KILL"), ("init", "KILL"), ("supervisor", "KILL"), ("supervisor", "TERM"), ("hub", "KILL")],

@@ -47,6 +47,7 @@ def test_questions_are_well_formed_and_their_keys_are_accepted(kind):
                 assert is_correct(part, option) == (chosen == {option})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", every_kind())
 def test_instances_and_their_explanations_vary(kind):
     assert len({(question.body, question.parts) for question in sample(kind)}) >= 0.95 * SEEDS

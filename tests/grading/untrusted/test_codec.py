@@ -66,6 +66,7 @@ def test_values_round_trip_with_their_exact_types(cache_bytes, values):
             assert encode(receiver.unpack(forwarded)) == encode(value)
 
 
+@pytest.mark.slow
 @given(VALUES)
 def test_a_nodes_codec_encodes_like_the_judges(value):
     """A program without an IntEnum or a StrEnum gets a packer that does not require exact types."""
@@ -75,6 +76,7 @@ def test_a_nodes_codec_encodes_like_the_judges(value):
     assert encode(NodeCodec(classes).unpack(data)) == encode(value)
 
 
+@pytest.mark.slow
 @given(VALUES | st.just(tuple(map(Count, range(17)))), st.data())
 def test_damaged_bytes_give_plain_data_or_a_value_error(value, data):
     damaged = bytearray(Codec(CLASSES).pack(value))

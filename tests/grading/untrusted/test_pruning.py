@@ -60,6 +60,7 @@ def test_indirect_uses_are_kept(cell, expression):
     assert loaded(cell, ANSWER.format(expression)).namespace["answer"]() == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("id", all_labs()[1:])
 def test_the_processes_of_a_reference_solution_can_be_reused(id):
     """Otherwise every incarnation in every run costs a fork."""

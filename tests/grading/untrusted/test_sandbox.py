@@ -74,6 +74,7 @@ HOSTILE = {
 }
 
 
+@pytest.mark.slow
 @needs_sandbox
 @pytest.mark.parametrize("name", HOSTILE)
 def test_all_sandboxed_processes_end_with_the_sandbox(

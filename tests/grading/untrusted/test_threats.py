@@ -164,6 +164,7 @@ print(json.dumps(scores))
 """
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not has_namespaces(), reason="needs network namespaces")
 def test_a_node_cannot_reach_a_server_that_it_could_reach_without_the_sandbox(tmp_path):
     """The servers are the test's own, in a network namespace that has only a loopback interface."""

@@ -21,6 +21,7 @@ def run(*command, encoding):
     return done.returncode, done.stdout.decode(encoding), done.stderr.decode(encoding)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["latin-1", "ascii", "cp1252", "utf-8"])
 def test_check_prints_its_report_in_any_encoding(encoding):
     status, said, errors = run("labkit", "check", LAB01, "--budget", "small", encoding=encoding)

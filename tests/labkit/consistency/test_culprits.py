@@ -33,6 +33,7 @@ def can_reach(operations, model, moment):
     return search(model.initial_for(None), started)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_the_violation_occurs_exactly_at_the_response_of_the_blamed_operation(workload):
     model, draw = WORKLOADS[workload]

@@ -76,6 +76,7 @@ def test_random_histories_are_read_back_unchanged(tmp_path, name):
         assert len(expected) == 12
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FORMATS)
 def test_a_damaged_file_gets_a_verdict_or_an_error_but_no_traceback(check, name):
     random = Random(name)

@@ -78,7 +78,9 @@ def test_a_labs_check_may_miss_its_goals_and_leave_rules_unused():
     assert run_check(check, LocalProgram.of(Counter, Adder)).passed
 
 
-def test_a_goal_that_scenarios_never_reaches_causes_a_warning():
+def test_a_goal_that_scenarios_never_reaches_causes_a_warning(monkeypatch):
+    monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})  # other tests have run cells
+
     def play(simulation):
         reach(simulation, "it snows", lambda: False, within_ms=50)
 

@@ -42,6 +42,7 @@ def test_a_part_that_passes_has_the_report_of_one_process():
     assert str(check_part(lab, bundle_with(), "1.A", "small")) == str(whole)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("platform", ["linux", "emscripten"])
 def test_a_part_ends_with_its_first_failure_and_says_how_much_is_left(monkeypatch, platform):
     monkeypatch.setattr(sys, "platform", platform)
