@@ -6,6 +6,7 @@ import atexit
 import shutil
 import signal
 import sys
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -22,6 +23,8 @@ WRITERS = (Path.write_text.__code__, Path.write_bytes.__code__, shutil.copyfile.
 
 def until_interrupted(command: Callable[[], int]) -> int:
     """Run a command and return its exit status, or ``INTERRUPTED``. It should import its modules itself."""
+    if threading.current_thread() is not threading.main_thread():  # only that thread receives signals
+        return command()
     was_pressed = False
     previous, previous_hook = signal.getsignal(signal.SIGINT), sys.unraisablehook
 
@@ -51,9 +54,14 @@ def until_interrupted(command: Callable[[], int]) -> int:
         print("\nInterrupted.", file=sys.stderr)
         return INTERRUPTED
     finally:
-        atexit.register(signal.signal, signal.SIGINT, signal.SIG_IGN)  # let the other exit handlers finish
+        atexit.unregister(_ignore_sigint)
+        atexit.register(_ignore_sigint)  # it runs first, and lets the other exit handlers finish
         signal.signal(signal.SIGINT, previous)
         sys.unraisablehook = previous_hook
+
+
+def _ignore_sigint() -> None:
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
 
 
 @contextmanager

@@ -1,7 +1,7 @@
 """labkit's pytest entry point, which pytest loads for every project in this environment.
 
-The hooks for a learner's own tests are always active. A plugin for notebooks is loaded only if nbval is
-switched on: the grader's if it is installed, and labkit's own otherwise.
+The hooks for a learner's own tests are always active. A plugin for notebooks is loaded only if nbval or
+one of our options is used: the grader's if it is installed, and labkit's own otherwise.
 """
 
 from __future__ import annotations
@@ -32,15 +32,15 @@ def pytest_load_initial_conftests(early_config: pytest.Config, args: list[str]) 
     """Load the plugin for notebooks after the project's ``conftest.py``, whose names take precedence."""
     options = early_config.known_args_namespace
     uses_nbval = getattr(options, "nbval", False) or getattr(options, "nbval_lax", False)
-    needs_plugin = uses_nbval and not early_config.pluginmanager.has_plugin(GRADER_PLUGIN)
-    if needs_plugin:  # pytest takes the value of an option that it does not know yet for a path to test
-        for option, value in pairwise(args):
-            if option in GRADER_OPTIONS and value in options.file_or_dir:
-                options.file_or_dir.remove(value)
+    named = [option for option in GRADER_OPTIONS if any(one.partition("=")[0] == option for one in args)]
+    for option, value in pairwise(args):  # pytest takes the value of an unknown option for a path to test
+        if option in GRADER_OPTIONS and value in options.file_or_dir:
+            options.file_or_dir.remove(value)
     enter_first_project(options.file_or_dir)
     yield
-    if needs_plugin:
-        early_config.pluginmanager.import_plugin(_notebook_plugin(early_config))
+    is_wanted = uses_nbval or named or getattr(options, "help", False)
+    if is_wanted and find_spec("nbval") and not early_config.pluginmanager.has_plugin(GRADER_PLUGIN):
+        _load_notebook_plugin(early_config, named, uses_nbval=uses_nbval)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -54,18 +54,30 @@ def pytest_runtest_call() -> Generator[None]:
         raise
 
 
-def _notebook_plugin(config: pytest.Config) -> str:
+def _load_notebook_plugin(config: pytest.Config, named: list[str], *, uses_nbval: bool) -> None:
+    """Load the grader's plugin unless the project uses its names. `named` has its options that were given."""
     has_grader = (GRADER_FOLDER / "nbval" / "plugin.py").exists()
-    return GRADER_PLUGIN if has_grader and _are_graders_names_free(config) else KIT_PLUGIN
+    is_taken = any(
+        config.getoption(option, NotImplemented) is not NotImplemented for option in GRADER_OPTIONS
+    )
+    if has_grader and not is_taken:
+        if (other := _other_grading_module(config)) is None:
+            config.pluginmanager.import_plugin(GRADER_PLUGIN)
+            return
+        if named:
+            raise pytest.UsageError(
+                f"{named[0]} needs labkit's package grading, but {other} hides it. Rename it."
+            )
+    if uses_nbval:
+        config.pluginmanager.import_plugin(KIT_PLUGIN)
 
 
-def _are_graders_names_free(config: pytest.Config) -> bool:
-    """Whether the tested project has neither one of the grader's options nor a module ``grading``."""
-    if any(config.getoption(option, NotImplemented) is not NotImplemented for option in GRADER_OPTIONS):
-        return False
+def _other_grading_module(config: pytest.Config) -> Path | None:
+    """Return the tested project's own module ``grading``, if it has one."""
     # pytest adds these folders to sys.path only later, when it collects their tests.
     folders = [config.rootpath, ".", *config.known_args_namespace.file_or_dir]
     modules = [Path(folder, name) for folder in folders for name in ("grading.py", "grading/__init__.py")]
     if (importable := find_spec("grading")) and importable.origin:
         modules.append(Path(importable.origin))
-    return all(module.resolve().parent == GRADER_FOLDER for module in filter(os.path.isfile, modules))
+    existing = (module.resolve() for module in modules if os.path.isfile(module))
+    return next((module for module in existing if module.parent != GRADER_FOLDER), None)

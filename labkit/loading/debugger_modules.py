@@ -7,10 +7,10 @@ works even if the grader does not have that debugger.
 from __future__ import annotations
 
 from functools import cache, partial
-from types import ModuleType
+from types import ModuleType, SimpleNamespace
 from typing import Any
 
-from labkit.nodes.breakpoints import Breakpoint
+from labkit.nodes.breakpoints import Breakpoint, post_mortem
 
 DEBUGGERS = (
     "pdb.set_trace",
@@ -18,6 +18,9 @@ DEBUGGERS = (
     "IPython.core.debugger.set_trace",
     "IPython.terminal.debugger.set_trace",
 )
+CLASSES = ("IPython.core.debugger.Pdb", "IPython.terminal.debugger.TerminalPdb")
+"""Creating one of these starts IPython, which the sandbox does not allow."""
+POST_MORTEM = "pdb.post_mortem"
 SHELLS = ("IPython.embed", "code.interact")
 """These are always ignored, because a check cannot suspend its time limits for them."""
 MODULES = frozenset(
@@ -40,6 +43,10 @@ def _member(module: str, name: str) -> Any:
         return debugger_module(path)
     if path in DEBUGGERS:
         return Breakpoint(partial(_real, module, name))
+    if path in CLASSES:
+        return Breakpoint(partial(_real, module, name), SimpleNamespace(set_trace=lambda *_, **__: None))
+    if path == POST_MORTEM:
+        return Breakpoint(lambda: post_mortem)
     if path in SHELLS:
         return Breakpoint()
     if name.startswith("__") and name not in ("__all__", "__version__"):  # Python probes for these

@@ -5,6 +5,7 @@ A deprecated feature may be gone in the grader's version of Python, so the check
 
 from __future__ import annotations
 
+import linecache
 import sys
 import warnings
 from collections.abc import Iterator
@@ -24,12 +25,19 @@ def recording_deprecations() -> Iterator[None]:
     """Within the block, record the program's deprecation warnings. Other warnings are handled as before."""
     show_other = warnings.showwarning
 
-    def show(message: Warning | str, category: type[Warning], file: str, line: int, *rest: Any) -> None:
+    def show(
+        message: Warning | str,
+        category: type[Warning],
+        file: str,
+        line: int,
+        stream: Any = None,
+        text: str | None = None,
+    ) -> None:
         frame: FrameType | None = sys._getframe(1)
         while frame is not None and frame.f_code.co_filename != file:
             frame = frame.f_back
         if frame is None or not is_learners(frame.f_globals) or not issubclass(category, DeprecationWarning):
-            show_other(message, category, file, line, *rest)
+            show_other(message, category, label_of(file), line, stream, text or linecache.getline(file, line))
             return
         frame.f_globals.setdefault(
             DEPRECATED,

@@ -13,21 +13,21 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, redirect_stdout
 from dataclasses import dataclass
 from functools import cache
-from types import FrameType
+from types import FrameType, TracebackType
 from typing import Any, TextIO
 
 from labkit.nodes import running
 from labkit.nodes.interrupts import Interrupt
 from labkit.nodes.source_files import label_of
 
-PROMPTS = ("Bdb.trace_dispatch", "PyDB.do_wait_suspend")
+PROMPTS = ("Bdb.trace_dispatch", "Pdb.interaction", "PyDB.do_wait_suspend")
 """The functions in which a paused program waits: under pdb, and under debugpy or PyCharm."""
 PAUSED = "{} is paused, and time limits are suspended. Type c to continue, or q to end the run."
 WHEN_GRADED = "Handing in and grading never stop in a debugger, so you can remove it."
 ELSEWHERE = (
-    "A debugger needs a terminal or a notebook, and cannot run in a worker process or a real cluster. "
+    "A debugger cannot run in a worker process or a real cluster, or where nobody can type. "
     "To stop there, run labkit check without -x and --seeds, or pytest, in a terminal. "
-    "In a notebook, use replay(...), simulate(...) or verify(...)."
+    "In a notebook, use replay(...), simulate(...) or verify(...), or check one exercise of a guided lab."
 )
 
 
@@ -92,18 +92,36 @@ def is_paused(frame: FrameType | None) -> bool:
 class Breakpoint:
     """A replacement for a function that starts a debugger. `find` returns it; without `find`, it never runs.
 
+    An ignored call returns `result`.
+
     ``__call__`` is a property, so that the debugger's caller is the learner's frame and not one of ours.
     """
 
-    def __init__(self, find: Callable[[], Callable[..., Any]] | None = None) -> None:
-        self._find = find
+    def __init__(self, find: Callable[[], Callable[..., Any]] | None = None, result: Any = None) -> None:
+        self._find, self._result = find, result
 
     @property
     def __call__(self) -> Callable[..., Any]:
         if self._find and not _state.is_ignoring and (_can_prompt() or _is_editor_attached()):
             return self._find()
         _warn(sys._getframe(1))
-        return lambda *_, **__: None
+        return lambda *_, **__: self._result
+
+
+def post_mortem(traceback: TracebackType | BaseException | None = None) -> None:
+    """Like ``pdb.post_mortem``, with a prompt that is not recorded as a handler's output."""
+    import pdb
+
+    target = traceback or sys.exc_info()[2]
+    if target is None:
+        raise ValueError("post_mortem needs a traceback, since no exception is being handled")
+    debugger = pdb.Pdb()
+    debugger.stdout = _state.output or sys.stdout
+    debugger.reset()
+    with _at_prompt(debugger):
+        debugger.interaction(None, target.__traceback__ if isinstance(target, BaseException) else target)
+    if debugger.quitting:
+        raise Interrupt
 
 
 def _has_terminal() -> bool:

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from labkit.loading.bundle import Section
+from labkit.loading.module_calls import changes_on_import
 from labkit.loading.selection import EXPERIMENTS
 from labkit.loading.statements import IMPORTS, imported_names, parsed
 from labkit.nodes.handle import is_given
@@ -50,8 +51,6 @@ class Import(NamedTuple):
     """True for a call such as ``importlib.import_module("log")``, as opposed to a statement."""
     scope: tuple[str, str] | None = None
     """The file and the function that contain the import, or None for an import in a cell."""
-    is_unnamed: bool = False
-    """True if no code in the file names that function, and it is not a test."""
 
 
 class Found(NamedTuple):
@@ -68,15 +67,16 @@ def find_modules(
 ) -> Found:
     """Follow `imports` transitively. The program is in the file `main` or else in `cells`.
 
-    An import in a function that no node calls need not follow the rules. If nothing at all names that
-    function, ``getattr`` may call it, so the module is included if that is safe.
+    An import in a function that no node calls need not follow the rules. Its module is still included if that
+    is safe, because code can call a function without naming it.
     """
     imports = list(imports)
     found, unused = _follow(imports, read, main, cells)
-    for one in {one.name: one for one in unused if one.is_unnamed and is_students(one.name, read)}.values():
+    for one in {one.name: one for one in unused if is_students(one.name, read)}.values():
         with_it = [*imports, one._replace(scope=None)]
         more = _follow(with_it, read, main, cells)[0]
-        if not why_unsafe(more, found):
+        new = (module for module in more.modules if module not in found.modules)
+        if not (why_unsafe(more, found) or any(changes_on_import(module, found.modules) for module in new)):
             imports, found = with_it, more
     return found
 
@@ -157,12 +157,11 @@ def imports_in(name: str, source: str, statements: Iterable[ast.stmt] | None = N
         parts = getattr(statement, "orelse", ()) if is_main_block(statement) else [statement]
         for node in (node for part in parts for node in ast.walk(part)):
             if isinstance(node, IMPORTS):
-                place, must_exist = f"{name}, line {node.lineno},", uses_path or node is statement
-                yield from (
-                    Import(one, place, must_exist, False, scope, is_unnamed) for one in imported_names(node)
-                )
+                for module in imported_names(node):
+                    must_exist = uses_path or node is statement
+                    yield Import(module, f"{name}, line {node.lineno},", must_exist, scope=scope)
             elif isinstance(node, ast.Call) and (module := _imported_by(node)):
-                yield Import(module, f"{name}, line {node.lineno},", uses_path, True, scope, is_unnamed)
+                yield Import(module, f"{name}, line {node.lineno},", uses_path, is_call=True, scope=scope)
 
 
 def _function_of(statement: ast.stmt) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import NamedTuple
 
-from labkit.loading.statements import DEFINITIONS, parsed
+from labkit.loading.statements import DEFINITIONS, IMPORTS, imported_names, parsed
 
 MAIN_GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
 TOP_LEVEL = ""
@@ -15,7 +15,7 @@ TOP_LEVEL = ""
 
 
 class Mentions(NamedTuple):
-    """The global names that some code reads, and the names that it takes from modules."""
+    """The global names that some code reads, and the names that it may take from modules."""
 
     names: set[str]
     members: set[str]
@@ -46,13 +46,14 @@ def function_name(statement: ast.stmt) -> str:
 def used_functions(files: Mapping[str, str]) -> set[tuple[str, str]]:
     """Return (file, function) for all code that the top level of `files` leads to, without main blocks."""
     used = {(file, TOP_LEVEL) for file in files}
+    modules = {name for source in files.values() for name in _imported_modules(source)}
+    imported = {f"{name}.py" for name in modules}  # other files cannot reach the rest
     waiting = list(used)
     while waiting:
         file, function = waiting.pop()
         names, members = _mentions(files[file])[function]
         for other, source in files.items():
-            is_imported = other != file and other.removesuffix(".py") in files[file]
-            visible = names if other == file else names | members if is_imported else set()
+            visible = names if other == file else names | members if other in imported else set()
             new = {(other, name) for name in visible & _mentions(source).keys()} - used
             used |= new
             waiting += new
@@ -60,18 +61,24 @@ def used_functions(files: Mapping[str, str]) -> set[tuple[str, str]]:
 
 
 @lru_cache(maxsize=128)
+def _imported_modules(source: str) -> frozenset[str]:
+    nodes = (node for use in parsed(source).every for node in ast.walk(use.statement))
+    return frozenset(name for node in nodes if isinstance(node, IMPORTS) for name in imported_names(node))
+
+
+@lru_cache(maxsize=128)
 def _mentions(source: str) -> dict[str, Mentions]:
     found = {TOP_LEVEL: Mentions(set(), set())}
-    nodes = (node for use in parsed(source).every for node in ast.walk(use.statement))
-    imported = {node.asname or node.name for node in nodes if isinstance(node, ast.alias)}
     for use in parsed(source).every:
         if is_main_block(use.statement) and not getattr(use.statement, "orelse", ()):
             continue
         names, members = found.setdefault(function_name(use.statement), Mentions(set(), set()))
         names |= use.read
         for node in ast.walk(use.statement):
-            if isinstance(node, ast.Attribute) and getattr(node.value, "id", "") in imported:
+            if isinstance(node, ast.Attribute) and getattr(node.value, "id", "") != "self":
                 members.add(node.attr)
             elif isinstance(node, ast.alias):
                 members.add(node.name)
+            elif isinstance(node, ast.Constant) and isinstance(node.value, str):  # for getattr
+                members.add(node.value)
     return found

@@ -38,6 +38,7 @@ PLUGIN = "import accounts\naccounts.TABLE['same'] = lambda amount: amount\n"
 INSTALL = "import accounts\ndef install():\n    accounts.register('same')(lambda amount: amount)\n"
 DECORATED = "from accounts import register\n@register('same')\ndef same(amount): return {}\n"
 BREAKS = "import accounts\naccounts.INITIAL['total'] = 7\n"
+LAZY = "def same(amount):\n    import impl\n    return amount\ndef test_same(): same(1)\n"
 SUPPORT = {"support/__init__.py": "", "support/scorecard.py": ""}
 SCRIPT = "    from support.scorecard import scorecard\n"
 GUARD = 'if __name__ == "__main__":\n    main()\n'
@@ -104,6 +105,14 @@ PASSING = {
     ),
     "a function named like a method": (with_main(f"def send():\n{SCRIPT}", "accounts.py"), []),
     "a test class": (with_main("class TestIt:\n    def test_it(self):\n        import checks\n"), []),
+    **{
+        f"reached by {call}": (
+            with_addition(f"amount = {call}(amount)", "import util\nOPS = util\n")
+            | {"util.py": "import inner\n" + LAZY, "inner.py": LAZY, "impl.py": "import pytest"},
+            ["util.py", "inner.py", "impl.py"],
+        )
+        for call in ("OPS.same", "util.inner.same", "getattr(util, 'same')")
+    },
     "named like checks": (with_main("import checksum\n") | {"checksum.py": ""}, ["checksum.py"]),
 }
 LEFT_OUT = {

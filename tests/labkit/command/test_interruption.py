@@ -5,11 +5,13 @@ from __future__ import annotations
 import json
 import shutil
 import zipfile
+from concurrent.futures import ThreadPoolExecutor
 
 import psutil
 import pytest
 
 from grading.content.course import ROOT
+from labkit.__main__ import main
 from labkit.cluster.host.machine import started
 from tests.labkit.nodes.test_breakpoints import CHECK, HAND_IN, save
 from tests.labkit.notebook.test_own_tests import lab  # noqa: F401
@@ -158,3 +160,8 @@ def test_jupyterlab_shuts_down_without_a_question(tmp_path):
     with terminal(tmp_path, "-m", "labkit", "lab", "course", *options, HOME=str(tmp_path)) as child:
         child.expect("is running at")
         assert press_ctrl_c(child, lambda: True) == 0
+
+
+def test_a_command_can_run_in_another_thread():
+    with ThreadPoolExecutor(1) as pool:
+        assert pool.submit(main, ["check", "01", "--list"]).result() == 0

@@ -55,3 +55,10 @@ def test_nbval_loads_the_grader_and_does_not_take_the_course_for_tests(tmp_path)
 def test_the_entry_point_lists_every_option_of_the_grader():
     plugin = (ROOT / "grading" / "nbval" / "plugin.py").read_text(encoding="utf-8")
     assert sorted(re.findall(r'addoption\(\s*"(--[\w-]+)"', plugin)) == sorted(GRADER_OPTIONS)
+
+
+def test_the_graders_options_work_without_nbval_or_name_what_hides_them(tmp_path):
+    assert_passes(tmp_path, "assert request.config.option.lab_budget == 'small'", "--lab-budget=small")
+    assert "--points-csv" in python(tmp_path, *PYTEST, "--help").stdout
+    (tmp_path / "grading.py").touch()
+    assert "grading.py hides it" in python(tmp_path, *PYTEST, "--nbval-lax", "--points-csv", "a.csv").stderr

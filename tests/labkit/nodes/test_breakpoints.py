@@ -30,8 +30,15 @@ FORMS = [
     "from pdb import set_trace; set_trace()",
     "import pdb; pdb.Pdb().set_trace()",
     "from IPython.core.debugger import set_trace; set_trace()",
+    "from IPython.core.debugger import Pdb; Pdb().set_trace()",
 ]
-NEVER_OPENED = ["import ipdb; ipdb.set_trace()", "import IPython; IPython.embed()"]
+NEVER_OPENED = [
+    "import ipdb; ipdb.set_trace()",
+    "import IPython; IPython.embed()",
+    "import IPython.display; IPython.embed()",
+    "from IPython.terminal.debugger import TerminalPdb; TerminalPdb().set_trace()",
+    "import pdb; pdb.post_mortem()",
+]
 LONGER_THAN_THE_LIMIT_S = watchdog.LOOK_S * (watchdog.SLEEPS + 3)
 
 
@@ -76,6 +83,13 @@ def test_the_time_limits_are_suspended_and_the_check_continues(lab):
         time.sleep(LONGER_THAN_THE_LIMIT_S)
         child.sendline("c")
         assert finish(child)[0] == 0, child.logfile_read.getvalue()
+
+
+def test_a_post_mortem_answers_and_can_be_quit(lab):
+    save(lab, "try: account.nothing\n    except AttributeError: import pdb; pdb.post_mortem()")
+    with terminal(lab.lab.folder, *CHECK) as child:
+        ask(child, "print('total', account.total + 40)", "total 40")
+        assert quit_debugger(child) == 130
 
 
 def test_quitting_ends_a_handler_that_catches_everything(lab):
