@@ -97,7 +97,7 @@ def _targets_of_lab(work: WorkFolder, arguments: Sequence[str]) -> list[Target]:
     elif project and (work.folder / project.file).exists():
         found += _targets_in(lab, work.folder / project.file, [], arguments)
     else:
-        raise CourseError("\n".join([f"{work.folder} has no notebook to check.", *notebooks.warnings]))
+        raise CourseError("\n".join([*notebooks.warnings, f"No notebook in {work.folder} can be checked."]))
     if not found:
         raise CourseError(
             f"The notebooks in {work.folder} have no check cells. To restore them, {lab.remedy}."

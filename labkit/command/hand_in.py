@@ -31,8 +31,14 @@ from labkit.notebook.program import answers
 from labkit.notebook.program.earlier import with_earlier, with_unsaved_answers
 from labkit.notebook.program.exercise import current_code, recorder
 from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, Member, Results, packed
+from labkit.notebook.program.newer_syntax import OLDEST, RUNNING
 from labkit.notebook.program.project import project_of
 from labkit.notebook.program.warnings import LOCAL_MODULE, Ran, local_imports, unsaved
+
+NEWER_PYTHON = (
+    f"You use Python 3.{RUNNING}. Methods that are newer than 3.{OLDEST} may get no warning here, but fail "
+    "in a grader with an older Python. Ask your instructor which version grades your work."
+)
 
 Argument = str | int | os.PathLike[str]
 
@@ -75,10 +81,10 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     lab, notebooks = work.lab, LabNotebooks(*work)
     copies = notebooks.choose(named, current)
     if not copies:
-        raise CourseError("\n".join(["No hand-in file was written.", *notebooks.warnings]))
+        raise CourseError("\n".join(["No hand-in file was written.", *notebooks.warnings, *_outdated(work)]))
     notebooks.warnings += () if named or current else work.other_work()
     for code in (copy.program for copy in copies if copy.program and not copy.program.cells):
-        raise CourseError(f"No hand-in file was written: {code.problem}")
+        raise CourseError("\n".join([f"No hand-in file was written: {code.problem}", *_outdated(work)]))
     _refuse_unsaved_edits(lab, copies, current, is_chosen_by_name=bool(named))
     target = _write(lab, copies, to or work.folder, {})
     print(f"Wrote {target}")
@@ -97,16 +103,28 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
         for copy in copies:
             print(copy.name, flush=True)
             notebook = _as_graded(lab, copies, copy)
-            passed += _check(lab, notebook, copy, notebooks.questions[copy.name], budget, results[copy.name])
-            _warn(unportable := notebook.portability_warnings())
-            notebooks.warnings += unportable
+            count, warnings = _check(
+                lab, notebook, copy, notebooks.questions[copy.name], budget, results[copy.name]
+            )
+            warnings = list(dict.fromkeys([*warnings, *notebook.portability_warnings()]))
+            _warn(warnings)
+            notebooks.warnings += warnings
+            passed += count
     finally:  # also record the results of an interrupted run
         with suppress(CourseError):  # the file is valid without them
             _write(lab, copies, target, results)
     total = sum(map(len, notebooks.questions.values()))
     print(f"\n{passed} of {total} pass the public checks. The grader also runs hidden checks.")
+    if RUNNING > OLDEST and not is_blank:
+        print(NEWER_PYTHON)
     print(_no_work(work, target) if is_blank else _next_step(target, len(notebooks.warnings)))
     return int(passed < total)
+
+
+def _outdated(work: WorkFolder) -> list[str]:
+    """Return a note about the file from an earlier hand-in, if there is one."""
+    earlier = work.folder.glob(f"lab{work.lab.id}-hand-in.zip")
+    return [f"{path.name} is from an earlier hand-in, written {_age(path)}." for path in earlier]
 
 
 def _is_blank(lab: Lab, copies: Sequence[Copy]) -> bool:
@@ -237,8 +255,8 @@ def _check(
     questions: Sequence[str],
     budget: str,
     results: dict[str, dict[str, str]],
-) -> int:
-    """Run the public checks of `copy`, print the results, and return how many `questions` pass.
+) -> tuple[int, list[str]]:
+    """Run the public checks of `copy`, and print the results. Return how many pass, and the warnings.
 
     A question is an exercise ("9.1") or a group of checks on the whole system ("9.E"). The status of each
     check is added to `results`.
@@ -261,8 +279,7 @@ def _check(
             print(indent(skipped_milestones(later, report), "  "))
             warnings.append("The skipped milestones are in the file, and the grader will check them.")
             break
-    _warn(warnings)
-    return passed
+    return passed, warnings
 
 
 def _failure(report: Report) -> str:

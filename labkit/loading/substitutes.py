@@ -15,6 +15,7 @@ They behave like the originals, with these differences:
 from __future__ import annotations
 
 import builtins
+import enum
 import functools
 import io
 import os
@@ -46,6 +47,7 @@ class Substitutes:
     def __init__(self, other_import: Callable[..., Any]) -> None:
         self._other_import = other_import
         self._own: dict[str, ModuleType] = {}
+        _let_enums_contain_values()
 
     def __call__(
         self, name: str, globals: Any = None, locals: Any = None, fromlist: Sequence[str] = (), level: int = 0
@@ -130,6 +132,20 @@ def _watching(module: ModuleType, names: Iterable[str], kind: str, **replaced: A
     functions = {name: getattr(module, name) for name in names if hasattr(module, name)}
     watched = {name: watched_call(one, f"{module.__name__}.{name}", kind) for name, one in functions.items()}
     return _copy(module, **watched | replaced)
+
+
+@cache
+def _let_enums_contain_values() -> None:
+    """Make ``1 in Role`` work as it does from Python 3.12, where 3.11 raises TypeError.
+
+    The given code has enums too, so a substitute for the module would not be enough.
+    """
+
+    def contains(cls: Any, value: object) -> bool:
+        return isinstance(value, cls) or any(value == member.value for member in cls.__members__.values())
+
+    if sys.version_info < (3, 12):
+        enum.EnumType.__contains__ = contains  # type: ignore[method-assign]
 
 
 class _LikeItsBase(type):

@@ -25,6 +25,7 @@ from labkit.notebook.checking import failures, workers
 from labkit.notebook.checking.blame import at_fault
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.changes import changed_requirements
+from labkit.notebook.course.given_edits import given_warnings
 from labkit.notebook.course.lab import Lab
 from labkit.notebook.display.report import Report, headline
 from labkit.notebook.display.ticker import Ticker
@@ -33,8 +34,6 @@ from labkit.notebook.program.warnings import data_file_warnings, unused_return_v
 from labkit.runs.duplicates import saved_duplicates
 from labkit.runs.explorer import Experiment
 from labkit.runs.shrink import replay_steps
-
-STRAY_GIVEN = "{} did not come with the lab, so checks ignore it, as the grader does. Rename or delete it."
 
 Executor = Callable[[Suite, Ticker], Report]
 """A function that runs a suite's checks, shows its progress on a ticker, and returns the verdicts."""
@@ -55,7 +54,7 @@ def run_job(job: Job, executor: Executor, ticker: Ticker | None = None) -> Repor
     is_loaded = not any(Cause.NOT_LOADED in verdict.causes for verdict in verdicts)
     warnings = [*(_load_warnings(suite.loaded) if is_loaded else suite.loaded.omissions), *report.warnings]
     warnings += [*_cause_warnings(verdicts), *data_file_warnings(job.bundle, job.lab.folder)]
-    warnings += [STRAY_GIVEN.format(path.name) for path in job.lab.stray_given_files()]
+    warnings += given_warnings(job.lab)
     if not report.passed:
         warnings += _changed_requirements(suite)
     return replace(report, verdicts=verdicts, warnings=tuple(warnings))

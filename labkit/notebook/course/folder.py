@@ -31,14 +31,15 @@ def has_record(folder: Path) -> bool:
     return any(os.path.isfile(folder / record) for record in (RECORD, LEGACY_RECORD))
 
 
-def released_files(lab: Path) -> set[str]:
-    """Return the paths of the files that ``labkit lab`` has copied to a lab's folder, relative to it."""
+def released_files(lab: Path) -> dict[str, list[str]]:
+    """Map the files that ``labkit lab`` has copied to a lab's folder to the digests of their versions."""
     prefix = f"labs/{lab.name}/"
     try:
         known = json.loads((lab.parent.parent / RECORD).read_bytes())["known"]
-        return {name.removeprefix(prefix) for name in known if name.startswith(prefix)}
+        names = (name for name in known if name.startswith(prefix))
+        return {name.removeprefix(prefix): list(map(str, known[name].get("", ()))) for name in names}
     except (OSError, ValueError, LookupError, TypeError, AttributeError):
-        return set()
+        return {}
 
 
 def lab_folders(folder: Path) -> list[Path]:

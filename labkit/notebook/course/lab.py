@@ -138,7 +138,7 @@ class Lab:
     def _released_names(self) -> set[str]:
         """Return the names of the files that came with the lab, or an empty set if they are not known."""
         if not self.is_standalone:
-            return released_files(self.folder)
+            return set(released_files(self.folder))
         with suppress(OSError):
             for given in installed_course().glob(f"labs/{self.id}_*/given.py"):
                 if given.read_bytes().split() == (self.folder / "given.py").read_bytes().split():

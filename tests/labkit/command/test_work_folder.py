@@ -13,9 +13,11 @@ from grading.content.course import open_lab
 from labkit import load_project
 from labkit.__main__ import main
 from labkit.command import open as opening
+from labkit.command.update.cells import mark
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.check import check
 from labkit.notebook.course import lab as labs
+from labkit.notebook.course.folder import RECORD
 from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.datasets import dataset_path
 from labkit.notebook.program import answers
@@ -228,6 +230,34 @@ def test_a_script_that_is_named_like_the_labs_files_is_not_run(copy, run):
         (folder / name).write_text(failing)
         assert "✗ Exercise 91.1: my own rule" in run(folder, "check", "91.1")[1]
         (folder / name).unlink()
+
+
+@pytest.mark.parametrize("name", ["team", f"course/labs/{NAME}"])
+def test_an_edit_of_the_given_code_is_named_but_reformatting_is_not(copy, home, run, name):
+    given = copy(name) / "given.py"
+    released = given.read_text()
+    customized = released + "SET_BY_THE_INSTRUCTOR = 1\n"
+    (record := home / "course" / RECORD).parent.mkdir(parents=True)
+    record.write_text(json.dumps({"known": {f"labs/{NAME}/given.py": {"": [mark(customized)]}}}))
+    texts = {f"# a comment\n{released}\nimport math\n": False, released + "TICK = 90\n": True}
+    for text, is_named in (texts | {customized: name == "team"}).items():
+        given.write_text(text)
+        output = run(given.parent, "hand-in")[1]
+        assert ("! given.py differs from the original" in output, "the 1 warning" in output) == (
+            is_named,
+        ) * 2
+
+
+def test_a_refused_hand_in_names_the_earlier_file(copy, run):
+    folder = copy("team")
+    run(folder, "hand-in")
+    (folder / FILE).write_text("#" * 300_000)
+    assert f"{ARCHIVE} is from an earlier hand-in" in run(folder, "hand-in")[1]
+
+
+def test_hand_in_on_a_newer_python_says_that_the_grader_may_differ(copy, run, monkeypatch):
+    monkeypatch.setattr("labkit.command.hand_in.RUNNING", 14)
+    assert "Ask your instructor which version" in run(copy("team"), "hand-in")[1]
 
 
 def merge(folder, name, ours, theirs, style):

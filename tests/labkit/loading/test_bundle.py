@@ -250,3 +250,8 @@ def test_a_notebook_finds_the_classes_of_all_given_files(tmp_path, monkeypatch):
     for name in ("given", "given_liars"):
         monkeypatch.setitem(sys.modules, name, sys.modules[name])
     assert LocalProgram.of(given.Server).role("Liar") is liars.Liar
+
+
+def test_an_enum_contains_its_values_on_every_python():
+    source = "import enum\nRole = enum.Enum('Role', 'A B')\nFOUND = [x in Role for x in (1, 3, Role.B, [])]"
+    assert Bundle("", (Section("cell 1", source),)).load().namespace["FOUND"] == [True, False, True, False]
