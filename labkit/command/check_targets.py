@@ -65,25 +65,32 @@ def targets_of(arguments: Sequence[str], *, needs_work: bool = True) -> list[Tar
     """
     ids = [found for argument in arguments if (found := ID.fullmatch(argument))]
     paths = [Path(argument) for argument in arguments if not ID.fullmatch(argument)]
-    id = _only_lab([found[1].zfill(2) for found in ids], paths)
+    work = _folder(_only_lab([found[1].zfill(2) for found in ids], paths), paths, needs_work=needs_work)
+    if files := [path for path in paths if not path.is_dir()]:
+        targets = [one for path in files for one in _targets_of_file(work.lab, path)]
+    else:
+        targets = _targets_of_lab(work, list(map(str, paths)))
+    wanted = [f"{int(found[1])}.{found[2].upper()}" for found in ids if found[2]]
+    return _only_exercises(targets, wanted) if wanted else targets
+
+
+def _folder(id: str, paths: Sequence[Path], *, needs_work: bool) -> WorkFolder:
     try:
-        work = work_folder(id, paths)
+        return work_folder(id, paths)
     except NoWork:
         if needs_work:
             raise
         lab = load_lab(id)
-        work = WorkFolder(lab, lab.folder)
+        return WorkFolder(lab, lab.folder)
 
-    if files := [path for path in paths if not path.is_dir()]:
-        targets = [one for path in files for one in _targets_of_file(work.lab, path)]
-    else:
-        targets = _targets_of_lab(work, [str(path) for path in paths])
-    wanted = [f"{int(found[1])}.{found[2].upper()}" for found in ids if found[2]]
+
+def _only_exercises(targets: Sequence[Target], wanted: Sequence[str]) -> list[Target]:
+    """Select the `wanted` exercises. Raise CourseError if one is missing, which a warning may explain."""
     available = [target.exercise for target in targets]
     if unknown := [exercise for exercise in wanted if exercise not in available]:
         choose = f"There is no check {unknown[0]} here. Choose from {', '.join(available)}."
         raise CourseError("\n".join([choose, *(f"! {warning}" for warning in targets[0].warnings)]))
-    return [target for target in targets if not wanted or target.exercise in wanted]
+    return [target for target in targets if target.exercise in wanted]
 
 
 def _targets_of_lab(work: WorkFolder, arguments: Sequence[str]) -> list[Target]:

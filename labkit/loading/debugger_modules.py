@@ -6,6 +6,7 @@ works even if the grader does not have that debugger.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import cache, partial
 from types import ModuleType, SimpleNamespace
 from typing import Any
@@ -27,6 +28,18 @@ MODULES = frozenset(
     path.rsplit(".", parts)[0] for path in (*DEBUGGERS, *SHELLS) for parts in range(1, path.count(".") + 1)
 )
 """The modules that have one of these functions, and their packages."""
+
+
+def substitute_for(name: str, fromlist: Sequence[str] | None) -> ModuleType | None:
+    """Return the result of an absolute import, or None if it does not involve one of ``MODULES``."""
+    if fromlist == []:  # an import from C, as by breakpoint(), needs the real module
+        return None
+    if name in MODULES:
+        return debugger_module(name if fromlist else name.partition(".")[0])
+    if name.startswith("IPython.") and not fromlist:  # ``import IPython.display`` binds IPython
+        __import__(name)
+        return debugger_module("IPython")
+    return None
 
 
 @cache

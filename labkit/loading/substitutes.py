@@ -56,12 +56,8 @@ class Substitutes:
             system_calls.watch()
         if name in _SHARED and not level:
             return _SHARED[name]()
-        # An import from C, as by breakpoint(), passes an empty list, and then needs the real module.
-        if name in debugger_modules.MODULES and not level and fromlist != []:
-            return debugger_modules.debugger_module(name if fromlist else name.partition(".")[0])
-        if name.startswith("IPython.") and not (level or fromlist or fromlist == []):  # this binds IPython
-            self._other_import(name)
-            return debugger_modules.debugger_module("IPython")
+        if not level and (debugger := debugger_modules.substitute_for(name, fromlist)):
+            return debugger
         if name == "warnings" and not level:
             return self._own.setdefault(name, _warnings())
         if name not in LOGGING or level:
