@@ -9,6 +9,7 @@ import sys
 import zipfile
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -99,7 +100,9 @@ def test_pytest_loads_the_kits_plugin_if_the_grader_is_not_installed(package: di
     source = package[module[1].replace(".", "/") + ".py"].decode()
     names: dict[str, Any] = {"__file__": "/somewhere/site-packages/labkit/command/pytest_entry.py"}
     exec(compile(ast.parse(source), "entry", "exec"), names)
-    assert names["_notebook_plugin"](None) == "labkit.command.nbval_plugin"
+    config = Mock(getoption=lambda _name, default: default)
+    names["_load_notebook_plugin"](config, [], uses_nbval=True)
+    config.pluginmanager.import_plugin.assert_called_once_with("labkit.command.nbval_plugin")
 
 
 def test_the_reference_solutions_are_a_separate_package(
