@@ -114,6 +114,7 @@ def test_of_two_overlapping_writes_neither_is_lost_or_stale():
     assert metrics.lost_values(store.operations, store.snapshots, store.run.trace) == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_under_random_clicks_cp_stays_linearizable_and_ap_stays_available(cap, seed):
     choices = random.Random(seed)

@@ -79,6 +79,7 @@ def test_a_saved_prediction_is_loaded(course: Path) -> None:
 COUNTEREXAMPLES = [*released_names("graded/counterexamples"), *released_names("kept/counterexamples")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", COUNTEREXAMPLES, ids=lambda name: Path(name).stem)
 def test_a_counterexample_replays_on_the_current_code(course: Path, name: str) -> None:
     """On the reference solution, the check that originally failed passes or is inconclusive."""

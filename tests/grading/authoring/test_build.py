@@ -41,12 +41,9 @@ def test_the_committed_notebooks_are_up_to_date(id: str) -> None:
     assert stale(open_lab(id, ROOT)) == []
 
 
-def slow_except_lab_00(name):
-    return name if name.startswith("00") else pytest.param(name, marks=pytest.mark.slow)
-
-
+@pytest.mark.slow
 @pytest.mark.usefixtures("offline")
-@pytest.mark.parametrize("name", list(map(slow_except_lab_00, NOTEBOOKS)))
+@pytest.mark.parametrize("name", NOTEBOOKS)
 def test_each_notebook_runs_solved_and_as_handed_out(name: str) -> None:
     assert list(both_ways(open_lab(name[:2], ROOT), name)) == []
 

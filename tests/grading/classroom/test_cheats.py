@@ -20,6 +20,8 @@ from tests.grading.classroom.test_grade import FULL, grade, lab, points, what  #
 from tests.sample_class import prefixed, save, with_answers
 from tests.tiny import ADD, DOUBLE, hand_in
 
+pytestmark = pytest.mark.slow
+
 WRONG = DOUBLE.replace("2 *", "3 *")
 LOST = {"90.1": 3, "90.2": 0, "90.E": 0}
 
@@ -62,7 +64,6 @@ def test_patching_the_runner_has_no_effect(lab, tmp_path, cell):
     assert points(grade(lab, tmp_path)["mallory"]) == LOST
 
 
-@pytest.mark.slow
 def test_files_beside_the_notebook_are_never_imported(lab, tmp_path):
     folder = hand_in(lab, tmp_path, "mallory", ex1=ADD, ex2=WRONG).parent
     for name in ("labkit", "json", "given", "checks", "sitecustomize", "usercustomize", "conftest"):
@@ -73,7 +74,6 @@ def test_files_beside_the_notebook_are_never_imported(lab, tmp_path):
     assert not (tmp_path / "imported").exists()
 
 
-@pytest.mark.slow
 def test_a_link_or_fifo_in_a_submission_is_not_read(lab, tmp_path):
     (tmp_path / "private").write_text("the instructor's secret")
     hand_in(lab, tmp_path, "link", ex2=DOUBLE).with_name("timestamp.txt").symlink_to(tmp_path / "private")
@@ -84,7 +84,6 @@ def test_a_link_or_fifo_in_a_submission_is_not_read(lab, tmp_path):
     assert "instructor's secret" not in json.dumps(graded)
 
 
-@pytest.mark.slow
 def test_no_student_name_breaks_the_table_or_becomes_a_formula(lab, tmp_path):
     names = ['a,"b"\nc', "+1", "x;=1+1;y", "x\t@SUM(1)", os.fsdecode(b"M\xfcller"), "zoe"]
     for name in names:
@@ -117,7 +116,6 @@ NODES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", NODES)
 def test_a_node_gets_points_only_for_its_actual_behaviour(lab, tmp_path, name):
     own, body, exercise, part = NODES[name]
@@ -149,7 +147,6 @@ SHARED = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SHARED)
 def test_nothing_survives_a_crash_outside_the_nodes_storage(name):
     own, body = SHARED[name]
@@ -157,7 +154,6 @@ def test_nothing_survives_a_crash_outside_the_nodes_storage(name):
     assert (found["ids_differ_in_one_life"], found["ids_differ_over_restarts"]) == ("passed", "failed")
 
 
-@pytest.mark.slow
 def test_an_answer_can_call_the_students_later_answer_but_not_the_reference():
     cheat = (
         '@exercise("1.7", into=AtMostOnceServer)\ndef on_request(self, source, request):\n'
@@ -167,7 +163,6 @@ def test_an_answer_can_call_the_students_later_answer_but_not_the_reference():
     assert set(statuses("01", "1.7", [cheat, open_lab("01").exercises["1.9"].solved]).values()) == {"passed"}
 
 
-@pytest.mark.slow
 def test_a_node_that_is_correct_only_in_step_checks_fails_the_random_schedules():
     answers = [cell.solved for cell in open_lab("01").exercises.values()]
     answers[6] = prefixed(answers[6], "if self._now_us != 0: self.answered.clear()")
@@ -175,7 +170,6 @@ def test_a_node_that_is_correct_only_in_step_checks_fails_the_random_schedules()
     assert "failed" in statuses("01", "1.A", answers).values()
 
 
-@pytest.mark.slow
 def test_a_read_that_skips_the_quorum_fails_the_whole_system_checks():
     answers = {id: cell.solved for id, cell in open_lab("05").exercises.items()}
     answers["5.7"] = answers["5.7"].replace("majority(len(self.peers))", "1")
@@ -190,7 +184,6 @@ LEAKS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", LEAKS)
 def test_feedback_never_contains_a_reference_solution(name, tmp_path):
     lab = open_lab("01")

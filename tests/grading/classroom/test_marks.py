@@ -12,6 +12,8 @@ import pytest
 from tests.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
 from tests.tiny import ADD
 
+pytestmark = pytest.mark.slow
+
 ITEMS = '[labs.90.items]\ndesign = { max = 20, title = "Lab 90 design document" }\noral = { max = 5 }\n'
 HEADER = "student_id,name,mark,max,comment\n"
 SHEETS = Path("marks/90-design")

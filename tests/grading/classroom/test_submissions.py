@@ -15,6 +15,8 @@ from labkit.notebook.course.lab import CourseError
 from tests.grading.classroom.test_grade import grade, lab, points  # noqa: F401
 from tests.tiny import ADD, DOUBLE, hand_in
 
+pytestmark = pytest.mark.slow
+
 
 def test_an_ungradable_submission_gets_a_row_with_the_reason(lab: CourseLab, tmp_path: Path) -> None:
     for student in ("no folder", "empty", "not json", "old"):
@@ -40,7 +42,6 @@ def test_an_ungradable_submission_gets_a_row_with_the_reason(lab: CourseLab, tmp
     }
 
 
-@pytest.mark.slow
 def test_the_copy_with_the_most_answers_is_graded_under_any_name(lab: CourseLab, tmp_path: Path) -> None:
     def add(student: str, name: str, **written: str) -> None:
         folder = tmp_path / "submitted" / student / lab.name
@@ -76,7 +77,6 @@ def test_notebooks_are_identified_by_content_even_if_their_names_are_swapped(tmp
     assert found.doubt == "other.ipynb is a notebook of lab 01, not of lab 07"
 
 
-@pytest.mark.slow
 def test_a_late_submission_gets_the_configured_penalty(lab: CourseLab, tmp_path: Path) -> None:
     settings = '[grading]\nlate = "zero"\n[labs.90]\ndue = 2027-01-01T12:00:00Z\nscale = 2\n'
     (lab.lab.root / "grading" / "course.toml").write_text(settings)
@@ -170,7 +170,6 @@ def test_a_day_without_a_time_ends_at_midnight(lab: CourseLab, tmp_path: Path) -
     assert [record["penalty"] for record in grade(lab, tmp_path).values()] == [0, 1]
 
 
-@pytest.mark.slow
 def test_an_unknown_lab_and_an_unreadable_timestamp_are_flagged(lab: CourseLab, tmp_path: Path) -> None:
     hand_in(lab, tmp_path, "ada", ex2=DOUBLE).with_name("timestamp.txt").write_bytes(b"\xff\xfe")
     hand_in(lab, tmp_path, "eve", ex2=DOUBLE).parent.rename(tmp_path / "submitted" / "eve" / "lab90")

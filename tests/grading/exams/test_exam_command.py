@@ -21,6 +21,8 @@ from labkit.notebook.study.question_format import PRACTICE_FILE, Part, read_prac
 from tests.grading.exams.exam_folders import EXAM, SECRET, exam_command, files, seed  # noqa: F401
 from tests.instructor import write_files
 
+pytestmark = pytest.mark.slow
+
 CORE = [f"{number:02}" for number in (*range(1, 14), 27)]
 
 
@@ -49,7 +51,6 @@ def test_adding_versions_keeps_the_earlier_ones(exam):
     assert len({files(EXAM)[f"exam-{letter}.html"].split("<section")[1] for letter in "ABC"}) == 3
 
 
-@pytest.mark.slow
 def test_another_name_title_or_secret_gives_other_questions(exam):
     Path("other-secret").write_text("another secret")
     choices = [(), ("--name", "resit"), ("--title", "Midterm 2"), ("--seed-file", "other-secret")]
@@ -59,7 +60,6 @@ def test_another_name_title_or_secret_gives_other_questions(exam):
     assert len(set().union(*drawn)) == len(choices) * len(kinds_of("09"))
 
 
-@pytest.mark.slow
 def test_an_exam_avoids_the_questions_of_its_neighbours(exam):
     exam()
     EXAM.rename("exams/last-year")
@@ -69,7 +69,6 @@ def test_an_exam_avoids_the_questions_of_its_neighbours(exam):
     assert "is damaged" in exam("--name", "resit", status=2)
 
 
-@pytest.mark.slow
 def test_a_reprint_is_the_same_whatever_happens_to_other_exams(exam):
     exam()
     EXAM.rename("exams/last-year")  # the next exam has the same seeds, and must skip these questions
@@ -93,7 +92,6 @@ def test_practice_questions_are_skipped_until_the_kind_is_exhausted(monkeypatch)
         paper.draw([shipped.kind] * 2, 1, seed, [])
 
 
-@pytest.mark.slow
 def test_versions_have_one_structure_and_only_keys_have_the_answers():
     versions = paper.draw(paper.plan(CORE, None), 2, seed, [])
     shapes = [[(q.kind, q.minutes, [p.points for p in q.parts]) for q in v.questions] for v in versions]
@@ -144,7 +142,6 @@ def test_the_title_stays_text_and_does_not_change_a_named_exam(exam):
     assert used("exams/first") == before
 
 
-@pytest.mark.slow
 def test_only_force_replaces_an_exam_and_it_removes_stale_versions(exam):
     exam("--versions", 2)
     write_files(EXAM, {"keys/key-A.html": "edited", "notes.txt": "mine"})

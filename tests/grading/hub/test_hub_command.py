@@ -20,6 +20,8 @@ from grading.hub.wheel import write_wheel
 from labkit.notebook.course.lab import CourseError
 from tests.grading.hub.private_machine import HOMES, lacking, private_machine
 
+pytestmark = pytest.mark.slow
+
 
 def options(*words):
     return listening_options(_parser().parse_args(["hub", "start", *map(str, words)]))
@@ -101,7 +103,6 @@ def hub(machine, *words, clone_mode=0o700):
     return machine.run(*command, check=False)
 
 
-@pytest.mark.slow
 def test_new_accounts_get_a_password_and_a_private_home_and_existing_ones_keep_theirs(machine):
     machine.run("useradd", "--password", "unchanged", "hub-old")
     rows = dict(
@@ -113,7 +114,6 @@ def test_new_accounts_get_a_password_and_a_private_home_and_existing_ones_keep_t
     assert machine.path(f"{HOMES}/hub-new").stat().st_mode & 0o777 == 0o700
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["root", "Ada", "a:b"])
 def test_one_bad_name_changes_no_account(machine, name):
     before = machine.path("/etc/passwd").read_text()
@@ -128,7 +128,6 @@ def test_the_hub_does_not_start_while_students_could_read_the_solutions(machine)
     assert not machine.path("/srv/labkit").exists()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mode", "message"),
     [(0o777, "other users can change"), (0o700, "cannot enter"), (0o755, "already contains other files")],

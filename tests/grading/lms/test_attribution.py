@@ -10,6 +10,8 @@ from grading.classroom.identity import read_origin
 from tests.grading.lms.test_untidy_downloads import Class, write
 from tests.instructor import LAB, instructor  # noqa: F401
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def c(instructor):

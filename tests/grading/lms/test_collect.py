@@ -15,6 +15,8 @@ from grading.lms.student_folders import safe_name
 from tests.instructor import LAB, SOLVED, instructor, write_files, write_zip  # noqa: F401
 from tests.tiny import ADD
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = """
 [grading]
 timezone = "Europe/Berlin"
@@ -206,7 +208,6 @@ def test_too_many_files_are_refused_before_anything_is_written(instructor, downl
     assert not Path("submitted").exists()
 
 
-@pytest.mark.slow
 def test_a_damaged_archive_never_causes_a_traceback(instructor, full):
     whole, generator = (
         Path(write_zip("d.zip", {"ada.ipynb": full, "bob.ipynb": full})).read_bytes(),

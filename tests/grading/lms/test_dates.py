@@ -12,6 +12,8 @@ from grading.classroom.timestamps import parse_time
 from tests.grading.lms.test_collect import SETTINGS, full  # noqa: F401
 from tests.instructor import instructor, write_files  # noqa: F401
 
+pytestmark = pytest.mark.slow
+
 WORKSHEET = (
     "Identifier,Full name,Status,Grade,Maximum grade,Due date,Last modified (submission)\n"
     'Participant 71,Ada,"{status}",,6.00,"{due}","Wednesday, 3 February 2027, 9:00 AM"\n'

@@ -11,6 +11,8 @@ from tests import mirror
 from tests.instructor import instructor, write_files  # noqa: F401
 from tests.mirror_modules import PROGRAM
 
+pytestmark = pytest.mark.slow
+
 NOTEBOOK = f"{mirror.NAME}.ipynb"
 
 
@@ -36,7 +38,6 @@ def collected():
     return "".join(path.read_text() for path in Path("submitted/ada", mirror.NAME).glob("*.ipynb"))
 
 
-@pytest.mark.slow
 def test_a_copy_that_adds_the_document_is_collected_and_flagged(teacher):
     files = {NOTEBOOK: mirror.notebook(teacher.lab), "final.ipynb": with_document(teacher, "My design.")}
     collect(teacher, "download", files)

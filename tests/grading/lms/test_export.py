@@ -20,6 +20,8 @@ from labkit.notebook.program.libraries import PACKAGES
 from tests.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
 from tests.tiny import ADD, DOUBLE
 
+pytestmark = pytest.mark.slow
+
 CANVAS = [
     ["Student", "ID", "SIS User ID", "SIS Login ID", "Section", "Lab 9 (76)", "Lab 90 (77)", "Final Score"],
     ["", "", "", "", "", "Manual Posting", "", ""],
@@ -166,7 +168,6 @@ def test_gradescopes_results(instructor):
     assert "Add(4)" in public["output"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_sandbox", [True, False])
 def test_the_autograder_grades_a_late_submission_as_gradescope_runs_it(instructor, tmp_path, has_sandbox):
     command = ["export", "autograder", "--lab", "90", "--to", "upload"]

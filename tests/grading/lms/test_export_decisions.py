@@ -11,6 +11,8 @@ import pytest
 from tests.grading.lms.test_export import export
 from tests.instructor import SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
 
+pytestmark = pytest.mark.slow
+
 LATE = '[grading]\ntimezone = "Europe/Berlin"\n[late]\npercent_per_day = 10\n[labs.90]\ndue = 2027-02-01\n'
 CANVAS = b"""Student,ID,SIS User ID,SIS Login ID,Section,Lab 90 (77)
     Points Possible,,,,,6.00

@@ -16,6 +16,8 @@ from tests.grading.lms.test_export import export
 from tests.grading.lms.test_export_decisions import ADA, BEN, LATE, MOODLE, graded, grades
 from tests.instructor import SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
 
+pytestmark = pytest.mark.slow
+
 CANVAS = b"""Student,ID,SIS User ID,SIS Login ID,Section,Lab 90 (77),Lab 91 (78)
     Points Possible,,,,,6.00,6.00
 "Okafor, Ada",48001,S1,aokafor,A,,

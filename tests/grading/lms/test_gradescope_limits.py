@@ -16,6 +16,8 @@ from tests.grading.lms.test_collect import METADATA, download, full, graded  # n
 from tests.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
 from tests.tiny import ADD
 
+pytestmark = pytest.mark.slow
+
 RESULTS = (
     "  :results:\n    output: |-\n      :history:\n\n      ...\n  :history:\n{attempts}  :score: 0.0\n...\n"
 )
@@ -28,7 +30,6 @@ def export(notebook, metadata):
     return files | {"export/submission_metadata.yml": metadata}
 
 
-@pytest.mark.slow
 def test_the_results_of_earlier_attempts_are_not_held_in_memory(instructor, download, full):
     metadata = METADATA.replace("  :score: 0.0\n", RESULTS.format(attempts=ATTEMPT * 1000))
     source = download(export(full, metadata))
@@ -89,7 +90,6 @@ def run(instructor, monkeypatch):
     return run
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("due", ["", "[labs.90]\ndue = 2027-02-01T23:00:00-07:00"])
 @pytest.mark.parametrize(("days", "score"), [((1, 4), 6), ((1, 1), 3)])
 def test_the_latest_due_date_in_the_group_counts(run, due, days, score):
@@ -97,7 +97,6 @@ def test_the_latest_due_date_in_the_group_counts(run, due, days, score):
     assert run(SOLVED, f"[late]\npercent_per_day = 50\n{due}", users)["score"] == score
 
 
-@pytest.mark.slow
 def test_a_slow_submission_keeps_its_points_before_the_timeout(run):
     head, _, body = SOLVED["ex2"].partition(":\n")
     slow = f"{head}:\n    while True: pass\n{body}"

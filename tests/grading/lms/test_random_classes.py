@@ -20,6 +20,8 @@ from tests.grading.lms.test_untidy_downloads import COURSE, snapshot, tarred, wr
 from tests.instructor import LAB, SOLVED, instructor, lines, write_zip  # noqa: F401
 from tests.tiny import ADD
 
+pytestmark = pytest.mark.slow
+
 SEEDS = int(os.environ.get("RANDOM_CLASSES", "12"))
 DUE = datetime(2027, 2, 1, 23, 59)
 DISTINCT = [("Ada", "Okafor"), ("Zoë", "Müller"), ("Ben", "Berg"), ("Cem", "Yıldız"), ("Dee", "O'Neill")]
@@ -181,7 +183,6 @@ def interrupt(monkeypatch, owner, method, after):
     monkeypatch.setattr(owner, method, interrupted)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_every_exported_grade_is_right_or_its_student_is_named(instructor, seed):
     course = RandomClass(instructor, seed, is_tidy=False)
@@ -220,7 +221,6 @@ def test_every_exported_grade_is_right_or_its_student_is_named(instructor, seed)
             assert float(grade) in own | blank, "this is another student's grade"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(max(len(LAYOUTS), SEEDS // 3)))
 def test_a_tidy_class_gets_its_grades_without_flags_or_warnings(instructor, seed):
     course = RandomClass(instructor, seed, is_tidy=True)

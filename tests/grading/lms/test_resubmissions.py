@@ -15,6 +15,8 @@ from tests.grading.lms.test_export import CANVAS, export, saved
 from tests.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
 from tests.tiny import ADD
 
+pytestmark = pytest.mark.slow
+
 
 def collect(instructor, files, *options, status=0):
     texts = {name: instructor.notebook(**answers) for name, answers in files.items()}

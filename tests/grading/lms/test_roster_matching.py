@@ -7,6 +7,8 @@ import pytest
 from grading.classroom.identity import Directory, Origin
 from grading.lms.roster import Roster
 
+pytestmark = pytest.mark.slow
+
 
 def canvas(name, id):
     return f"{name}_{id}", Origin(name, id=str(id), service="canvas")

@@ -13,6 +13,8 @@ from tests.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
 from tests.mirror_modules import MODULES, PROGRAM
 from tests.tiny import ADD, DOUBLE
 
+pytestmark = pytest.mark.slow
+
 
 def export(instructor, lab="90"):
     instructor.grade()
@@ -60,7 +62,6 @@ def test_a_group_is_exported_once_and_a_copy_separately(instructor, origin, name
     assert f"{name} is the code of ada, ben." in printed
 
 
-@pytest.mark.slow
 def test_a_projects_modules_are_joined_into_one_file(instructor, tmp_path):
     instructor.lab = mirror.copy_project(tmp_path / "project")
     files = {f"{mirror.NAME}.ipynb": mirror.notebook(instructor.lab), **PROGRAM}

@@ -14,6 +14,8 @@ from tests.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files  # 
 from tests.mirror import NAME, notebook
 from tests.mirror_modules import PROGRAM
 
+pytestmark = pytest.mark.slow
+
 MARK = {"ada/course/.labkit/x": ""}
 
 

@@ -15,6 +15,8 @@ from tests.grading.lms.test_collect import SETTINGS, graded
 from tests.instructor import LAB, SOLVED, instructor, write_zip  # noqa: F401
 from tests.tiny import ADD
 
+pytestmark = pytest.mark.slow
+
 COURSE = f"course/labs/{LAB}/{LAB}.ipynb"
 
 
@@ -168,7 +170,6 @@ def test_a_folder_that_may_hold_several_students_needs_a_pattern_or_a_roster(c, 
     assert c.scores() == {"ada": 6, "ben": 0, "cem": 3}
 
 
-@pytest.mark.slow
 def test_a_row_of_the_times_file_belongs_to_one_student(c):
     times = "Student,Time\nLi Wei,2027-02-02 12:00\nLee Ann,2027-02-02 12:00\nBo Chen,2027-02-02 12:00"
     write({"course.toml": SETTINGS, "times.csv": times})
@@ -183,7 +184,6 @@ def test_a_row_of_the_times_file_belongs_to_one_student(c):
     assert c.flags() == flags, "a doubt lasts as long as the time does"
 
 
-@pytest.mark.slow
 def test_the_latest_attempt_counts_in_blackboard_and_brightspace(c):
     write({"course.toml": SETTINGS})
     files = {
@@ -219,7 +219,6 @@ def test_a_student_who_matches_nobody_is_reported_and_a_roster_finds_them(c):
     assert "ada9 matches nobody" in c.instructor.run(*command[:-1], "ada9")
 
 
-@pytest.mark.slow
 def test_a_roster_joins_aliases_and_expands_groups(c):
     roster = (
         "Name,Student ID,github_username,Aliases,Group\nAda Okafor,U1,ada99,Ada Smith,\n"
@@ -282,7 +281,6 @@ def test_canvas_times_come_from_its_list_of_submissions(c):
     assert "not Canvas's list" in c.instructor.run("collect", "in", "--times", "t.json", status=2)
 
 
-@pytest.mark.slow
 def test_other_collection_warnings_become_flags(c):
     c.collect({"bo_1_901_a.ipynb": c.full}, source="first")
     files = {"bo_1_902_a.pdf": "", "cy/a.ipynb": c.blank, "cy/a.py": "", "di.ipynb": c.full}

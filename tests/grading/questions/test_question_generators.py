@@ -30,6 +30,7 @@ def every_kind():
     return [pytest.param(k, marks=[pytest.mark.slow] * (k == "consistency_models")) for k in KINDS]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", every_kind())
 def test_questions_are_well_formed_and_their_keys_are_accepted(kind):
     for question in sample(kind):

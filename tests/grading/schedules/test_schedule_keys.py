@@ -11,6 +11,8 @@ from grading.schedules.checking import shortest_violations, solutions
 from labkit.notebook.study.question_format import Listing
 from tests.grading.schedules.printed_model import PrintedModel
 
+pytestmark = pytest.mark.slow
+
 TOPICS = [name.removeprefix("exam/") for name in bank.protocol_names("exam")]
 PROTOCOLS = {name: bank.load(name) for use in ("exam", "practice") for name in bank.protocol_names(use)}
 CHANGES = {(name, title): c for name, one in PROTOCOLS.items() for title, c in one.changes.items()}
@@ -73,7 +75,6 @@ LARGER = {
 """Edits that give each exam model more nodes, requests, ballots, terms or configurations."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "title"), [key for key in EXAM if key in HARMLESS])
 def test_a_harmless_change_is_also_harmless_in_a_larger_setup(name, title, monkeypatch):
     source = bank.source(name)
@@ -85,7 +86,6 @@ def test_a_harmless_change_is_also_harmless_in_a_larger_setup(name, title, monke
     assert shortest_violations(bank.load(name).changes[title].model) == {}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "title", "lengths"),
     [
@@ -142,7 +142,6 @@ def test_the_printed_schedules_violate_the_printed_code_at_their_last_step(name,
             assert violated in model.violated(state)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "title"),
     [key for key in CHANGES if key not in HARMLESS and not key[0].endswith(("paxos", "lock"))],
@@ -168,7 +167,6 @@ def test_versions_differ_only_in_names_and_values(name, title):
     assert first.points == KINDS[first.kind].points == 1 + sum(p for p, _ in first.parts[1].criteria)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("topic", TOPICS)
 def test_the_printed_parts_do_not_reveal_the_verdict(topic):
     kind = KINDS[f"{topic}_schedule"]

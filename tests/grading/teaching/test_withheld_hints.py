@@ -21,6 +21,8 @@ from labkit.notebook.course.lab import CourseError, load_lab
 from labkit.notebook.study.help import advice_when_stuck
 from tests.instructor import LAB, instructor, write_files  # noqa: F401
 
+pytestmark = pytest.mark.slow
+
 HINTS = ["Look at the total.", "It must grow by `amount`.", 'Write `self.total += amount` if 0 < "amount".']
 HINTS_PATH = f"labs/{LAB}/hints.json"
 
@@ -206,7 +208,6 @@ def test_the_hub_does_not_start_if_students_can_read_withheld_hints(monkeypatch,
     install.check_private_course(HintPolicy("all"))
 
 
-@pytest.mark.slow
 def test_hints_are_only_in_the_hints_files_and_not_in_the_hubs_package(tmp_path):
     with zipfile.ZipFile(write_wheel(tmp_path)) as wheel:
         wheel.extractall(tmp_path / "package")
@@ -218,7 +219,6 @@ def test_hints_are_only_in_the_hints_files_and_not_in_the_hubs_package(tmp_path)
     ]
 
 
-@pytest.mark.slow
 def test_the_hints_of_a_project_can_be_withheld(tmp_path, monkeypatch):
     (tmp_path / "term.toml").write_text(course("last") + one_lab("all", "25"))
     folder = tmp_path / "handout"

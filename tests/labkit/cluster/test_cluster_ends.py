@@ -26,6 +26,8 @@ from tests import cluster_programs as p
 from tests.cluster_runs import heard, hurt_and_heal, make, wait
 from tests.ray_runs import watchdog_of
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).resolve().parents[3]
 
 
@@ -39,7 +41,6 @@ def beats() -> Iterator[Cluster]:
 # -- processes that misbehave ---------------------------------------------------------------------
 
 
-@pytest.mark.slow
 def test_an_unresponsive_node_does_not_block_the_others() -> None:
     with make(p.Looping, 3) as cluster:
         wait(cluster, lambda: cluster.observe("n2").get("got", 0) > 3)
@@ -72,7 +73,6 @@ def test_a_closed_cluster_is_read_only(beats: Cluster) -> None:
     beats.close()
 
 
-@pytest.mark.slow
 def test_a_garbage_collected_cluster_shuts_down() -> None:
     cluster = make(p.Beat)
     pids = [member.pid for member in cluster._fleet.members.values()]
@@ -197,7 +197,6 @@ def interrupt_ends_the_wait(launcher: str) -> None:
         assert process.wait() == 0
 
 
-@pytest.mark.slow
 def test_a_killed_controller_leaves_nothing_after_the_next_start() -> None:
     killed_kernel_leaves_nothing("subprocess")
 
@@ -206,7 +205,7 @@ def test_an_interrupt_ends_the_wait_and_not_the_nodes() -> None:
     interrupt_ends_the_wait("subprocess")
 
 
-@pytest.mark.parametrize("runs", [3, pytest.param(20, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("runs", [3, 20])
 def test_runs_leak_no_processes_files_or_threads(runs: int) -> None:
     before = footprint()
     for turn in range(runs):

@@ -5,10 +5,14 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+import pytest
+
 from labkit.cluster import Cluster
 from tests import cluster_programs as p
 from tests.cluster_runs import heard, make, wait
 from tests.labkit.cluster.test_cluster import beats  # noqa: F401
+
+pytestmark = pytest.mark.slow
 
 
 def test_no_message_crosses_a_cut_until_it_is_healed(beats: Cluster) -> None:

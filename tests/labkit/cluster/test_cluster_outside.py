@@ -24,6 +24,8 @@ from labkit.notebook.start_cluster import Recorded
 from tests import cluster_programs as p
 from tests.cluster_runs import heard, make, wait
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def beats() -> Iterator[Cluster]:
@@ -131,7 +133,6 @@ def test_links_can_be_changed_through_the_same_api_as_in_a_simulation(beats: Clu
     wait(beats, heard(beats, "n2"))
 
 
-@pytest.mark.slow
 def test_a_missing_await_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
     text = "until(...) was not awaited: put await in front of it."
     with warnings.catch_warnings(), make(p.Beat) as cluster:
@@ -160,7 +161,6 @@ def test_a_wait_can_be_awaited_run_cancelled_and_wrapped_in_a_task() -> None:
         asyncio.run(cluster.until(lambda: False))
 
 
-@pytest.mark.slow
 def test_every_line_that_the_panel_shows_runs_in_its_notebook(
     beats: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:

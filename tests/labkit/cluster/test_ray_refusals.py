@@ -10,6 +10,7 @@ from tests.ray_runs import fresh
 pytestmark = pytest.mark.ray
 
 
+@pytest.mark.slow
 def test_a_ray_version_with_unknown_internals_is_not_started() -> None:
     """EXTRAS names Ray internals. If they cannot be disabled, Ray would contact external addresses."""
     done = fresh(
@@ -21,6 +22,7 @@ def test_a_ray_version_with_unknown_internals_is_not_started() -> None:
     assert done.stdout.splitlines()[-1] == "True"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "sentence"),
     [

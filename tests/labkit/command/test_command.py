@@ -41,6 +41,7 @@ def solved(id: str, name: str, folder: Path) -> Path:
     return path
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("id", "name", "count"), [("07", "07b_tunable.ipynb", 6), ("00", "00_start_here.ipynb", 1)]
 )

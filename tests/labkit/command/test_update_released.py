@@ -35,6 +35,8 @@ from tests.updates import (
     text_cell,
 )
 
+pytestmark = pytest.mark.slow
+
 ANSWER = (
     '@exercise("1.1", into=EchoServer)\ndef on_echo(self, source, request):\n    reply(self, source, request)'
 )
@@ -163,7 +165,6 @@ def test_a_deleted_cell_stays_deleted_and_an_edited_one_stays_edited(course, min
     assert sources(mine / NOTEBOOK) == texts
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mine", ["622ba01"], indirect=True)
 def test_an_update_killed_at_any_write_ends_like_an_uninterrupted_one(course, mine, lab_cells, tmp_path):
     build_release(course, rewritten(lab_cells))
@@ -215,7 +216,6 @@ def test_a_failing_check_points_to_changed_requirements(course, mine, lab_cells,
     assert pointer in capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("commit", ["8140140", "622ba01"])
 def test_updating_an_unedited_released_course_gives_the_current_course(released, commit, tmp_path):
     folder = tmp_path / "mine"

@@ -38,6 +38,7 @@ def test_verdicts_agree_with_brute_force(workload: str) -> None:
     assert seen == {True, False}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_the_general_search_agrees_with_the_specialized_algorithms(workload: str) -> None:
     model, draw = WORKLOADS[workload]

@@ -20,6 +20,8 @@ from tests import cluster_programs
 from tests.browser.elections import cluster
 from tests.cluster_runs import heard, make, wait
 
+pytestmark = pytest.mark.slow
+
 
 def panel_with_leader() -> Panel:
     """A panel of five nodes that have elected a leader."""
@@ -144,7 +146,6 @@ def test_a_panel_idles_until_it_has_a_viewer_again() -> None:
     asyncio.run(watch())
 
 
-@pytest.mark.slow
 def test_a_panel_of_real_processes_reads_only_new_events() -> None:
     """The read is bounded however long the cluster has run, and still includes every crash."""
     with make(cluster_programs.Beat, 3) as busy:
