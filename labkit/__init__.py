@@ -48,6 +48,7 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.judging.randomized_testing import walks as walks
     from labkit.judging.rules import linearizable as linearizable
     from labkit.judging.verdict import CheckViolation as CheckViolation
+    from labkit.judging.verdict import Requirement as Requirement
     from labkit.judging.verdict import checks as checks
     from labkit.judging.verdict import dice as dice
     from labkit.judging.verdict import expect as expect
@@ -123,6 +124,7 @@ _HOME = {
     "earlier_lab": "notebook.program.earlier",
     "exercise": "notebook.program.exercise",
     "expect": "judging.verdict",
+    "Requirement": "judging.verdict",
     "hand_in": "command.hand_in",
     "hint": "notebook.study.help",
     "history_figure": "figures",

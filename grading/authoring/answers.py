@@ -22,7 +22,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, lru_cache
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from grading.authoring.edits import EditError, apply_edits, is_edit_list, without_docstrings
 from grading.content.course import CourseLab
@@ -31,6 +31,7 @@ from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.cells import Definition, parameters
 
 F = TypeVar("F", bound=Callable[..., object])
+Names = str | tuple[str, ...]
 
 MARK = "answer"
 MARK_MODULES = ("grading.answers", "grading.authoring.answers")
@@ -38,20 +39,22 @@ KEYWORDS = {"misconception", "rejected_by", "variant"}
 
 
 def answer(
-    exercise: str, *, misconception: str = "", rejected_by: str = "", variant: str = ""
+    exercise: str, *, misconception: str = "", rejected_by: Names = "", variant: str = ""
 ) -> Callable[[F], F]:
     """Mark a function or class as an answer to `exercise`.
 
     The grader reads this decorator from the source text. It has no effect at run time.
 
-    `rejected_by` names the check that a wrong answer must fail, by its function name or its title.
+    `rejected_by` names the check that a wrong answer must fail, by its function name or its title. If it is
+    a public check of the exercise, it must be the first failure shown. For an answer that breaks several
+    rules, give a tuple of names: all must fail, and any of them may come first.
     """
     del exercise, misconception, rejected_by, variant
     return lambda function: function
 
 
 def edit(
-    exercise: str, *, misconception: str, replace: Sequence[tuple[str, str]], rejected_by: str = ""
+    exercise: str, *, misconception: str, replace: Sequence[tuple[str, str]], rejected_by: Names = ""
 ) -> None:
     """Declare a wrong answer as an edit of the reference solution. The call has no effect at run time.
 
@@ -84,8 +87,8 @@ class AnswersError(Exception):
 class Answer:
     """One sample answer: its code, its exercises and, if it is wrong, the check that must reject it.
 
-    `rejected_by` is the check name or title that the author wrote, or "" for a right answer. `rejecting`
-    holds the function names of the matching checks.
+    `rejected_by` is the check name or title that the author wrote (the first, if there are several), or ""
+    for a right answer. `rejecting` holds the function names of all matching checks.
     """
 
     name: str
@@ -137,13 +140,13 @@ class _Marked:
     """
 
     exercise: str
-    keywords: dict[str, str]
+    keywords: dict[str, Any]
     name: str
     text: str
 
     @property
     def variant(self) -> str:
-        return self.keywords.get("variant", "")
+        return str(self.keywords.get("variant", ""))
 
 
 class _Reader:
@@ -173,7 +176,7 @@ class _Reader:
             raise self._error(call, "the arguments of edit() must be literals") from error
         except TypeError as error:
             raise self._error(call, f"edit(): {error}") from error
-        pairs, exercise, key = given.pop("replace"), given["exercise"], given.get("rejected_by", "")
+        pairs, exercise, key = given.pop("replace"), given["exercise"], given.pop("rejected_by", "")
         if not (is_edit_list(pairs) and all(isinstance(text, str) for text in given.values())):
             raise self._error(call, 'edit() takes strings, and replace=[("old text", "new text")]')
         self._known_exercise(call, exercise)
@@ -234,10 +237,11 @@ class _Reader:
             have = ", ".join(self._lab.exercises)
             raise self._error(mark, f"lab {self._lab.id} has no exercise {exercise!r}; it has {have}")
 
-    def _known_check(self, mark: ast.Call, key: str) -> None:
-        if key and not self._lab.checks_called(key):
-            what = f"no check of lab {self._lab.id} is called {key!r}; use the name of its function"
-            raise self._error(mark, what)
+    def _known_check(self, mark: ast.Call, keys: Names) -> None:
+        for key in _listed(keys):
+            if not self._lab.checks_called(key):
+                what = f"no check of lab {self._lab.id} is called {key!r}; use the name of its function"
+                raise self._error(mark, what)
 
     def _combined_answer(self, group: list[_Marked], own: str) -> Answer:
         first = group[0]
@@ -245,13 +249,21 @@ class _Reader:
         texts = {id: self._cell(id, group) for id in dict.fromkeys(one.exercise for one in group)}
         return self._answer(name, first.keywords.get("rejected_by", ""), texts, own)
 
-    def _answer(self, name: str, rejected_by: str, texts: dict[str, str], own: str) -> Answer:
+    def _answer(self, name: str, rejected_by: Names, texts: dict[str, str], own: str) -> Answer:
         cells = tuple(Section(f"exercise {id}", text) for id, text in texts.items())
         sections = (Section(self._file, own), *cells) if own else cells
-        return Answer(name, tuple(texts), rejected_by, sections, self._lab.checks_called(rejected_by))
+        keys = _listed(rejected_by)
+        rejecting = frozenset(check for key in keys for check in self._lab.checks_called(key))
+        return Answer(name, tuple(texts), keys[0] if keys else "", sections, rejecting)
 
     def _error(self, node: ast.AST, what: str) -> AnswersError:
         return AnswersError(f"{self._file}:{getattr(node, 'lineno', 0)}: {what}")
+
+
+def _listed(names: Names) -> tuple[str, ...]:
+    if isinstance(names, tuple):
+        return names
+    return (names,) if names else ()
 
 
 def _mark_of(function: Definition) -> ast.Call | None:

@@ -19,7 +19,7 @@ from grading.authoring.misleading import misleading
 from grading.authoring.revisions import revisions_text
 from grading.content.cell_ids import extended_history
 from grading.content.course import ROOT, CourseLab, open_lab
-from grading.content.titles import TITLES_FILE, titles_text
+from grading.content.titles import ORDER_FILE, TITLES_FILE, titles_text
 from labkit.command.update.history import HISTORY_FILE, history_text
 from labkit.command.update.revisions import REVISIONS_FILE
 from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
@@ -58,6 +58,7 @@ def outputs(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> dic
     texts = {folder / name: text for name, text in lab.notebooks().items()}
     texts[folder / HISTORY_FILE] = history_text(extended_history(lab.cells_by_notebook, lab.ids, folder))
     texts[lab.own / TITLES_FILE] = titles_text(lab.first_titles)
+    texts[lab.own / ORDER_FILE] = json.dumps(lab.column_order, indent=1) + "\n"
     if lab.exercises:
         texts[folder / REVISIONS_FILE] = revisions_text(lab, declared or {})
     if lab.project:

@@ -31,7 +31,8 @@ GROUPS = {
     ),
     "Test your own protocol": ("verify", "drive", "Driver", "Violation", "Bounds", "Stage"),
     "Write a lab": (
-        "unwritten", "earlier_lab", "load_lab", "System", "checks", "expect", "node_harness",
+        "unwritten", "earlier_lab", "load_lab", "System", "checks", "expect", "Requirement",
+        "node_harness",
         "model_based_test",
         "walks", "Walk", "scenarios", "reach", "model_check", "linearizable",
         "seeded_random", "CheckViolation", "CheckFailed",

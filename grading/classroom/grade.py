@@ -32,12 +32,12 @@ from grading.content.course import CourseLab
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
 from labkit.command.update.cells import cell_digest
+from labkit.judging.explanation import broken_rule, look_at, reference
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.nodes.value_text import brief
 from labkit.notebook.course.cells import answered_in, exercise_of, kind_of
-from labkit.notebook.display.report import look_at
 from labkit.notebook.program.hand_in_file import LocalResults, kit_version
 from labkit.notebook.program.project_file import embedded_in, embedded_modules, is_embedded
 
@@ -175,15 +175,16 @@ class Grading:
         return not self._examiner.is_no_better_than_nothing(lab, verdicts)
 
     def _question(self, lab: CourseLab, verdicts: Iterable[Verdict], earns_points: bool) -> QuestionResult:
-        checks = [self._check(lab, verdict) for verdict in verdicts]
+        checks = [self._check(lab, verdict, rank) for rank, verdict in enumerate(verdicts)]
+        checks.sort(key=lambda check: lab.column_order.index(check["name"]))
         for check in checks:
             if check["status"] == "passed" and not earns_points:
                 check.update({"points": 0.0, "what": NO_CREDIT})
         points = sum(check["points"] for check in checks)
         return {"points": points, "max": sum(check["max"] for check in checks), "checks": checks}
 
-    def _check(self, lab: CourseLab, verdict: Verdict) -> CheckResult:
-        check = verdict.check
+    def _check(self, lab: CourseLab, verdict: Verdict, rank: int) -> CheckResult:
+        check = next(check for check in lab.checks if check.name == verdict.check.name)
         most = self._scaled(lab, check.points)
         made: CheckResult = {
             "name": check.name, "title": check.title, "public": check.name in lab.public,
@@ -191,8 +192,14 @@ class Grading:
             "points": most if verdict.passed else 0.0, "max": most,
             "column": lab.column(check),
         }  # fmt: skip
-        if verdict.status == "failed" and not isinstance(verdict, WithheldVerdict) and look_at(verdict):
-            made["look_at"] = look_at(verdict)
+        if verdict.status == "failed":
+            made["rank"] = rank
+        if verdict.status == "failed" and not isinstance(verdict, WithheldVerdict):
+            made["source"] = reference(verdict)
+            if broken_rule(verdict) != check.title:
+                made["rule"] = broken_rule(verdict)
+            if look_at(verdict):
+                made["look_at"] = look_at(verdict)
         if verdict.counterexample is not None:
             made["counterexample"] = verdict.counterexample.encoded()
             made["messages"] = [brief(one) for one in messages_of(verdict.counterexample)]

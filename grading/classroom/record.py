@@ -15,7 +15,8 @@ class CheckResult(TypedDict):
     """The verdict of one check.
 
     `what` is the verdict's message, `look_at` is advice for the student, and `column` is the check's heading
-    in ``grades.csv``.
+    in ``grades.csv``. A failure has a `rule` if `title` does not state the rule that was broken. Failures are
+    shown in the order of their `rank`, which puts the most specific one first.
     """
 
     name: str
@@ -27,6 +28,8 @@ class CheckResult(TypedDict):
     points: float
     max: float
     column: NotRequired[str]
+    rank: NotRequired[int]
+    rule: NotRequired[str]
     look_at: NotRequired[str]
     counterexample: NotRequired[dict[str, Any]]
     messages: NotRequired[list[str]]

@@ -21,7 +21,7 @@ from grading.content.duration import with_estimate
 from grading.content.lint import read_checked
 from grading.content.notebook import notebook_name, notebook_text
 from grading.content.source import Claim, Part, SourceCell, exercise_functions
-from grading.content.titles import first_titles
+from grading.content.titles import column_order, first_titles
 from labkit.command.update.history import CellHistory
 from labkit.judging.verdict import Check
 from labkit.loading.bundle import REFERENCE, Bundle, Section
@@ -117,6 +117,11 @@ class CourseLab:
     def first_titles(self) -> dict[str, str]:
         """The title that each check had when it was first built, by function name."""
         return first_titles(self.own, self.checks)
+
+    @cached_property
+    def column_order(self) -> list[str]:
+        """The names of the checks, in the order of their columns in ``grades.csv``."""
+        return column_order(self.own, self.checks)
 
     def column(self, check: Check) -> str:
         """Return the name of a check's column in ``grades.csv``."""

@@ -41,6 +41,8 @@ def write_results(record: Record, path: Path) -> None:
 
 
 def _explanation(check: CheckResult) -> Iterator[str]:
+    if "rule" in check:
+        yield f"Failed: {check['rule']}"
     yield check["what"]
     if example := counterexample_of(check):
         yield example.text()

@@ -141,6 +141,7 @@ def _question(id: str, record: Record) -> Question:
     about, override = record["questions"].get(id), record.get("overrides", {}).get(id, {})
     checks = about["checks"] if about else []
     failed = [check for check in checks if check["status"] not in ("passed", "unwritten", "waits")]
+    failed.sort(key=lambda check: check.get("rank", len(checks)))
     result = _result(checks, failed)
     if "points" in override:
         result = "set by your instructor" + (

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from labkit.judging.evidence import NO_LONGER_FAILS, search_skipped, searched
 from labkit.judging.replayed import Replayed
-from labkit.judging.verdict import CheckViolation, trial
+from labkit.judging.verdict import CheckViolation, failure_of, trial
 from labkit.nodes.counterexample import Counterexample, Step
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import LocalProgram, Program, Unwritten
@@ -79,9 +79,9 @@ def _replay(experiment: Experiment, saved: Counterexample) -> None:
 
 def _fail(experiment: Experiment, schedule: Sequence[Step], violation: Violation) -> None:
     if not trial().explains:
-        raise CheckViolation(violation.what)
+        raise failure_of(violation)
     short = counterexample(experiment, schedule, violation, check=trial().check.exercise, seed=SEED)
-    raise CheckViolation(short.what, short)
+    raise failure_of(violation, short)
 
 
 # Released names.

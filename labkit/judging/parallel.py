@@ -69,9 +69,10 @@ def _failing(told: Iterable[list[dict[str, Any]]]) -> dict[str, int]:
 
 def encoded(verdict: Verdict) -> dict[str, Any]:
     """Convert a verdict to JSON-serializable data that can be sent to another process."""
+    check = verdict.check
     return {
-        "name": verdict.check.name,
-        "look_at": verdict.check.look_at,
+        "name": check.name,
+        "rule": {"title": check.title, "look_at": check.look_at, "source": check.source},
         "status": verdict.status,
         "what": verdict.what,
         "evidence": verdict.evidence,
@@ -92,7 +93,7 @@ def decoded(check: Check, told: Mapping[str, Any], classes: Mapping[str, type]) 
         pairs = zip(found.steps, told["step_prints"], strict=True)
         found = replace(found, steps=tuple(replace(step, printed=tuple(lines)) for step, lines in pairs))
     printed = tuple((step, tuple(lines)) for step, lines in told.get("sample", ()))
-    check = replace(check, look_at=told.get("look_at", check.look_at))
+    check = replace(check, **told.get("rule", {}))
     verdict = Verdict(check, told["status"], told["what"], told["evidence"], found)
     causes = {Cause(cause): text for cause, text in told.get("causes", {}).items()}
     outcomes = frozenset(map(Outcome, told.get("outcomes", ())))

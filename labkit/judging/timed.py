@@ -19,7 +19,7 @@ from typing import Any, NamedTuple, NoReturn
 from labkit.judging.goals import GoalMissed
 from labkit.judging.minimize import EVENTS, Minimizer, Outcome
 from labkit.judging.replayed import Replayed
-from labkit.judging.verdict import CheckViolation, NotExercised, Trial
+from labkit.judging.verdict import CheckViolation, NotExercised, Trial, failure_of
 from labkit.nodes import printing, stops
 from labkit.nodes.counterexample import Counterexample, Step
 from labkit.nodes.facts import STORM, Violation
@@ -119,9 +119,10 @@ class _Scenario:
     def _violation(self, error: AssertionError) -> Violation:
         """Convert a failed assertion. In a learner's own test, the message also shows the failing line."""
         what = assertion_text(error) if self.current.is_own_test else str(error)
-        if isinstance(error, CheckViolation):
-            return Violation(self.current.check.title, what, about=error.about, safety=error.safety)
-        return Violation(self.current.check.title, what)
+        if not isinstance(error, CheckViolation):
+            return Violation(self.current.check.title, what)
+        violation = Violation((error.rule or self.current.check).title, what, about=error.about)
+        return replace(violation, safety=error.safety, look_at=error.look_at, stated=error.rule)
 
 
 def assertion_text(error: AssertionError) -> str:
@@ -174,7 +175,7 @@ def _replay_minimized(scenario: _Scenario, saved: Counterexample, cause: Any) ->
             raise Unwritten(outcome.violation.what)
         if not scenario.current.explains:
             _keep_replayed(scenario, outcome)
-            raise CheckViolation(outcome.violation.what)
+            raise failure_of(outcome.violation)
         _record_and_fail(scenario, saved, outcome)
     if cause is None:
         _keep_replayed(scenario, outcome._replace(violation=None))
@@ -196,7 +197,7 @@ def _shrink_and_fail(scenario: _Scenario, run: Simulation, violation: Violation,
         current, replace(experiment, gaps=gaps, pace=pace, duplicates=duplicates), violation, schedule
     )
     if found.setup["kind"] != "run" or violation.rule == STORM or isinstance(experiment.program, type):
-        raise CheckViolation(found.what, found)
+        raise failure_of(violation, found)
     outcome = Outcome(run, violation, cause, ())  # type: ignore[arg-type]
     is_done = current.replaying is not None and "omitted" in current.replaying.setup
     events = EVENTS[current.budget] if current.minimizes and _is_local(scenario) else 0
@@ -223,12 +224,12 @@ def _record_and_fail(scenario: _Scenario, found: Counterexample, outcome: Outcom
     violation = again.violation
     # If the failure does not recur, the program is nondeterministic.
     if violation is None or again.cause != outcome.cause or not watched.calls:
-        raise CheckViolation(found.what, found)
+        raise failure_of(outcome.violation, found)
     if current.replaying:
         _keep_replayed(scenario, outcome)  # not `again`, whose program records every state
     with suppress(Exception):  # a value that cannot be formatted must not change the verdict
         found = _described(scenario, found, again, violation, watched)
-    raise CheckViolation(found.what, found)
+    raise failure_of(violation, found)
 
 
 def _described(
@@ -278,8 +279,7 @@ def _reduction(original: dict[str, int], run: ScriptedSimulation) -> str:
 
 def fail(current: Trial, experiment: Experiment, violation: Violation, schedule: Sequence[Step]) -> None:
     """Fail the check with the shortest schedule found."""
-    found = _shrunk(current, experiment, violation, schedule)
-    raise CheckViolation(found.what, found)
+    raise failure_of(violation, _shrunk(current, experiment, violation, schedule))
 
 
 def _shrunk(
@@ -288,7 +288,7 @@ def _shrunk(
     if violation.is_unwritten:
         raise Unwritten(violation.what)
     if not current.explains:
-        raise CheckViolation(violation.what)
+        raise failure_of(violation)
     found = counterexample(
         experiment, schedule, violation, check=current.check.exercise, seed=experiment.seed
     )

@@ -10,7 +10,7 @@ from __future__ import annotations
 import random
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import ContextDecorator, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
@@ -27,6 +27,7 @@ from labkit.loading.deprecations import recording_deprecations
 from labkit.nodes import breakpoints, nondeterminism, printing
 from labkit.nodes.counterexample import NODE_HARNESS, Counterexample
 from labkit.nodes.counterexample_summary import condensed
+from labkit.nodes.facts import Violation
 from labkit.nodes.handle import Handle, origin
 from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.nodes.program import LocalProgram, MissingFunction, Program, ProgramError, Unwritten
@@ -51,16 +52,43 @@ WHAT_MAX = 6_000
 class CheckViolation(AssertionError):
     """Raised when a check fails, with the failure message `what` and an optional counterexample.
 
-    `look_at` is a hint on where to look for the bug; it overrides the check's own.
+    `look_at` is a hint on where to look for the bug; it overrides the check's own. `rule` is the rule that
+    was broken, if it is not the one in the check's title.
     """
 
-    def __init__(self, what: str, counterexample: Counterexample | None = None, look_at: str = "") -> None:
+    def __init__(
+        self,
+        what: str,
+        counterexample: Counterexample | None = None,
+        look_at: str = "",
+        rule: Requirement | Check | None = None,
+    ) -> None:
         if len(what) > WHAT_MAX:
             what = f"{what[: WHAT_MAX // 2]} ... {what[-WHAT_MAX // 2 :]}"
         super().__init__(what)
         self.about: tuple[Any, ...] = ()
         self.safety = False
-        self.what, self.counterexample, self.look_at = what, counterexample, look_at
+        self.what, self.counterexample, self.look_at, self.rule = what, counterexample, look_at, rule
+
+
+@dataclass(frozen=True)
+class Requirement(ContextDecorator):
+    """A rule that a failure reports in place of its check's title, advice and reference.
+
+    Pass it to ``expect`` as `rule`. As a ``with`` block or a decorator, it applies to each failure inside
+    that names no rule of its own.
+    """
+
+    title: str
+    look_at: str = ""
+    source: str = ""
+
+    def __enter__(self) -> Requirement:
+        return self
+
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        if isinstance(error, CheckViolation) and error.rule is None:
+            error.rule = self
 
 
 class NotExercised(Exception):
@@ -92,6 +120,7 @@ class Check:
     not_shown: str = ""
     runtime: str = "simulation"
     fixed_seed: bool = False
+    invariants: Mapping[str, Requirement] = field(default_factory=dict, compare=False)
 
     @property
     def name(self) -> str:
@@ -185,34 +214,50 @@ def checks(
     not_shown: str = "",
     runtime: str = "simulation",
     fixed_seed: bool = False,
+    invariants: Mapping[str, Requirement] | None = None,
 ) -> Callable[[Callable[[Program], Any]], Check]:
     """Decorator that turns a function into a check: ``@checks("9.1", "one vote per term", points=2)``.
 
     The function gets the program under test, and passes by returning. A failure shows `source` (where
     the property comes from) and `look_at` (a hint at the likely bug). A pass shows `not_shown` (the check's
     limits). With `fixed_seed`, the grader uses the notebook's seed, so that a noisy measurement gets the same
-    verdict.
+    verdict. `invariants` maps an invariant's name to the ``Requirement`` that its violation reports.
     """
 
     def decorate(function: Callable[[Program], Any]) -> Check:
-        return Check(exercise, title, function, points, source, look_at, not_shown, runtime, fixed_seed)
+        check = Check(exercise, title, function, points, source, look_at, not_shown, runtime, fixed_seed)
+        return replace(check, invariants=invariants or {})
 
     return decorate
 
 
 def expect(
-    condition: object, what: str, look_at: str = "", *, about: Iterable[Any] = (), safety: bool = False
+    condition: object,
+    what: str,
+    look_at: str = "",
+    *,
+    rule: Requirement | Check | None = None,
+    about: Iterable[Any] = (),
+    safety: bool = False,
 ) -> None:
     """Fail the running check with the message `what`, unless `condition` is true.
 
-    `look_at` is a hint on where to look for the bug; it overrides the check's own. `about` lists the nodes,
-    operations and values (a key, an ID) involved, so that the report of a long run shows their steps.
-    `safety` declares that the condition must hold regardless of which faults and operations are omitted.
+    `look_at` is a hint on where to look for the bug; it overrides the check's own. If the check's title
+    does not state the rule that the condition tests, pass a ``Requirement`` or another check as `rule`.
+
+    `about` lists the nodes, operations and values (a key, an ID) involved, so that the report of a long run
+    shows their steps. `safety` declares that the condition must hold regardless of which faults and
+    operations are omitted.
     """
     if not condition:
-        violation = CheckViolation(what, look_at=look_at)
+        violation = CheckViolation(what, look_at=look_at, rule=rule)
         violation.about, violation.safety = tuple(about), safety
         raise violation
+
+
+def failure_of(violation: Violation, example: Counterexample | None = None) -> CheckViolation:
+    """Return the exception that fails a check for a violation in a run. `example` is the minimized run."""
+    return CheckViolation((example or violation).what, example, violation.look_at, violation.stated)
 
 
 def trial() -> Trial:
@@ -306,8 +351,8 @@ def _verdict(trial: Trial, program: Program) -> Verdict:
             with watched():
                 check.function(program)
         except CheckViolation as violation:
-            led = replace(check, look_at=violation.look_at or check.look_at)
-            return Verdict(led, "failed", violation.what, counterexample=_counterexample(trial, violation))
+            example = _counterexample(trial, violation)
+            return Verdict(_as_reported(check, violation), "failed", violation.what, counterexample=example)
         except Unwritten as unwritten:
             return _unwritten(check, unwritten.exercise)
         except MissingFunction as error:
@@ -329,6 +374,13 @@ def _verdict(trial: Trial, program: Program) -> Verdict:
                 return Verdict(check, "unknown", crash, causes={Cause.CHECK_CRASHED: crash})
             return _failed(trial, odd_form(error), Cause.MALFORMED_RESULT)
     return _passed(trial)
+
+
+def _as_reported(check: Check, violation: CheckViolation) -> Check:
+    """Return the check with the title, advice and reference of the rule that was broken."""
+    invariant = violation.counterexample.rule if violation.counterexample else ""
+    rule = check.invariants.get(invariant) or violation.rule or check
+    return replace(check, title=rule.title, source=rule.source, look_at=violation.look_at or rule.look_at)
 
 
 def _failed(trial: Trial, what: str, cause: Cause | None = None) -> Verdict:
@@ -375,7 +427,7 @@ def _counterexample(trial: Trial, violation: CheckViolation) -> Counterexample |
     has_state = trial.budget == "public" or len(shown) == len(steps)
     return Counterexample(
         check=trial.check.exercise,
-        rule=trial.check.title,
+        rule=(violation.rule or trial.check).title,
         what=violation.what,
         steps=shown,
         events=len(steps),

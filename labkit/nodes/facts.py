@@ -20,7 +20,8 @@ class Violation:
 
     ``at`` and ``earlier`` are the trace indexes of the violation and of the contradicted fact. ``about``
     lists the nodes, operations and values involved. ``safety`` marks a safety property, which must hold
-    even if faults and operations are omitted from the run.
+    even if faults and operations are omitted from the run. ``look_at`` is advice on where to look for the
+    bug. ``stated`` is the ``Requirement`` that a scenario's failed assertion named, if any.
     """
 
     rule: str
@@ -29,6 +30,8 @@ class Violation:
     earlier: int | None = field(default=None, compare=False, repr=False)
     about: tuple[Any, ...] = field(default=(), compare=False, repr=False)
     safety: bool = field(default=False, compare=False, repr=False)
+    look_at: str = field(default="", compare=False, repr=False)
+    stated: Any = field(default=None, compare=False, repr=False)
 
     @property
     def is_unwritten(self) -> bool:

@@ -1,4 +1,4 @@
-"""Each stored wrong answer fails the check that it names, with a short report, and in grading too.
+"""Each stored wrong answer fails the check that it names: first, with a short report, and in grading too.
 
 ``make test`` runs the first wrong answer to each exercise of labs 01 to 09, and ``make check-lab`` runs all
 of a lab's. The projects are in test_projects.py.
@@ -22,7 +22,7 @@ from grading.content.course import CourseLab, all_labs, open_lab
 from grading.untrusted.judge import LabJudge
 from grading.untrusted.programs import TrustedProgram
 from labkit.figures import spacetime
-from labkit.judging.verdict import Trial, run_check, run_trial
+from labkit.judging.verdict import Check, Trial, run_check, run_trial
 from labkit.loading.bundle import Section
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.program import LocalProgram
@@ -61,11 +61,20 @@ def problems_in_the_notebook(lab: CourseLab, answer: Answer):
         if not verdict.rejects:
             yield f"not rejected by {verdict.check.name}: {verdict.status} {verdict.what}"
     report = Report(question, tuple(verdicts[check.name] for check in shown))
+    yield from misleading_first_failure(lab, report, named)
     if len(str(report).splitlines()) > LINES_MAX:
         yield f"the report is too long:\n{report}"
     for found in filter(None, (verdict.counterexample for verdict in report.verdicts)):
         if float(re.search(r'height="([\d.]+)"', spacetime(found, last=SHOWN).svg())[1]) > HEIGHT_MAX:
             yield f"the diagram of {found.rule!r} is too tall"
+
+
+def misleading_first_failure(lab: CourseLab, report: Report, named: list[Check]):
+    """The first failure is a named check, or an assertion of another check that states a named check's rule."""
+    own = [check for check in named if check.name in lab.public and check.exercise in lab.exercises]
+    first = next((verdict.check for verdict in report.verdicts if verdict.status == "failed"), None)
+    if own and first and not any(first.name == one.name or first.title == one.title for one in own):
+        yield f"{first.name} fails before {own[0].name}"
 
 
 class StatusJudge(LabJudge):

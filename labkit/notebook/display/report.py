@@ -12,8 +12,9 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from labkit.judging.evidence import Cause, Outcome
+from labkit.judging.explanation import broken_rule, look_at, reference
 from labkit.judging.goals import MISSED
-from labkit.judging.verdict import Verdict, main_cause
+from labkit.judging.verdict import Verdict
 from labkit.loading.cell_loading import Omission
 from labkit.nodes.counterexample import (
     DETAILS_MAX,
@@ -26,7 +27,6 @@ from labkit.nodes.counterexample import (
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.formatting import cut
 from labkit.nodes.handle import origin
-from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.plain import counted
 from labkit.nodes.printing import SAMPLE_STEPS_MAX
 from labkit.notebook.display.layout import Field, Folded, Line, Row, Steps, as_html
@@ -98,7 +98,7 @@ class Report:
         first = next((verdict for verdict in self.verdicts if not verdict.passed), None)
         if first is None:
             return f"✓ {self.exercise}"
-        reason = first.what if first.status in NOT_STARTED else first.check.title
+        reason = first.what if first.status in NOT_STARTED else broken_rule(first)
         return f"{MARKS[first.status]} {self.exercise}: {reason}"
 
     def __str__(self) -> str:
@@ -124,6 +124,12 @@ class Report:
         above, below = self._halves()
         shown = "".join([as_html(above), self._replicas(), self._picture(), as_html(below), self._folded()])
         return {"text/plain": str(self), "text/html": shown}
+
+    @property
+    def _first(self) -> Verdict | None:
+        """The verdict that gets advice: the first failure or, without one, the first inconclusive check."""
+        started = [verdict for verdict in self._expanded if verdict.status not in ("passed", *NOT_STARTED)]
+        return min(started, key=lambda verdict: verdict.status != "failed", default=None)
 
     @property
     def _drawn(self) -> Verdict | None:
@@ -168,9 +174,10 @@ class Report:
             elif verdict is self._drawn:
                 rows += [*self._heading(verdict), *_summary(verdict, BEFORE_STEPS)]
                 diagram_at = len(rows)
-                rows += [*_steps(verdict, self._last), *_summary(verdict, AFTER_STEPS), *_advice(verdict)]
+                rows += [*_steps(verdict, self._last), *_summary(verdict, AFTER_STEPS)]
+                rows += _advice(verdict, is_first=verdict is self._first)
             else:
-                rows += [*self._heading(verdict), *_advice(verdict, is_first=self._drawn is None)]
+                rows += [*self._heading(verdict), *_advice(verdict, is_first=verdict is self._first)]
         rows += [*self._rest(stopped), *self._printed()]
         return (rows, []) if diagram_at is None else (rows[:diagram_at], rows[diagram_at:])
 
@@ -178,7 +185,7 @@ class Report:
         """Return a verdict's title, with the failure message or with the evidence for a pass."""
         if verdict.passed and not self.whole:
             return [_passed(verdict)]
-        return _head(verdict, is_first=verdict is self._drawn, whole=self.whole)
+        return _head(verdict, is_first=verdict is self._first, whole=self.whole)
 
     def _printed(self) -> Iterator[Row]:
         """Yield the first lines that handlers printed, unless the displayed steps already include output."""
@@ -268,7 +275,7 @@ def _with_repeats(verdicts: Iterable[Verdict]) -> Iterator[tuple[Verdict, bool]]
 
 
 def _title(verdict: Verdict) -> str:
-    return f"{MARKS[verdict.status]} {name_of(verdict.check.exercise)}: {verdict.check.title}"
+    return f"{MARKS[verdict.status]} {name_of(verdict.check.exercise)}: {broken_rule(verdict)}"
 
 
 def _passed(verdict: Verdict) -> Row:
@@ -305,8 +312,8 @@ def _head(verdict: Verdict, *, is_first: bool = True, whole: bool = False) -> It
         return
     what = verdict.what if whole else cut(verdict.what, WHAT_MAX)
     yield Field("what happened", what, whole="" if what == verdict.what else cut(verdict.what, 50 * WHAT_MAX))
-    if is_first and check.source and not origin(verdict.what):
-        yield Field("reference", check.source)
+    if is_first and (source := reference(verdict)):
+        yield Field("reference", source)
 
 
 def _steps(verdict: Verdict, last: int | None) -> Iterator[Row]:
@@ -326,26 +333,3 @@ def _advice(verdict: Verdict, *, is_first: bool = True) -> Iterator[Row]:
         yield Field("replay", f'replay("{check.exercise}", "{verdict.counterexample.name}")')
         if is_first and check.runtime == "simulation":
             yield Field("debug", f'debug("{check.exercise}", "{verdict.counterexample.name}")')
-
-
-def look_at(verdict: Verdict) -> str:
-    """Return the advice on where to look for the cause of a failure, or "" if its traceback says enough.
-
-    A check's advice is about the property that it tests, so it does not explain an exception. It is still
-    given if the exception is in another exercise, since that traceback leads away from the checked code.
-    """
-    if main_cause(verdict):
-        return ""
-    failure = verdict.what.removesuffix(verdict.causes.get(Cause.PARTLY_LOADED, ""))
-    exercise, frames = verdict.check.exercise, read_exception(failure).frames
-    if not frames:
-        return verdict.check.look_at
-    # A frame is in a file, or in a section such as "exercise 1.2, cell 7".
-    sections = [file.partition(",")[0] for file, _ in frames]
-    is_part = not exercise[-1].isdigit()
-    if is_part or f"exercise {exercise}" in sections or Cause.NEVER_RETURNED in verdict.causes:
-        return ""
-    if any(section.startswith("exercise ") for section in sections):
-        return verdict.check.look_at
-    file, line = frames[-1]
-    return f"{file}, line {line}, and where your code produces the values that this line uses"
