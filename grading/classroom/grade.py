@@ -32,7 +32,7 @@ from grading.content.course import CourseLab
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
 from labkit.command.update.cells import cell_digest
-from labkit.judging.explanation import broken_rule, look_at, reference
+from labkit.judging.explanation import broken_rule, fix_first, look_at, reference
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
@@ -156,7 +156,7 @@ class Grading:
                     program = work.program(question, whole=True)
                     verdicts = [leaks.filtered(verdict, program) for verdict in verdicts]
                 found[question] = verdicts
-        return found
+        return {question: _with_blame(lab, question, found) for question in found}
 
     def _seed(self, check: Check) -> str:
         """Return the check's seed. All students share it, so identical answers get identical grades."""
@@ -209,6 +209,16 @@ class Grading:
 
     def _scaled(self, lab: CourseLab, points: float) -> float:
         return round(points * self.settings.scale(lab.id), 6)
+
+
+def _with_blame(lab: CourseLab, question: str, verdicts: Mapping[str, list[Verdict]]) -> list[Verdict]:
+    """Return a question's verdicts. If a part's exercise fails too, the part's advice is that exercise."""
+    if question in lab.exercises:
+        return verdicts[question]
+    exercises = lab.part_of(question).exercises
+    failing = [id for id in exercises if any(one.status == "failed" for one in verdicts.get(id, ()))]
+    blame = fix_first(failing[0]) if failing else ""
+    return [replace(one, blame=blame) if one.status == "failed" else one for one in verdicts[question]]
 
 
 def _failure_flags(

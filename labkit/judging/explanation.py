@@ -32,6 +32,8 @@ def look_at(verdict: Verdict) -> str:
     """Return the advice on where to look for the cause of a failure, or "" if there is none."""
     if main_cause(verdict):
         return ""
+    if verdict.blame:
+        return verdict.blame
     if not _why_stopped(verdict):
         return verdict.check.look_at
     exercise, frames = verdict.check.exercise, _frames(verdict)
@@ -42,6 +44,11 @@ def look_at(verdict: Verdict) -> str:
         return ""
     file, line = frames[-1]
     return f"{file}, line {line}, and where your code produces the values that this line uses"
+
+
+def fix_first(exercise: str) -> str:
+    """Return the advice for a failure that the answer to `exercise` probably causes."""
+    return f"exercise {exercise}, which fails its own checks: fix that first"
 
 
 def _why_stopped(verdict: Verdict) -> str:

@@ -149,6 +149,8 @@ class Verdict:
     """The known causes of a failure, each with the part of ``what`` that describes it."""
     outcomes: frozenset[Outcome] = field(default=frozenset(), compare=False)
     """The outcomes of the tests that ``evidence`` lists."""
+    blame: str = field(default="", compare=False)
+    """Advice that names the exercise at fault. It replaces all other advice."""
 
     @property
     def passed(self) -> bool:

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 
 from labkit.nodes.formatting import brief, cut
-from labkit.nodes.network_change import NetworkChange
+from labkit.nodes.network_change import Ends, NetworkChange
 from labkit.nodes.trace import ID, KIND, NODE, TIME, Event
 from labkit.runs.excerpt import Excerpt
 from labkit.runs.fault_names import fault_counts
@@ -16,6 +16,7 @@ from labkit.runs.scripted import FAULTS, MESSAGE_FAULTS, Injected, ScriptedSimul
 
 LINES_MAX = 6
 DAMAGE = {"wiped": " with disk loss", "lost": " with loss of unsynced saves", "torn": " with a torn write"}
+NO_FAULTS = "no crash, partition or lost message"
 FATES = {"loss": "lost", "duplication": "duplicated", "late": "delayed", "corruption": "corrupted"}
 
 
@@ -29,26 +30,34 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
     for one in run.injected_of(FAULTS):
         key = (one.row,) if one.kind in (*MESSAGE_FAULTS, INTERCEPTION) else (one.kind, one.time_us)
         groups.setdefault(key, []).append(one)
+    direct = dict(_direct_cuts(run))
+    groups |= {("direct", one): [one] for one in direct}
     nodes, rows = {"", *(step.node for step in excerpt.steps)}, [step.row for step in excerpt.steps] or [0]
 
     def distance(group: list[Injected]) -> tuple[bool, bool, int]:
         first = group[0]
-        return (
-            first.kind in MESSAGE_FAULTS and excerpt.step_at(first.row) not in excerpt.steps,
-            all(run.trace[one.row].node not in nodes for one in group),
-            min(abs(first.row - row) for row in rows),
-        )
+        if first in direct:
+            is_elsewhere = not any(nodes.issuperset(ends) for ends in direct[first])
+        else:
+            is_elsewhere = all(run.trace[one.row].node not in nodes for one in group)
+        is_hidden = first.kind in MESSAGE_FAULTS and excerpt.step_at(first.row) not in excerpt.steps
+        return is_hidden, is_elsewhere, min(abs(first.row - row) for row in rows)
+
+    def line(group: list[Injected]) -> str:
+        first = group[0]
+        text = _described_direct(run, first, direct[first]) if first in direct else _described(run, group)
+        return f"{milliseconds(first.time_us)}: {cut(text, 140)}"
 
     ranked = sorted(groups.values(), key=distance)
     count = LINES_MAX - (len(ranked) > LINES_MAX)
     shown = sorted(ranked[:count], key=lambda group: group[0].row)
-    lines = [f"{milliseconds(group[0].time_us)}: {cut(_described(run, group), 140)}" for group in shown]
+    lines = list(map(line, shown))
     if others := Counter(one.kind for group in ranked[count:] for one in group):
         # An INTERCEPTION fault is a rule that may affect many messages. Rename the key, so that the number
         # of rules is not reported as "intercepted messages".
         others["message rule"] = others.pop(INTERCEPTION, 0)
         lines.append(f"not listed: {fault_counts(+others)}")
-    return lines
+    return lines or [NO_FAULTS]
 
 
 def milliseconds(time_us: int | None) -> str:
@@ -75,6 +84,38 @@ def _described(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
     end_us = _lift_time(run, row) if kind == INTERCEPTION else _heal_time(run, group)
     until = "" if end_us is None else f", until {milliseconds(end_us)}"
     return f"{'partition ' * (kind == 'partition')}{texts}{until}"
+
+
+def _direct_cuts(run: ScriptedSimulation) -> Iterator[tuple[Injected, frozenset[Ends]]]:
+    """Yield each partition that was made through ``run.network``, with the links that it newly cut."""
+    before = frozenset[Ends]()
+    for time_us, cuts in run.cuts_at.items():
+        if time_us in run.direct_cuts and cuts - before:
+            yield run.direct_cuts[time_us], cuts - before
+        before = cuts
+
+
+def _described_direct(run: ScriptedSimulation, fault: Injected, links: frozenset[Ends]) -> str:
+    healed = (time for time, cuts in run.cuts_at.items() if time > fault.time_us and links.isdisjoint(cuts))
+    end_us = next(healed, None)
+    until = "" if end_us is None else f", until {milliseconds(end_us)}"
+    return f"partition {cut(', '.join(_cuts(links)), 90)}{until}"
+
+
+def _cuts(links: Iterable[Ends]) -> Iterator[str]:
+    """Describe cut links briefly, starting with the node that has lost the most links in both directions.
+
+    >>> list(_cuts([("n1", "n2"), ("n2", "n1"), ("n2", "n3"), ("n3", "n2"), ("n1", "n3")]))
+    ['n2 | n1 n3', 'n1 ✗ n3']
+    """
+    links = set(links)
+    both_ways = {(a, b) for a, b in links if (b, a) in links}
+    one_way = sorted(links - both_ways)
+    while both_ways:
+        node = Counter(a for a, _ in sorted(both_ways)).most_common(1)[0][0]
+        yield f"{node} | {' '.join(sorted(b for a, b in both_ways if a == node))}"
+        both_ways = {ends for ends in both_ways if node not in ends}
+    yield from (f"{a} ✗ {b}" for a, b in one_way)
 
 
 def _network_changes(run: ScriptedSimulation, first_row: int) -> Iterator[tuple[int, Event]]:

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId, canonical, decode, encode
-from labkit.nodes.network_change import NetworkChange
+from labkit.nodes.network_change import Ends, NetworkChange
 from labkit.nodes.node import Effect, Node
 from labkit.nodes.program import Program
 from labkit.nodes.system import System, sides_of
@@ -76,6 +76,10 @@ class ScriptedSimulation(Simulation):
     ) -> None:
         super().__init__(program, system, seed=seed, link=link, derive=derive)
         self.injected: list[Injected] = []
+        self.direct_cuts: dict[int, Injected] = {}
+        """By time, the partitions that were made through ``network``. They are never omitted."""
+        self.cuts_at: dict[int, frozenset[Ends]] = {}
+        """By time, the links that were cut after the scenario's last call at that time."""
         self._work = 0
         self._link = link or Link()
         self._calls: list[tuple[Any, ...]] = []
@@ -168,6 +172,9 @@ class ScriptedSimulation(Simulation):
                 self._is_nested = False
             if name in FAULT_OF and len(self._rows) > row:
                 self.injected.append(Injected(FAULT_OF[name], self.now_us, row))
+            if name in ("network.cut", "network.partition"):
+                self.direct_cuts[self.now_us] = Injected("partition", self.now_us, row)
+            self.cuts_at[self.now_us] = self.network.cuts
             return None
 
         return record

@@ -70,7 +70,7 @@ def problems_in_the_notebook(lab: CourseLab, answer: Answer):
 
 
 def misleading_first_failure(lab: CourseLab, report: Report, named: list[Check]):
-    """The first failure is a named check, or an assertion of another check that states a named check's rule."""
+    """The first failure is a named check, or another check's assertion that states the same rule."""
     own = [check for check in named if check.name in lab.public and check.exercise in lab.exercises]
     first = next((verdict.check for verdict in report.verdicts if verdict.status == "failed"), None)
     if own and first and not any(first.name == one.name or first.title == one.title for one in own):

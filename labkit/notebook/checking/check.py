@@ -90,7 +90,8 @@ def check(
     if program.code and not report.passed:
         warnings += program.code.omissions
     is_blocked = report.only_waits or report.verdicts != result.verdicts  # by a cell not written or not run
-    if attempt >= STUCK_AFTER and not as_expected and not is_blocked:
+    is_elsewhere = any(verdict.blame for verdict in report.verdicts)
+    if attempt >= STUCK_AFTER and not (as_expected or is_blocked or is_elsewhere):
         warnings += filter(None, [advice_when_stuck(lab, exercise)])
     report = replace(report, warnings=tuple(warnings))
     _define_suggested_functions()

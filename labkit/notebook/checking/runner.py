@@ -22,7 +22,7 @@ from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.checking import failures, workers
-from labkit.notebook.checking.blame import at_fault
+from labkit.notebook.checking.blame import advice_for_exercise, advice_for_part
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.changes import changed_requirements
 from labkit.notebook.course.given_edits import given_warnings
@@ -50,7 +50,7 @@ def run_job(job: Job, executor: Executor, ticker: Ticker | None = None) -> Repor
             failures.save(job.lab, verdict)
     if advice := unused_return_value(job.bundle.sections, job.exercise, suite.program.classes):
         verdicts = tuple(replace(one, check=replace(one.check, look_at=advice)) for one in verdicts)
-    verdicts = _with_cause_first(verdicts)
+    verdicts = _with_blame(job, _with_cause_first(verdicts))
     is_loaded = not any(Cause.NOT_LOADED in verdict.causes for verdict in verdicts)
     warnings = [*(_load_warnings(suite.loaded) if is_loaded else suite.loaded.omissions), *report.warnings]
     warnings += [*_cause_warnings(verdicts), *data_file_warnings(job.bundle, job.lab.folder)]
@@ -109,9 +109,8 @@ def in_workers(suite: Suite, ticker: Ticker) -> Report:
             done = len(report.verdicts)
             ticker.running(done + 1, len(checks), checks[done].title)
         ticker.show(report)
-    warnings = tuple(_locate_fault(suite.job, report.verdicts[-1]))
     sys.stdout.write(printed)
-    return replace(report, warnings=warnings)
+    return report
 
 
 def on_ray(address: str | None = None) -> Executor:
@@ -180,6 +179,21 @@ def _with_cause_first(verdicts: Sequence[Verdict]) -> tuple[Verdict, ...]:
     return (replace(first, check=check), *others)
 
 
+def _with_blame(job: Job, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
+    """If another exercise causes the first failure, make that exercise the advice of every failure."""
+    first = next((verdict for verdict in verdicts if verdict.status == "failed"), None)
+    if first is None or project_of(job.lab) or not _can_rerun(first):
+        return verdicts
+    blame = advice_for_part(job, first) if is_part(job.exercise) else advice_for_exercise(job)
+    return tuple(replace(one, blame=blame) if one.status == "failed" else one for one in verdicts)
+
+
+def _can_rerun(failure: Verdict) -> bool:
+    """Whether it is safe and useful to run the program again in this process."""
+    is_fatal = failure.what == workers.ENDED["what"] or Cause.NEVER_RETURNED in failure.causes
+    return failure.check.runtime == "simulation" and not (is_fatal or main_cause(failure))
+
+
 # -- warnings ------------------------------------------------------------------------------------
 
 
@@ -206,18 +220,3 @@ def _changed_requirements(suite: Suite) -> Iterator[str]:
     else:
         tested = list(suite.loaded.exercises) if is_part(exercise) else [exercise]
     return filter(None, (changed_requirements(lab.folder, id) for id in tested))
-
-
-def _locate_fault(job: Job, last: Verdict) -> Iterator[str]:
-    """Yield a message naming the exercise responsible for a part's failure, if it can be identified."""
-    # Code that killed its worker has no counterexample. Running that code here would kill the kernel.
-    if not (is_part(job.exercise) and last.counterexample and last.check.runtime == "simulation"):
-        return
-
-    def passes(changed: Bundle) -> bool:
-        suite = Suite(replace(job, bundle=changed, names=(last.check.name,)))
-        verdict, _ = workers.with_output(lambda: suite.run(suite.checks[0], minimize=False))
-        return verdict.passed
-
-    if exercise := at_fault(job.lab, job.bundle, passes):
-        yield f"Look at exercise {exercise}: this check passes when the reference solution replaces yours."

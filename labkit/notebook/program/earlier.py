@@ -34,7 +34,7 @@ def use_answers(*exercises: str) -> None:
         origin, cells = find(lab_of(exercise), exercise)
         whose.setdefault(origin, []).append(exercise)
         for cell in cells:
-            recorder.note(cell.source, cell.id)
+            recorder.note(cell.source, cell.id, is_in_notebook=False)
         _execute([cell.source for cell in cells], f"exercise {exercise}")
     print("; ".join(f"{_listed(ids)}: {origin}" for origin, ids in whose.items()))
     if NOBODY in whose:

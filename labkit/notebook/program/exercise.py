@@ -142,19 +142,19 @@ class Recorder:
         self._cells: dict[str, Ran] = {}
         self._released: dict[str, str] = {}
 
-    def note(self, source: str, id: str | None) -> str:
+    def note(self, source: str, id: str | None, *, is_in_notebook: bool = True) -> str:
         """Record a cell's latest execution, and return the cell's id in the original notebook.
 
         `id` comes from the front end, which may have replaced the original id (such as ``ex-01-3``). The cell
         is then identified by its source. If the source is not recognized either, return `id` unchanged (""
-        for None).
+        for None). A cell that ``use_answers`` loaded is not in the notebook, so it is never compared with it.
         """
         what = id or ""
         if kind_of(what) == OWN:
             what = self._released_id(source) or _answer_id(source) or what
         cell = id or what or f"executed {source}"
         self._cells.pop(cell, None)
-        self._cells[cell] = Ran(Cell(what, source), time.time() if id else None)
+        self._cells[cell] = Ran(Cell(what, source), time.time() if id and is_in_notebook else None)
         return what
 
     def sections(self) -> tuple[Section, ...]:

@@ -40,7 +40,7 @@ CLOCKS_DIFFER_S = 10
 
 
 class Ran(NamedTuple):
-    """An executed cell. `when` is the Unix time of execution, or None if the front end sent no cell id."""
+    """An executed cell. `when` is the Unix time of execution, or None if it has no id in this notebook."""
 
     cell: Cell
     when: float | None

@@ -56,14 +56,6 @@ def test_a_part_ends_with_its_first_failure_and_says_how_much_is_left(monkeypatc
     assert not soon.passed
 
 
-@pytest.mark.slow
-def test_a_failed_part_names_the_exercise_at_fault_if_the_solutions_are_available(tmp_path):
-    wrong, lab = bundle_with(*WRONG), load_lab("01")
-    assert "exercise 1." not in "".join(check_part(lab, wrong, "1.A", "small").warnings)
-    (tmp_path / "grading").symlink_to(ROOT / "grading")
-    assert "Look at exercise 1.7:" in check_part(lab, wrong, "1.A", "small").warnings[-1]
-
-
 @pytest.mark.parametrize("run", [check_part, check_in_shares])
 def test_only_a_failure_points_to_changed_requirements(run, tmp_path, monkeypatch):
     monkeypatch.setattr("labkit.notebook.checking.workers.PROCESSES", 0)

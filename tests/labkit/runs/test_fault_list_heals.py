@@ -18,3 +18,18 @@ def test_a_fault_lasts_until_its_own_links_are_healed():
         "40 ms: dropping votes, until 50 ms",
         "60 ms: partition n1 | n2 n3",
     ]
+
+
+def test_links_that_a_scenario_cuts_through_the_network_are_listed():
+    run = ScriptedSimulation(Beat, System.of(3, "Beat"))
+    assert fault_lines(run.run(10), SimpleNamespace(steps=[])) == ["no crash, partition or lost message"]
+    for other in ("n1", "n3"):
+        run.network.cut("n2", other)
+        run.network.cut(other, "n2")
+    run.run(20).network.partition(["n2"], ["n1", "n3"])  # this cuts no further link
+    run.run(30).network.cut("n1", "n3")
+    run.run(40).network.heal("n2")
+    assert fault_lines(run.run(50), SimpleNamespace(steps=[])) == [
+        "10 ms: partition n2 | n1 n3, until 40 ms",
+        "30 ms: partition n1 ✗ n3",
+    ]

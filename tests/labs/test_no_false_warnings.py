@@ -1,0 +1,40 @@
+"""A solved notebook gives no warning: in its kernel, after it is saved, and in the terminal."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import time
+
+import pytest
+
+from grading.content.course import open_lab
+from labkit.command.check import main
+from labkit.notebook.course.cells import exercise_of, is_in_program, kind_of, read_notebook
+from tests.course_files import NOTEBOOKS, ROOT
+from tests.labkit.notebook.test_typed import course, shell  # noqa: F401
+
+
+def warnings_in(text):
+    return [line for line in text.splitlines() if line.startswith("!")]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [name for name in NOTEBOOKS if not name.startswith("00")])
+def test_a_solved_notebook_gives_no_warning(shell, course, name, monkeypatch, capsys):
+    lab = open_lab(name[:2])
+    shutil.copytree(ROOT / "grading", course / "grading", dirs_exist_ok=True)  # for earlier notebooks
+    path = course / "labs" / lab.name / name
+    path.write_text(lab.notebooks(solved=True)[name], encoding="utf-8")
+    monkeypatch.chdir(path.parent)
+    monkeypatch.setenv("JPY_SESSION_NAME", str(path))
+    cells = read_notebook(path)
+    for cell in filter(is_in_program, cells):
+        shell.run(cell.source, cell.id)
+    check = next(cell for cell in cells if kind_of(cell.id) == "check")
+    for saved_in_s in (-60, 60):  # the notebook is saved before its cells run, and then after
+        os.utime(path, (time.time() + saved_in_s,) * 2)
+        report = shell.run(check.source, check.id)
+        assert (report[0], warnings_in(report)) == ("✓", [])
+    assert main([exercise_of(check.id), name, "--budget", "small"]) == 0
+    assert warnings_in(capsys.readouterr().out) == []
