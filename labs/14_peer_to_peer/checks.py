@@ -322,6 +322,17 @@ def routes_around_failures(program: Program) -> None:
     expect_long_routes(program)
 
 
+@checks(
+    "14.2", "concurrent lookups do not disturb each other", points=1, look_at="state that is kept in self"
+)
+def concurrent_lookups(program: Program) -> None:
+    ring = Ring(EIGHT, sample_starts, r=3)
+    for crashed in ((), ("n33000",), ("n20000", "n60000")):
+        for keys in ((50_000, 10_000), (10_000, 61_000, 30_000)):
+            for trace in run_lookups(program, ring, "n90", keys, crashed):
+                expect_result(ring, trace, crashed)
+
+
 @checks("14.2", "a lookup survives the crash of a node that has already replied", points=1, source=FAILURES)
 def crash_during_lookup(program: Program) -> None:
     ring = Ring(EIGHT, sample_starts, r=3)
@@ -339,17 +350,6 @@ def exhausted_successor_list(program: Program) -> None:
     for first in range(1, 6):
         for key in ring.identifiers[first : first + 3]:
             expect_despite(program, ring, key, ring.nodes[first : first + 2])
-
-
-@checks(
-    "14.2", "concurrent lookups do not disturb each other", points=1, look_at="state that is kept in self"
-)
-def concurrent_lookups(program: Program) -> None:
-    ring = Ring(EIGHT, sample_starts, r=3)
-    for crashed in ((), ("n33000",), ("n20000", "n60000")):
-        for keys in ((50_000, 10_000), (10_000, 61_000, 30_000)):
-            for trace in run_lookups(program, ring, "n90", keys, crashed):
-                expect_result(ring, trace, crashed)
 
 
 @checks(

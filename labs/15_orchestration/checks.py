@@ -199,6 +199,20 @@ def reaches_replica_count(program: Program) -> None:
 
 @checks(
     "15.1",
+    "the write depends only on the snapshot, and new names are unused",
+    points=2,
+    source=CONTROLLERS,
+    look_at="attributes that you set, and how you name a new pod",
+)
+def is_level_triggered(program: Program) -> None:
+    test = ControllerTest(program, "PinnedController", replica_rule)
+    surplus = state(1, "ready m1", "ready m2", "ready m1", "ready m2")
+    test.expect_stateless([state(2), state(2, "ready m1"), state(2, "pending", "pending"), surplus])
+    test.expect_unused_names(state(2))
+
+
+@checks(
+    "15.1",
     "failed machines and unschedulable pods do not block the controller",
     points=2,
     source=CONTROLLERS,
@@ -214,20 +228,6 @@ def survives_any_state(program: Program) -> None:
     random = dice()
     for _ in range(trial().count(60)):
         test.converge(random_state(random))
-
-
-@checks(
-    "15.1",
-    "the write depends only on the snapshot, and new names are unused",
-    points=2,
-    source=CONTROLLERS,
-    look_at="attributes that you set, and how you name a new pod",
-)
-def is_level_triggered(program: Program) -> None:
-    test = ControllerTest(program, "PinnedController", replica_rule)
-    surplus = state(1, "ready m1", "ready m2", "ready m1", "ready m2")
-    test.expect_stateless([state(2), state(2, "ready m1"), state(2, "pending", "pending"), surplus])
-    test.expect_unused_names(state(2))
 
 
 # -- 15.2 ------------------------------------------------------------------------------------------

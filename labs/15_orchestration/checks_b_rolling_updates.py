@@ -104,6 +104,20 @@ def random_rollout(random: Random) -> Snapshot:
 
 @checks(
     "15.4",
+    "each step of a rollout depends only on the snapshot, and new names are unused",
+    points=1,
+    source=DEPLOYMENTS,
+    look_at="attributes that you set, and how you name a new pod",
+)
+def rollout_is_level_triggered(program: Program) -> None:
+    test = ControllerTest(program, "RolloutController", rollout_rule)
+    old = ["v1 ready"] * 4
+    test.expect_stateless([rollout(4, 1, 0, *old), rollout(4, 0, 1, *old), rollout(2, 1, 0, *old)])
+    test.expect_unused_names(rollout(2, 1, 0))
+
+
+@checks(
+    "15.4",
     "a rollout finishes within min_available and max_pods",
     points=3,
     source=DEPLOYMENTS,
@@ -136,20 +150,6 @@ def rolls_from_any_state(program: Program) -> None:
     random = dice()
     for _ in range(trial().count(60)):
         run_rollout(test, random_rollout(random))
-
-
-@checks(
-    "15.4",
-    "each step of a rollout depends only on the snapshot, and new names are unused",
-    points=1,
-    source=DEPLOYMENTS,
-    look_at="attributes that you set, and how you name a new pod",
-)
-def rollout_is_level_triggered(program: Program) -> None:
-    test = ControllerTest(program, "RolloutController", rollout_rule)
-    old = ["v1 ready"] * 4
-    test.expect_stateless([rollout(4, 1, 0, *old), rollout(4, 0, 1, *old), rollout(2, 1, 0, *old)])
-    test.expect_unused_names(rollout(2, 1, 0))
 
 
 # -- 15.5 ------------------------------------------------------------------------------------------

@@ -97,21 +97,26 @@ def expect_distinct_roots(program: Program, lists: Sequence[Sequence[str]]) -> N
 
 @checks(
     "16.1",
-    "different lists have different roots",
+    "no leaf has the hash of an internal node",
     points=2,
-    source="CVE-2012-2459",
-    look_at="how you treat a node without a sibling, and whether the order of the leaves matters",
+    source=RFC_9162,
+    look_at="whether hash_leaf and hash_node can pass the same text to sha",
 )
-def roots_are_distinct(program: Program) -> None:
-    expect_distinct_roots(program, [("a", "b", "c"), ("a", "b", "c", "c"), ("a", "b", "c", "")])
-    lists = [leaves for count in range(1, 5) for leaves in product(("a", "b", ""), repeat=count)]
-    lists += [("a",) * count for count in range(5, 18)]
-    lists += [tuple("abcdef"), tuple("abcdefef"), ("A",), ("a ",), ("ab",)]
-    expect_distinct_roots(program, lists)
+def domains_are_separated(program: Program) -> None:
+    left, right = (program.call("hash_leaf", leaf) for leaf in "ab")
+    pairs = [(left, right)]
     start, end = leaf_affixes(program)
-    for text in program.call("sha_inputs", "merkle_proof", ("a", "b", "c"), 0):
-        padding = text.removeprefix(start).removesuffix(end)  # any leaf that the tree adds by itself
-        expect_distinct_roots(program, [("a", "b", "c"), ("a", "b", "c", padding)])
+    if set(start + end) <= set("0123456789abcdef") and len(start + end) <= 8:
+        # An attacker tries leaves until their hashes begin and end with these digits.
+        pairs.append((start + left[len(start) :], right[: len(right) - len(end)] + end))
+    for pair in pairs:
+        node = program.call("hash_node", *pair)
+        for leaf in forged_leaves(program, *pair):
+            expect(
+                program.call("hash_leaf", leaf) != node,
+                f"hash_leaf({leaf[:14]!r}...) equals hash_node({pair[0][:8]!r}..., {pair[1][:8]!r}...), "
+                "so an attacker can present that internal node as a leaf",
+            )
 
 
 def forged_leaves(program: Program, left: str, right: str) -> Iterator[str]:
@@ -134,26 +139,21 @@ def leaf_affixes(program: Program) -> tuple[str, str]:
 
 @checks(
     "16.1",
-    "no leaf has the hash of an internal node",
+    "different lists have different roots",
     points=2,
-    source=RFC_9162,
-    look_at="whether hash_leaf and hash_node can pass the same text to sha",
+    source="CVE-2012-2459",
+    look_at="how you treat a node without a sibling, and whether the order of the leaves matters",
 )
-def domains_are_separated(program: Program) -> None:
-    left, right = (program.call("hash_leaf", leaf) for leaf in "ab")
-    pairs = [(left, right)]
+def roots_are_distinct(program: Program) -> None:
+    expect_distinct_roots(program, [("a", "b", "c"), ("a", "b", "c", "c"), ("a", "b", "c", "")])
+    lists = [leaves for count in range(1, 5) for leaves in product(("a", "b", ""), repeat=count)]
+    lists += [("a",) * count for count in range(5, 18)]
+    lists += [tuple("abcdef"), tuple("abcdefef"), ("A",), ("a ",), ("ab",)]
+    expect_distinct_roots(program, lists)
     start, end = leaf_affixes(program)
-    if set(start + end) <= set("0123456789abcdef") and len(start + end) <= 8:
-        # An attacker tries leaves until their hashes begin and end with these digits.
-        pairs.append((start + left[len(start) :], right[: len(right) - len(end)] + end))
-    for pair in pairs:
-        node = program.call("hash_node", *pair)
-        for leaf in forged_leaves(program, *pair):
-            expect(
-                program.call("hash_leaf", leaf) != node,
-                f"hash_leaf({leaf[:14]!r}...) equals hash_node({pair[0][:8]!r}..., {pair[1][:8]!r}...), "
-                "so an attacker can present that internal node as a leaf",
-            )
+    for text in program.call("sha_inputs", "merkle_proof", ("a", "b", "c"), 0):
+        padding = text.removeprefix(start).removesuffix(end)  # any leaf that the tree adds by itself
+        expect_distinct_roots(program, [("a", "b", "c"), ("a", "b", "c", padding)])
 
 
 # -- 16.2 Inclusion proofs -----------------------------------------------------------------------------

@@ -154,6 +154,18 @@ def follows_the_most_work(program: Program) -> None:
 
 @checks(
     "16.4",
+    "the sender is asked for blocks exactly when its block reveals a gap",
+    points=1,
+    source=NETWORK,
+    look_at="when you call self.request_blocks: an earlier request may have been lost",
+)
+def requests_missing_blocks(program: Program) -> None:
+    Follower(program, Forks().branch("a", 4)).receive("a2", "a2", "a3", "a3", "a1", "a2", "a4")
+    Follower(program, Forks().branch("a", 3).branch("b", 2)).receive("a1", "a2", "a3", "b2")
+
+
+@checks(
+    "16.4",
     "on equal work, the current tip stays",
     points=1,
     source=NETWORK,
@@ -191,18 +203,6 @@ def connects_orphans(program: Program) -> None:
     long.add("b1").add("b2", "b1", work=221)
     Follower(program, long).receive("b2", *long.paths["a110"], "b1")
     Follower(program, long).receive(*long.paths["a40"], "b2", "a41", "b1")
-
-
-@checks(
-    "16.4",
-    "the sender is asked for blocks exactly when its block reveals a gap",
-    points=1,
-    source=NETWORK,
-    look_at="when you call self.request_blocks: an earlier request may have been lost",
-)
-def requests_missing_blocks(program: Program) -> None:
-    Follower(program, Forks().branch("a", 4)).receive("a2", "a2", "a3", "a3", "a1", "a2", "a4")
-    Follower(program, Forks().branch("a", 3).branch("b", 2)).receive("a1", "a2", "a3", "b2")
 
 
 @checks(

@@ -95,21 +95,6 @@ LONG_HISTORY = [("", "aaa"), *(("a" * height, "a" * (height + 1)) for height in 
 
 @checks(
     "16.8",
-    "a validator signs votes that move forward",
-    points=2,
-    source=CASPER,
-    look_at="the first vote, a repeated source, and whether you record votes that you refuse",
-)
-def signs_new_votes(program: Program) -> None:
-    for restart in (False, True):
-        forward = [("", "a"), ("", "aa"), ("aa", "aaa"), ("aa", "aaaaa"), ("bbb", "bbbbbb")]
-        request_all(program, forward, restart=restart)
-        request_all(program, [("a", "aa"), ("", "bbbbb"), ("aa", "aaa")], restart=restart)
-        request_all(program, [("", "aaa"), ("aa", "aaa"), ("a", "aaaa")], restart=restart)
-
-
-@checks(
-    "16.8",
     "a validator never signs a double vote",
     points=2,
     source=CASPER,
@@ -138,6 +123,21 @@ def refuses_surround_votes(program: Program) -> None:
     request_all(program, [("", "aaa"), ("aaa", "aaaa"), ("a", "aa")])
     request_all(program, [("aa", "aaa"), ("", "a"), ("b", "bbbb")])
     request_all(program, [*LONG_HISTORY, ("a", "aa")])
+
+
+@checks(
+    "16.8",
+    "a validator signs votes that move forward",
+    points=2,
+    source=CASPER,
+    look_at="the first vote, a repeated source, and whether you record votes that you refuse",
+)
+def signs_new_votes(program: Program) -> None:
+    for restart in (False, True):
+        forward = [("", "a"), ("", "aa"), ("aa", "aaa"), ("aa", "aaaaa"), ("bbb", "bbbbbb")]
+        request_all(program, forward, restart=restart)
+        request_all(program, [("a", "aa"), ("", "bbbbb"), ("aa", "aaa")], restart=restart)
+        request_all(program, [("", "aaa"), ("aa", "aaa"), ("a", "aaaa")], restart=restart)
 
 
 @checks(
@@ -356,23 +356,6 @@ def slashed_by(program: Program, votes: Sequence[Vote]) -> set[str]:
 
 @checks(
     "16.10",
-    "every double vote and surround vote is found",
-    points=3,
-    source=CASPER,
-    look_at="all pairs of one validator's votes, in both orders",
-)
-def finds_every_offender(program: Program) -> None:
-    for pair in DOUBLE_VOTES + SURROUND_VOTES + MALFORMED_OFFENCES:
-        for order in permutations(pair):
-            slashed_by(program, [vote_of("v1", *link) for link in order])
-    for order in permutations([("", "aaaaa"), ("", "a"), ("bb", "bbb")]):
-        slashed_by(program, [vote_of(name, *link) for link in order for name in ("v1", "v2", "v9")])
-    history = [vote_of("v1", "a" * height, "a" * (height + 1)) for height in range(40)]
-    slashed_by(program, [*history, vote_of("v1", "", "b")])
-
-
-@checks(
-    "16.10",
     "an honest validator is never accused",
     points=3,
     source=CASPER,
@@ -387,6 +370,23 @@ def spares_honest_validators(program: Program) -> None:
     for order in permutations(links, 2):
         slashed_by(program, [vote_of("v1", *link) for link in order])
     slashed_by(program, [vote_of("v1", "", "a"), vote_of("v1", "a", "bb")])
+
+
+@checks(
+    "16.10",
+    "every double vote and surround vote is found",
+    points=3,
+    source=CASPER,
+    look_at="all pairs of one validator's votes, in both orders",
+)
+def finds_every_offender(program: Program) -> None:
+    for pair in DOUBLE_VOTES + SURROUND_VOTES + MALFORMED_OFFENCES:
+        for order in permutations(pair):
+            slashed_by(program, [vote_of("v1", *link) for link in order])
+    for order in permutations([("", "aaaaa"), ("", "a"), ("bb", "bbb")]):
+        slashed_by(program, [vote_of(name, *link) for link in order for name in ("v1", "v2", "v9")])
+    history = [vote_of("v1", "a" * height, "a" * (height + 1)) for height in range(40)]
+    slashed_by(program, [*history, vote_of("v1", "", "b")])
 
 
 @checks(

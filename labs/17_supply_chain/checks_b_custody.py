@@ -184,6 +184,21 @@ def conserves_mass(program: Program) -> None:
     stock.do("farm", Transform(("A",), (), 100))
 
 
+@checks("17.4", "custody changes only after both parties have signed", points=3, source=TRACKING_EVENTS)
+def needs_both_signatures(program: Program) -> None:
+    stock = Stock(program, A=100)
+    stock.do("farm", Transform(("A",), (("B", 100),)))
+    stock.expect_rejected("packer", Receive("B"), "B has not been shipped")
+    stock.expect_rejected("packer", Receive("N"), "N does not exist")
+    stock.expect_rejected("farm", Ship("B", "farm", 70), "the farm is its own buyer")
+    stock.expect_rejected("farm", Ship("B", "packer", -1), "the price is negative")
+    stock.do("farm", Ship("B", "packer", 0))
+    for creator in ("farm", "retailer"):
+        stock.expect_rejected(creator, Receive("B"), "the buyer is the packer")
+    stock.do("packer", Receive("B"))
+    stock.do("packer", Transform(("B",), (("C", 100),)))
+
+
 @checks("17.4", "only a lot in the creator's stock can be used or shipped", points=2, look_at="held_lot")
 def requires_custody(program: Program) -> None:
     stock = Stock(program, A=100, B=50, C=10)
@@ -199,21 +214,6 @@ def requires_custody(program: Program) -> None:
         stock.expect_rejected("farm", Transform(("A", lot_id), (("X", 100 + kg),)), why)
         stock.expect_rejected("farm", Ship(lot_id, "retailer", 5), why)
     stock.expect_rejected("packer", Transform(("B",), (("X", 50),)), "the packer has not received B yet")
-
-
-@checks("17.4", "custody changes only after both parties have signed", points=3, source=TRACKING_EVENTS)
-def needs_both_signatures(program: Program) -> None:
-    stock = Stock(program, A=100)
-    stock.do("farm", Transform(("A",), (("B", 100),)))
-    stock.expect_rejected("packer", Receive("B"), "B has not been shipped")
-    stock.expect_rejected("packer", Receive("N"), "N does not exist")
-    stock.expect_rejected("farm", Ship("B", "farm", 70), "the farm is its own buyer")
-    stock.expect_rejected("farm", Ship("B", "packer", -1), "the price is negative")
-    stock.do("farm", Ship("B", "packer", 0))
-    for creator in ("farm", "retailer"):
-        stock.expect_rejected(creator, Receive("B"), "the buyer is the packer")
-    stock.do("packer", Receive("B"))
-    stock.do("packer", Transform(("B",), (("C", 100),)))
 
 
 @checks(

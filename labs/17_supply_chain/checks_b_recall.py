@@ -95,6 +95,14 @@ def expect_random_recalls(program: Program, draw: Random) -> None:
             expect_precise(stock)
 
 
+@checks("17.6", "recalls accumulate, and may be repeated", points=2)
+def recalls_accumulate(program: Program) -> None:
+    stock = warehouse(program)
+    for lot_id in ("U", "M", "M", "H1", "X"):
+        stock.do("inspector", ("recall", lot_id))
+        expect_precise(stock)
+
+
 @checks(
     "17.6",
     "a recall is exact when lots are split and mixed together again",
@@ -112,14 +120,6 @@ def recalls_remixed_lots(program: Program) -> None:
     draw = dice()
     for _ in range(5):
         expect_random_recalls(program, draw)
-
-
-@checks("17.6", "recalls accumulate, and may be repeated", points=2)
-def recalls_accumulate(program: Program) -> None:
-    stock = warehouse(program)
-    for lot_id in ("U", "M", "M", "H1", "X"):
-        stock.do("inspector", ("recall", lot_id))
-        expect_precise(stock)
 
 
 @checks("17.6", "only the inspector can recall, and only a lot that exists", points=1)

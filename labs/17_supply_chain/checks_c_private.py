@@ -78,22 +78,6 @@ def commitment_is_binding(program: Program) -> None:
         expect_binding(program, record, others)
 
 
-@checks("17.7", "a dictionary attack does not recover the variety", points=3, source=PRIVATE_DATA)
-def resists_dictionary_attack(program: Program) -> None:
-    commitment, _, _ = commit_to(program, PrivateRecord("H12", dice().choice(VARIETIES)))
-    for number, guess in enumerate(candidate_records("H12"), 1):
-        guessed, salt, _ = commit_to(program, guess, attempt=1)
-        tried = ("", salt, commitment, commitment[:32], commitment[32:])
-        expect(
-            guessed != commitment
-            and sha(serialize(guess))[:16] not in commitment
-            and not any(program.call("verify_private_data", commitment, guess, one) for one in tried),
-            f"without being given the salt, an attacker recovered {guess.variety!r} from the commitment "
-            f"at guess {number} of {len(VARIETIES)}",
-            look_at="whether the hash covers a secret, random salt",
-        )
-
-
 @checks("17.7", "every salt is long, new and absent from the commitment", points=2, source=PRIVATE_DATA)
 def salts_are_secret(program: Program) -> None:
     results = [commit_to(program, PrivateRecord("H12", VARIETIES[0]), attempt) for attempt in range(200)]
@@ -118,6 +102,22 @@ def salts_are_secret(program: Program) -> None:
         len(set(salts)) == len(salts) and varying >= 30,
         f"in 200 commitments to one record, the salts repeat or vary too little ({varying} characters vary)",
     )
+
+
+@checks("17.7", "a dictionary attack does not recover the variety", points=3, source=PRIVATE_DATA)
+def resists_dictionary_attack(program: Program) -> None:
+    commitment, _, _ = commit_to(program, PrivateRecord("H12", dice().choice(VARIETIES)))
+    for number, guess in enumerate(candidate_records("H12"), 1):
+        guessed, salt, _ = commit_to(program, guess, attempt=1)
+        tried = ("", salt, commitment, commitment[:32], commitment[32:])
+        expect(
+            guessed != commitment
+            and sha(serialize(guess))[:16] not in commitment
+            and not any(program.call("verify_private_data", commitment, guess, one) for one in tried),
+            f"without being given the salt, an attacker recovered {guess.variety!r} from the commitment "
+            f"at guess {number} of {len(VARIETIES)}",
+            look_at="whether the hash covers a secret, random salt",
+        )
 
 
 # -- 17.8 Selective disclosure and range proofs ----------------------------------------------------

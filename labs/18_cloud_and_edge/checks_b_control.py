@@ -85,6 +85,22 @@ def random_walk(rng: Random, steps: int) -> list[Reading]:
 
 @checks(
     "18.4",
+    "alarms and heartbeats are reported even if the value has not changed",
+    points=2,
+    look_at="reading.alarm, and the time since the last report of the same sensor",
+)
+def reports_alarms_and_heartbeats(program: Program) -> None:
+    for sensor in SENSORS:
+        count_reports(program, [Reading(sensor, step * SAMPLE_MS, 6.0, step > 1) for step in range(5)])
+    readings = []
+    for minute in range(17):
+        readings.append(Reading("temperature", minute * MINUTE_MS, 20.0))
+        readings.append(Reading("wind", minute * MINUTE_MS, 9.0 * (minute % 2)))
+    count_reports(program, readings)
+
+
+@checks(
+    "18.4",
     "the cloud can reconstruct every reading to within the sensor's tolerance",
     points=3,
     look_at="whether you compare with what the cloud knows, in both directions",
@@ -98,22 +114,6 @@ def stays_within_tolerance(program: Program) -> None:
             program, series(sensor, [20 + step * TOLERANCE[sensor] for step in (0, 0, 1.01, 0, -9)])
         )
     count_reports(program, random_walk(dice(), 250))
-
-
-@checks(
-    "18.4",
-    "alarms and heartbeats are reported even if the value has not changed",
-    points=2,
-    look_at="reading.alarm, and the time since the last report of the same sensor",
-)
-def reports_alarms_and_heartbeats(program: Program) -> None:
-    for sensor in SENSORS:
-        count_reports(program, [Reading(sensor, step * SAMPLE_MS, 6.0, step > 1) for step in range(5)])
-    readings = []
-    for minute in range(17):
-        readings.append(Reading("temperature", minute * MINUTE_MS, 20.0))
-        readings.append(Reading("wind", minute * MINUTE_MS, 9.0 * (minute % 2)))
-    count_reports(program, readings)
 
 
 @checks(
@@ -312,6 +312,28 @@ def ignores_older_versions(program: Program) -> None:
 
 @checks(
     "18.5",
+    "the roof stays closed without a certainly valid configuration or a reading from every sensor",
+    points=3,
+    look_at="how far ahead of self.now_ms the cloud's clock may be",
+)
+def fails_safe(program: Program) -> None:
+    driver = ControlDriver(program)
+    driver.fair_weather()
+    driver.send(Config(1, HOUR_MS, SUMMER_RULES))
+    driver.fair_weather()
+    driver.restart()
+    for sensor, value in FAIR_WEATHER[::-1]:
+        driver.read(sensor, value)
+    for wait_ms in (HOUR_MS - MAX_SKEW_MS - 1, 1, 1, MAX_SKEW_MS, HOUR_MS):
+        driver.node.pass_ms(wait_ms)
+        driver.read("wind", 5.0)
+    driver.send(summer(2, 4 * HOUR_MS))
+    driver.read("wind", 5.0)
+    questions(program, ControlModel, nodes=12, longest=30)
+
+
+@checks(
+    "18.5",
     "the roof is open exactly when there is no alarm and every rule holds",
     points=2,
     look_at="whether you use the latest reading of every sensor",
@@ -334,25 +356,3 @@ def follows_rules_and_alarms(program: Program) -> None:
         driver.restart()
         for sensor, value in FAIR_WEATHER[first:] + FAIR_WEATHER[:first]:
             driver.read(sensor, value)
-
-
-@checks(
-    "18.5",
-    "the roof stays closed without a certainly valid configuration or a reading from every sensor",
-    points=3,
-    look_at="how far ahead of self.now_ms the cloud's clock may be",
-)
-def fails_safe(program: Program) -> None:
-    driver = ControlDriver(program)
-    driver.fair_weather()
-    driver.send(Config(1, HOUR_MS, SUMMER_RULES))
-    driver.fair_weather()
-    driver.restart()
-    for sensor, value in FAIR_WEATHER[::-1]:
-        driver.read(sensor, value)
-    for wait_ms in (HOUR_MS - MAX_SKEW_MS - 1, 1, 1, MAX_SKEW_MS, HOUR_MS):
-        driver.node.pass_ms(wait_ms)
-        driver.read("wind", 5.0)
-    driver.send(summer(2, 4 * HOUR_MS))
-    driver.read("wind", 5.0)
-    questions(program, ControlModel, nodes=12, longest=30)

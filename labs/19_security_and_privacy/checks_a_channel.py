@@ -221,6 +221,27 @@ class RandomSession:
             self.session.crash_in_decrypt(*self._recent(draw), draw.randrange(6))
 
 
+@checks("19.2", "no nonce is reused under the same key", points=2, source=AEAD)
+def channel_never_reuses_nonce(program: Program) -> None:
+    session = Session(program)
+    for count in (1, 0, 1, 3, 260, 1):
+        for side in (0, 1):
+            session.send(side, count)
+            session.ends[side].restart()
+    session.deliver(0, -1)
+    session.deliver(1, -1)
+    # If the numbers jump at a restart, the sender reserves blocks. Use up a block, then restart again.
+    sender = session.ends[0]
+    session.send(0)
+    block = sender.sent[-1][0].sequence_number - sender.sent[-2][0].sequence_number
+    for blocks in (1, 2):
+        if 1 < blocks * block <= BLOCK_MAX:
+            sender.burst(blocks * block - 1)
+            session.send(0)
+            sender.restart()
+            session.send(0)
+
+
 @checks(
     "19.2",
     "each record is accepted once, in any order within the window",
@@ -268,27 +289,6 @@ def channel_rejects_forgeries(program: Program) -> None:
     other = Session(program, key=sha256("another session"))
     other.send(0)
     Session(program).ends[1].must_reject(other.ends[0].sent[0][0], "a record of a session with another key")
-
-
-@checks("19.2", "no nonce is reused under the same key", points=2, source=AEAD)
-def channel_never_reuses_nonce(program: Program) -> None:
-    session = Session(program)
-    for count in (1, 0, 1, 3, 260, 1):
-        for side in (0, 1):
-            session.send(side, count)
-            session.ends[side].restart()
-    session.deliver(0, -1)
-    session.deliver(1, -1)
-    # If the numbers jump at a restart, the sender reserves blocks. Use up a block, then restart again.
-    sender = session.ends[0]
-    session.send(0)
-    block = sender.sent[-1][0].sequence_number - sender.sent[-2][0].sequence_number
-    for blocks in (1, 2):
-        if 1 < blocks * block <= BLOCK_MAX:
-            sender.burst(blocks * block - 1)
-            session.send(0)
-            sender.restart()
-            session.send(0)
 
 
 @checks(

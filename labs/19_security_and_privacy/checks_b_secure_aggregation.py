@@ -165,24 +165,6 @@ def input_is_double_masked(program: Program) -> None:
 
 @checks(
     "19.5",
-    "the server computes the survivors' sum for every set of dropouts",
-    points=3,
-    source=BONAWITZ,
-    look_at="the signs of the pairwise masks in mask_input and in unmask",
-)
-def sum_survives_dropouts(program: Program) -> None:
-    draw, rounds = dice(), Rounds(program, FIVE)
-    for size in (5, 4, 3):
-        for survivors in combinations(FIVE, size):
-            expect_sum(rounds, draw.sample(survivors, size))
-    rounds = Rounds(program, ("n2", "n9", "n10"), modulus=1_009, length=3)
-    for survivors in combinations(rounds.ids, 2):
-        expect_sum(rounds, survivors)
-    expect_sum(Rounds(program, ("west", "east", "north")), ("west", "east"))
-
-
-@checks(
-    "19.5",
     "a client never reveals both of its shares for one client",
     points=3,
     source=BONAWITZ,
@@ -210,6 +192,24 @@ def client_reveals_one_share(program: Program) -> None:
                         f"told later in the same round that {owner} {state}, n1 revealed a second, different "
                         f"share; with both of {owner}'s secrets, the server can unmask its update",
                     )
+
+
+@checks(
+    "19.5",
+    "the server computes the survivors' sum for every set of dropouts",
+    points=3,
+    source=BONAWITZ,
+    look_at="the signs of the pairwise masks in mask_input and in unmask",
+)
+def sum_survives_dropouts(program: Program) -> None:
+    draw, rounds = dice(), Rounds(program, FIVE)
+    for size in (5, 4, 3):
+        for survivors in combinations(FIVE, size):
+            expect_sum(rounds, draw.sample(survivors, size))
+    rounds = Rounds(program, ("n2", "n9", "n10"), modulus=1_009, length=3)
+    for survivors in combinations(rounds.ids, 2):
+        expect_sum(rounds, survivors)
+    expect_sum(Rounds(program, ("west", "east", "north")), ("west", "east"))
 
 
 # -- 19.6 Homomorphic encryption ---------------------------------------------------------------------

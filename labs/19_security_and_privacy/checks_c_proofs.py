@@ -249,6 +249,42 @@ def expect_only_members_signatures(program: Program) -> None:
 
 @checks(
     "19.8",
+    "all members' signatures are identically distributed",
+    points=3,
+    source=AOS,
+    look_at="which challenge you publish, and the range of every random value",
+)
+def ring_hides_signer(program: Program) -> None:
+    expect_anonymity(program, TINY_GROUP, 3)
+    expect_anonymity(program, TOY_GROUP, 2)
+    keys = Keys(program, count=3)
+    results = keys.calls(*[("ring_sign", keys.private[1], 1, keys.public, CONTEXT)] * 3)
+    responses = [response for signature, _ in results for response in signature.responses]
+    expect(
+        len(set(responses)) == len(responses), "a response occurs twice; draw new values for each signature"
+    )
+    expect(min(responses) > keys.group.q >> 64, "some responses are small, so the signer's stands out")
+
+
+def expect_anonymity(program: Program, group: Group, count: int) -> None:
+    """Enumerate every member's signatures, and compare their distributions."""
+    keys = Keys(program, group, count)
+    keys.sign(0)
+    first, *others = (
+        distribution(program.call("probe_all_signatures", group, key, index, keys.public, CONTEXT))
+        for index, key in enumerate(keys.private)
+    )
+    for index, other in enumerate(others, 1):
+        for seen in sorted(first.keys() | other.keys(), key=repr) if first != other else ():
+            expect(
+                first.get(seen) == other.get(seen),
+                f"in a group of order {group.q}, ring[0] produces {seen} with probability "
+                f"{first.get(seen, 0)}, but ring[{index}] with probability {other.get(seen, 0)}",
+            )
+
+
+@checks(
+    "19.8",
     "an outsider cannot sign, or adapt a signature",
     points=3,
     source=AOS,
@@ -288,39 +324,3 @@ def ring_rejects_forgeries(program: Program) -> None:
     expect_distinct_challenges(program, [("ring_verify", (y,), text, one) for y, text, one in inputs])
     expect_bound_to_ring(keys, signature)
     expect_only_members_signatures(program)
-
-
-def expect_anonymity(program: Program, group: Group, count: int) -> None:
-    """Enumerate every member's signatures, and compare their distributions."""
-    keys = Keys(program, group, count)
-    keys.sign(0)
-    first, *others = (
-        distribution(program.call("probe_all_signatures", group, key, index, keys.public, CONTEXT))
-        for index, key in enumerate(keys.private)
-    )
-    for index, other in enumerate(others, 1):
-        for seen in sorted(first.keys() | other.keys(), key=repr) if first != other else ():
-            expect(
-                first.get(seen) == other.get(seen),
-                f"in a group of order {group.q}, ring[0] produces {seen} with probability "
-                f"{first.get(seen, 0)}, but ring[{index}] with probability {other.get(seen, 0)}",
-            )
-
-
-@checks(
-    "19.8",
-    "all members' signatures are identically distributed",
-    points=3,
-    source=AOS,
-    look_at="which challenge you publish, and the range of every random value",
-)
-def ring_hides_signer(program: Program) -> None:
-    expect_anonymity(program, TINY_GROUP, 3)
-    expect_anonymity(program, TOY_GROUP, 2)
-    keys = Keys(program, count=3)
-    results = keys.calls(*[("ring_sign", keys.private[1], 1, keys.public, CONTEXT)] * 3)
-    responses = [response for signature, _ in results for response in signature.responses]
-    expect(
-        len(set(responses)) == len(responses), "a response occurs twice; draw new values for each signature"
-    )
-    expect(min(responses) > keys.group.q >> 64, "some responses are small, so the signer's stands out")

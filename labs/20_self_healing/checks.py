@@ -73,6 +73,20 @@ def respects_seasonality(program: Program) -> None:
 
 @checks(
     "20.1",
+    "an incident in the history does not mask the next one",
+    points=2,
+    look_at="whether outliers move your estimates of the centre and the spread",
+)
+def resists_past_incidents(program: Program) -> None:
+    for week, factor in ((0, 0), (3, 0), (2, 5), (1, 0.6)):
+        history = with_incident(hourly_history({}), week, factor)
+        about = f"the usual value is 1000, but in week {week + 1} it was {1_000 * factor} on Tuesday at 9"
+        cases = (TUESDAY_9, 0, True), (TUESDAY_9, 1_000, False), (TUESDAY_9, 750, True)
+        expect_flags(program, history, about, *cases, (TUESDAY_9, 1_250, True))
+
+
+@checks(
+    "20.1",
     "the score is measured in standard deviations",
     points=1,
     look_at="what you divide by, and MAD_TO_SIGMA",
@@ -86,20 +100,6 @@ def scales_with_the_spread(program: Program) -> None:
             f"the usual value is {level}, with a standard deviation of about {sigma:.2g}",
             *((TUESDAY_9, level + distance * sigma, abs(distance) > 5) for distance in (4, -4, 7, -7)),
         )
-
-
-@checks(
-    "20.1",
-    "an incident in the history does not mask the next one",
-    points=2,
-    look_at="whether outliers move your estimates of the centre and the spread",
-)
-def resists_past_incidents(program: Program) -> None:
-    for week, factor in ((0, 0), (3, 0), (2, 5), (1, 0.6)):
-        history = with_incident(hourly_history({}), week, factor)
-        about = f"the usual value is 1000, but in week {week + 1} it was {1_000 * factor} on Tuesday at 9"
-        cases = (TUESDAY_9, 0, True), (TUESDAY_9, 1_000, False), (TUESDAY_9, 750, True)
-        expect_flags(program, history, about, *cases, (TUESDAY_9, 1_250, True))
 
 
 @checks("20.1", "a constant history is handled", points=1, look_at="what happens when the spread is 0")
@@ -175,6 +175,25 @@ def ignores_short_outages(program: Program) -> None:
 
 @checks(
     "20.2",
+    "the windows are the last 60 and the last 5 minutes",
+    points=2,
+    source=WORKBOOK,
+    look_at="which minutes each window covers, and whether both must exceed the threshold",
+)
+def uses_both_windows(program: Program) -> None:
+    for ago in (4, 5, 30):
+        minutes = error_series((60, 0), (10, 1), (ago, 0))
+        expect_page(program, minutes, ago < 5, f"{ago} min after the end of a 10-minute outage")
+    for gap in (54, 55):
+        about = f"after an outage of 1 min, {gap} min without errors and 5 min of 2% errors"
+        expect_page(program, error_series((30, 0), (1, 1), (gap, 0), (5, 0.02)), gap == 54, about)
+    for rate in (0.0140, 0.0148):
+        about = f"after a 10-minute outage and 5 min of {rate:.2%} errors"
+        expect_page(program, error_series((60, 0), (10, 1), (5, rate)), rate > 0.0144, about)
+
+
+@checks(
+    "20.2",
     "the threshold is a burn rate of 14.4, for any SLO",
     points=2,
     source=WORKBOOK,
@@ -195,25 +214,6 @@ def pages_on_burn_rate(program: Program) -> None:
                     minutes = error_series(*phases, requests=100_000_000)
                     about = f"at a burn rate of {burn_rate} in {windows}"
                     expect_page(program, minutes, burn_rate > 14.4, about, slo)
-
-
-@checks(
-    "20.2",
-    "the windows are the last 60 and the last 5 minutes",
-    points=2,
-    source=WORKBOOK,
-    look_at="which minutes each window covers, and whether both must exceed the threshold",
-)
-def uses_both_windows(program: Program) -> None:
-    for ago in (4, 5, 30):
-        minutes = error_series((60, 0), (10, 1), (ago, 0))
-        expect_page(program, minutes, ago < 5, f"{ago} min after the end of a 10-minute outage")
-    for gap in (54, 55):
-        about = f"after an outage of 1 min, {gap} min without errors and 5 min of 2% errors"
-        expect_page(program, error_series((30, 0), (1, 1), (gap, 0), (5, 0.02)), gap == 54, about)
-    for rate in (0.0140, 0.0148):
-        about = f"after a 10-minute outage and 5 min of {rate:.2%} errors"
-        expect_page(program, error_series((60, 0), (10, 1), (5, rate)), rate > 0.0144, about)
 
 
 @checks(

@@ -191,26 +191,6 @@ class RandomManagerEvents:
 
 @checks(
     "20.4",
-    "a chunk is cloned from a live replica to an unsuspected server",
-    points=2,
-    source=GFS,
-    look_at="how you choose the source and the target",
-)
-def clones_missing_replicas(program: Program) -> None:
-    for layout, suspects in (("123", "s1"), ("123", "s3"), ("456", "s6"), ("23", "s1"), ("45", "s6")):
-        manager = ManagerUnderTest(program, [layout])
-        manager.plan()
-        if manager.clones:
-            manager.time_out(0)
-        manager.suspect(suspects)
-        manager.plan()
-    for factor in (2, 4):
-        manager = ManagerUnderTest(program, ["1", "12", "123"], factor=factor, max_clones=3)
-        manager.plan()
-
-
-@checks(
-    "20.4",
     "clones are throttled, with at most one for each chunk",
     points=2,
     source=GFS,
@@ -235,6 +215,26 @@ def throttles_clones(program: Program) -> None:
         manager.plan()
         source, clone = manager.node.sent[-1]
         manager.suspect(source if end == "source" else clone.target)
+        manager.plan()
+
+
+@checks(
+    "20.4",
+    "a chunk is cloned from a live replica to an unsuspected server",
+    points=2,
+    source=GFS,
+    look_at="how you choose the source and the target",
+)
+def clones_missing_replicas(program: Program) -> None:
+    for layout, suspects in (("123", "s1"), ("123", "s3"), ("456", "s6"), ("23", "s1"), ("45", "s6")):
+        manager = ManagerUnderTest(program, [layout])
+        manager.plan()
+        if manager.clones:
+            manager.time_out(0)
+        manager.suspect(suspects)
+        manager.plan()
+    for factor in (2, 4):
+        manager = ManagerUnderTest(program, ["1", "12", "123"], factor=factor, max_clones=3)
         manager.plan()
 
 
@@ -268,22 +268,6 @@ def skips_impossible_clones(program: Program) -> None:
 
 @checks(
     "20.4",
-    "the manager waits while more than a third of the servers are suspected",
-    points=2,
-    look_at="the comparison with a third of self.servers",
-)
-def waits_during_mass_suspicion(program: Program) -> None:
-    for servers in (6, 5, 7, 9):
-        for suspects in (servers // 3, servers // 3 + 1):
-            manager = ManagerUnderTest(program, ["145", "123456789"[:servers]], servers, factor=3)
-            manager.suspect(*manager.servers[:suspects])
-            manager.plan()
-            manager.report("s2")
-            manager.plan()
-
-
-@checks(
-    "20.4",
     "only live replicas beyond the replication factor are deleted",
     points=2,
     source=GFS,
@@ -309,6 +293,22 @@ def deletes_only_excess_replicas(program: Program) -> None:
         manager.suspect(suspect)
         manager.plan()
         manager.plan()
+
+
+@checks(
+    "20.4",
+    "the manager waits while more than a third of the servers are suspected",
+    points=2,
+    look_at="the comparison with a third of self.servers",
+)
+def waits_during_mass_suspicion(program: Program) -> None:
+    for servers in (6, 5, 7, 9):
+        for suspects in (servers // 3, servers // 3 + 1):
+            manager = ManagerUnderTest(program, ["145", "123456789"[:servers]], servers, factor=3)
+            manager.suspect(*manager.servers[:suspects])
+            manager.plan()
+            manager.report("s2")
+            manager.plan()
 
 
 @checks(

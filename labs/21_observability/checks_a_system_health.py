@@ -203,6 +203,14 @@ def check_cost_histories(program: Program) -> None:
         replace(result, tables="").is_near(day, 1)
 
 
+@checks("21.2", "noise and one expensive day are not a change point", points=1)
+def one_bad_day_is_no_change(program: Program) -> None:
+    change_day(program, "costs vary by 2%", [1, 0.98, 1, 0.99, 0.98, 1, 1.02, 1, 1.01, 1.02]).equals(None)
+    for day in (4, 7):
+        factors = [1.6 if one == day else 1 for one in range(12)]
+        change_day(program, f"only day {day} is expensive", factors).equals(None)
+
+
 @checks("21.2", "a lasting rise in cost is a change point", points=1)
 def cost_increase_is_found(program: Program) -> None:
     for day, factor in ((4, 1.2), (8, 1.2), (6, 2)):
@@ -219,14 +227,6 @@ def mix_shift_is_no_change(program: Program) -> None:
     change_day(program, case, [1] * 12, shift_day=6).equals(None)
     case = "large writes become more frequent on day 4, and costs rise on day 8"
     change_day(program, case, [1] * 8 + [1.2] * 4, shift_day=4).is_near(8, 1)
-
-
-@checks("21.2", "noise and one expensive day are not a change point", points=1)
-def one_bad_day_is_no_change(program: Program) -> None:
-    change_day(program, "costs vary by 2%", [1, 0.98, 1, 0.99, 0.98, 1, 1.02, 1, 1.01, 1.02]).equals(None)
-    for day in (4, 7):
-        factors = [1.6 if one == day else 1 for one in range(12)]
-        change_day(program, f"only day {day} is expensive", factors).equals(None)
 
 
 def diverged_of(program: Program, case: str, intervals: Sequence[str]) -> Result:

@@ -310,6 +310,14 @@ def usl_rows(
     return rows
 
 
+@checks("21.8", "idle server-hours are measured against the capacity of each size", points=1)
+def idle_and_dropped(program: Program) -> None:
+    rows = usl_rows(12, (1, 2, 4, 6, 9, 12, 18, 24), (3, 5, 12, 20))
+    result = scalability_of(program, "the last four hours use half of their capacity", rows)
+    result["dropped"].equals(4000)
+    result["idle_server_hours"].is_near(20, 1)
+
+
 @checks("21.8", "the best size is the peak of the curve through the saturated hours", points=1)
 def peak_of_the_curve(program: Program) -> None:
     for case, best, saturated, half_idle in (
@@ -324,14 +332,6 @@ def peak_of_the_curve(program: Program) -> None:
         result = scalability_of(program, case, usl_rows(best, sizes, (1, best, 2 * best), contention))
         result["best_servers"].is_near(best, 2)
         result["idle_server_hours"].is_near((1 + 3 * best) / 2, 0.05 * (1 + 3 * best) / 2)
-
-
-@checks("21.8", "idle server-hours are measured against the capacity of each size", points=1)
-def idle_and_dropped(program: Program) -> None:
-    rows = usl_rows(12, (1, 2, 4, 6, 9, 12, 18, 24), (3, 5, 12, 20))
-    result = scalability_of(program, "the last four hours use half of their capacity", rows)
-    result["dropped"].equals(4000)
-    result["idle_server_hours"].is_near(20, 1)
 
 
 def check_capacity_periods(program: Program, count: int, slack: float = 1) -> None:

@@ -135,6 +135,14 @@ def follows_sustained_load(program: Program) -> None:
     cluster.expect_leader("n2", "after a new leader's first 12 windows with the counts (2, 6, 2)")
 
 
+@checks("22.3", "leadership stays put when no replica dominates", points=2)
+def ignores_even_load(program: Program) -> None:
+    for counts in ((0, 0, 0, 0, 0), (20, 21, 20, 20, 19), (0, 50, 20, 20, 10), (0, 0, 7, 7, 0)):
+        cluster = Leadership(program, leader="n5")
+        cluster.feed(counts, 30)
+        cluster.expect_leader("n5", f"after 30 windows with the counts {counts}")
+
+
 @checks("22.3", "short bursts do not move leadership", points=2, source=TRANSFER)
 def ignores_bursts(program: Program) -> None:
     for background in ((10, 10, 10, 10, 10), (0, 0, 0, 0, 0), (40, 10, 10, 10, 10)):
@@ -192,14 +200,6 @@ def shifts_among_bursts(program: Program) -> None:
                 f"{leader} was the leader; after {earlier}12 windows with {then}, "
                 f"the transfers should be {expected}, but they are {cluster.transfers[before:]}",
             )
-
-
-@checks("22.3", "leadership stays put when no replica dominates", points=2)
-def ignores_even_load(program: Program) -> None:
-    for counts in ((0, 0, 0, 0, 0), (20, 21, 20, 20, 19), (0, 50, 20, 20, 10), (0, 0, 7, 7, 0)):
-        cluster = Leadership(program, leader="n5")
-        cluster.feed(counts, 30)
-        cluster.expect_leader("n5", f"after 30 windows with the counts {counts}")
 
 
 @checks("22.3", "alternating load causes at most 2 transfers in an hour", points=3, source=TRANSFER)

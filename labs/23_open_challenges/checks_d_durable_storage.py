@@ -112,25 +112,6 @@ def failure_at_acknowledgement(program: Program) -> None:
 
 @checks(
     "23.4",
-    "values survive the loss of every pair of disks in turn, 2.5 s apart",
-    points=2,
-    look_at="how a node refills an empty disk, and what happens if one of those messages is lost",
-)
-def repeated_disk_failures(program: Program) -> None:
-    def play(run: Simulation) -> None:
-        store = Store(run)
-        for value in None, None, bytes(VALUE_BYTES), b"\0" + b"\xff" * (VALUE_BYTES - 2) + b"\0":
-            store.put(value)
-        for pair in store.rng.sample(list(combinations(SIX_NODES, 2)), 15):
-            store.lose_disks(pair, power_failure=store.rng.random() < 0.3)
-            wait(run, REPAIR_MS)
-        store.expect_readable(store.values, SIX_NODES)
-
-    run_scenario(program, STORAGE_SYSTEM, play, runs=3, link=STORAGE_LINK)
-
-
-@checks(
-    "23.4",
     "concurrent operations succeed, with any keys and with clients that share a node",
     points=1,
     look_at="what identifies an operation in progress, and assumptions about the form of keys",
@@ -173,3 +154,22 @@ def scored_storage(program: Program) -> Samples:
         return max(sizes) / data_bytes, sum(size_of(send.data) for send in peer_messages(run)) / data_bytes
 
     return [run_scenario(program, STORAGE_SYSTEM, play, 3, STORAGE_LINK)]
+
+
+@checks(
+    "23.4",
+    "values survive the loss of every pair of disks in turn, 2.5 s apart",
+    points=2,
+    look_at="how a node refills an empty disk, and what happens if one of those messages is lost",
+)
+def repeated_disk_failures(program: Program) -> None:
+    def play(run: Simulation) -> None:
+        store = Store(run)
+        for value in None, None, bytes(VALUE_BYTES), b"\0" + b"\xff" * (VALUE_BYTES - 2) + b"\0":
+            store.put(value)
+        for pair in store.rng.sample(list(combinations(SIX_NODES, 2)), 15):
+            store.lose_disks(pair, power_failure=store.rng.random() < 0.3)
+            wait(run, REPAIR_MS)
+        store.expect_readable(store.values, SIX_NODES)
+
+    run_scenario(program, STORAGE_SYSTEM, play, runs=3, link=STORAGE_LINK)

@@ -93,29 +93,6 @@ def reconcile_once(run: Simulation, first: Iterable[int], second: Iterable[int])
 
 @checks(
     "23.5",
-    "empty, disjoint and deceptively similar sets are reconciled",
-    points=3,
-    look_at="different sets with equal sizes, sums or XORs, and differences larger than you expect",
-)
-def unusual_sets(program: Program) -> None:
-    cases: list[tuple[Iterable[int], Iterable[int]]] = [
-        ((), ()),
-        ((0,), ()),
-        ((7,), (7, LARGEST)),
-        ((0, 3), (1, 2)),
-        ((8, 11, 13, 14), (9, 10, 12, 15)),
-        *map(equal_checksums, (1, 2**12, 2**16, 2**28, 3 * 7 * 10**6)),
-        (range(200), range(3, 203)),
-        ((), range(0, LARGEST, LARGEST // 300)),
-        (range(0, 2 * SET_SIZE, 2), range(1, 2 * SET_SIZE, 20)),
-    ]
-    for first, second in cases:
-        play = partial(reconcile_once, first=first, second=second)
-        run_scenario(program, SET_SYSTEM, play, runs=1, link=SET_LINK)
-
-
-@checks(
-    "23.5",
     "repeated reconciliations succeed despite lost, duplicated and late messages",
     points=3,
     look_at="retransmission, state left over from the previous reconciliation, and the length of your hashes",
@@ -137,6 +114,29 @@ def repeated_reconciliations(program: Program) -> None:
     )
     run_scenario(program, shared, play, runs=4, link=link)
     run_scenario(program, SET_SYSTEM, reconcile_near_misses, runs=TRIAL_RUNS, link=Link(delay_ms=(5, 50)))
+
+
+@checks(
+    "23.5",
+    "empty, disjoint and deceptively similar sets are reconciled",
+    points=3,
+    look_at="different sets with equal sizes, sums or XORs, and differences larger than you expect",
+)
+def unusual_sets(program: Program) -> None:
+    cases: list[tuple[Iterable[int], Iterable[int]]] = [
+        ((), ()),
+        ((0,), ()),
+        ((7,), (7, LARGEST)),
+        ((0, 3), (1, 2)),
+        ((8, 11, 13, 14), (9, 10, 12, 15)),
+        *map(equal_checksums, (1, 2**12, 2**16, 2**28, 3 * 7 * 10**6)),
+        (range(200), range(3, 203)),
+        ((), range(0, LARGEST, LARGEST // 300)),
+        (range(0, 2 * SET_SIZE, 2), range(1, 2 * SET_SIZE, 20)),
+    ]
+    for first, second in cases:
+        play = partial(reconcile_once, first=first, second=second)
+        run_scenario(program, SET_SYSTEM, play, runs=1, link=SET_LINK)
 
 
 @checks("23.5", "sets of 3,000 that differ by 0, 10 and 100 are reconciled (the scored runs)", points=2)

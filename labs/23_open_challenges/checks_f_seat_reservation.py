@@ -145,28 +145,12 @@ def lost_messages(program: Program) -> None:
     run_scenario(program, seat_system(), play, runs=2, link=Link(delay_ms=(5, 15), loss=0.25))
 
 
-@checks(
-    "23.6",
-    "crashes in the middle of a handler neither sell a seat twice nor lose one",
-    points=2,
-    look_at="the order of saves and sends, and state that needs more than one save",
-)
-def crashes_in_handlers(program: Program) -> None:
-    def play(run: Simulation, probabilities: tuple[float, float]) -> None:
-        rng = random_for(run)
-        on_request, on_peer_message = probabilities
-
-        def effects(sender: NodeId, _receiver: NodeId) -> int:
-            probability = on_request if home_of(sender) else on_peer_message
-            return rng.choice((1, 1, 2, 3)) if rng.random() < probability else 0
-
-        crash_receivers(run, 3_000, lambda _sender, _receiver: FIXED_DELAY_MS, effects)
-        drive(run, rng, 3_050, INTERVAL_MS, buy)
-        expect_sell_out(run, rng)
-
-    link = Link(delay_ms=(FIXED_DELAY_MS, FIXED_DELAY_MS))
-    for probabilities in (0.05, 0.1), (0, 0.4):
-        run_scenario(program, seat_system(), partial(play, probabilities=probabilities), runs=2, link=link)
+@checks("23.6", "every seat is sold once under mixed faults (the scored runs)", points=1)
+def scored_sales(program: Program) -> Samples:
+    systems = map(seat_system, FIVE_NODES)
+    return [
+        [costs for system in systems for costs in run_scenario(program, system, scored_sale, 1, SEAT_LINK)]
+    ]
 
 
 def scored_sale(run: Simulation) -> Costs:
@@ -189,9 +173,25 @@ def scored_sale(run: Simulation) -> Costs:
     return 100 * (SEATS - sold) / SEATS, messages / max(1, sold)
 
 
-@checks("23.6", "every seat is sold once under mixed faults (the scored runs)", points=1)
-def scored_sales(program: Program) -> Samples:
-    systems = map(seat_system, FIVE_NODES)
-    return [
-        [costs for system in systems for costs in run_scenario(program, system, scored_sale, 1, SEAT_LINK)]
-    ]
+@checks(
+    "23.6",
+    "crashes in the middle of a handler neither sell a seat twice nor lose one",
+    points=2,
+    look_at="the order of saves and sends, and state that needs more than one save",
+)
+def crashes_in_handlers(program: Program) -> None:
+    def play(run: Simulation, probabilities: tuple[float, float]) -> None:
+        rng = random_for(run)
+        on_request, on_peer_message = probabilities
+
+        def effects(sender: NodeId, _receiver: NodeId) -> int:
+            probability = on_request if home_of(sender) else on_peer_message
+            return rng.choice((1, 1, 2, 3)) if rng.random() < probability else 0
+
+        crash_receivers(run, 3_000, lambda _sender, _receiver: FIXED_DELAY_MS, effects)
+        drive(run, rng, 3_050, INTERVAL_MS, buy)
+        expect_sell_out(run, rng)
+
+    link = Link(delay_ms=(FIXED_DELAY_MS, FIXED_DELAY_MS))
+    for probabilities in (0.05, 0.1), (0, 0.4):
+        run_scenario(program, seat_system(), partial(play, probabilities=probabilities), runs=2, link=link)

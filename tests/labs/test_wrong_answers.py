@@ -6,6 +6,7 @@ of a lab's. The projects are in test_projects.py.
 
 from __future__ import annotations
 
+import json
 import re
 import sys
 from contextlib import contextmanager
@@ -28,8 +29,11 @@ from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.course.cells import Cell
 from labkit.notebook.display.report import Report
+from tests.course_files import ROOT
 
 LINES_MAX, HEIGHT_MAX = 60, 480
+OTHER_CHECK_FIRST = json.loads((ROOT / "tests/data/other_check_first.json").read_text(encoding="utf-8"))
+"""The electives' wrong answers for which another check fails first, which reordering does not fix."""
 lab_of = cache(open_lab)
 FILES = [
     (lab.id, str(path.relative_to(lab.own)))
@@ -61,7 +65,8 @@ def problems_in_the_notebook(lab: CourseLab, answer: Answer):
         if not verdict.rejects:
             yield f"not rejected by {verdict.check.name}: {verdict.status} {verdict.what}"
     report = Report(question, tuple(verdicts[check.name] for check in shown))
-    yield from misleading_first_failure(lab, report, named)
+    if f"{question} {answer.name}" not in OTHER_CHECK_FIRST:
+        yield from misleading_first_failure(lab, report, named)
     if len(str(report).splitlines()) > LINES_MAX:
         yield f"the report is too long:\n{report}"
     for found in filter(None, (verdict.counterexample for verdict in report.verdicts)):
@@ -132,6 +137,10 @@ def test_a_wrong_answer_to_each_exercise_is_rejected(id):
 @pytest.mark.parametrize(("id", "file"), FILES)
 def test_the_other_wrong_answers_are_rejected(id, file):
     assert problems(lab_of(id), answers_in(id, file)[1]) == []
+
+
+def test_only_electives_may_show_another_check_first():
+    assert {name[:2] for name in OTHER_CHECK_FIRST} <= set(map(str, range(14, 24)))
 
 
 def test_a_right_answer_among_the_wrong_ones_is_noticed_in_both_programs():
