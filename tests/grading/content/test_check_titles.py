@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import csv
+import json
 from dataclasses import replace
 from pathlib import Path
 
@@ -16,10 +17,11 @@ from grading.authoring.build import build, stale
 from grading.authoring.soak import witnesses
 from grading.content.course import CourseLab, all_labs, open_lab
 from grading.content.titles import TITLES_FILE
+from grading.teaching.feedback import page
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import CourseError
 from tests.released_data import RELEASED, unpack
-from tests.tiny import DOUBLE, copy_course, hand_in
+from tests.tiny import ADD, DOUBLE, copy_course, hand_in
 
 
 def replace_in(path: Path, old: str, new: str) -> None:
@@ -120,3 +122,31 @@ def test_every_released_title_resolves_and_names_its_column(archive: str, least:
             assert lab.column(current[name]) == f"{exercise} {title}"
             count += 1
     assert count >= least
+
+
+SPECIFIC = """@checks("90.2", "zero stays zero", points=1)
+def keeps_zero(program):
+    expect(program.call("double", 0) == 0, "double(0) is not 0", rule=Requirement("nothing is added"))
+
+
+"""
+
+
+@pytest.mark.slow
+def test_reordering_checks_changes_the_feedback_but_not_the_columns(tmp_path: Path) -> None:
+    built = copy_course(tmp_path)
+    path, general, part = built.lab.folder / "checks.py", '@checks("90.2", "double', '@checks("90.E"'
+    replace_in(path, "import checks,", "import Requirement, checks,")
+    replace_in(path, part, SPECIFIC + part)
+    build(CourseLab(built.lab, built.own))
+    replace_in(path, SPECIFIC, "")
+    replace_in(path, general, SPECIFIC + general)
+    hand_in(built, tmp_path, "ada", ex1=ADD, ex2=DOUBLE.replace("2 * number", "2 + number"))
+
+    grade = ["grade", str(tmp_path / "submitted"), "--out", str(tmp_path / "out"), "--host", "local"]
+    assert main(["--root", str(built.lab.root), *grade]) == 0
+    header = next(csv.reader((tmp_path / "out" / "grades.csv").read_text().splitlines()))
+    assert header.index("90.2 double is twice") < header.index("90.2 zero stays zero")
+    feedback = page(json.loads((tmp_path / "out" / "grades.json").read_text()), "Ada")
+    assert feedback.index("nothing is added") < feedback.index("double is twice")
+    assert "exercise 90.2, which fails its own checks" in feedback.partition("sums survive a crash")[2]
