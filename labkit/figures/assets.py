@@ -20,7 +20,8 @@ def module(scripts: tuple[str, ...]) -> str:
 @cache
 def stylesheet(name: str = "figures") -> str:
     """Return the named stylesheet. By default, return the stylesheet shared by all views."""
-    return (_HERE / f"{name}.css").read_text(encoding="utf-8")
+    own = (_HERE / f"{name}.css").read_text(encoding="utf-8")
+    return stylesheet("base") + own if name == "figures" else own
 
 
 def image(svg: str, alt: str) -> str:

@@ -1,6 +1,6 @@
 """The maps and the strips, as SVG. The live view and the static picture use the same drawings.
 
-Colors are CSS variables, which explorer.css sets for the light and the dark theme. Every status also has
+Colors are CSS variables, which the stylesheets set for the light and the dark theme. Every status also has
 a pattern, a symbol or a word, so nothing depends on color alone.
 """
 
@@ -47,7 +47,7 @@ SYMBOLS = {"fresh": "✓", "acknowledged": "✓", "stale": "⚠", "unavailable":
 
 def color(name: str) -> str:
     """A color of the explorer's theme."""
-    return f"var(--cx-{name})"
+    return f"var(--lk-{name})"
 
 
 def label(x: float, y: float, text: str, size: float = 13, tone: str = "ink", **look: Any) -> str:
@@ -78,7 +78,7 @@ def outcome_text(session: Session, side: Side) -> tuple[str, str]:
 def draw_map(session: Session, side: Side, tab_index: int | None = None) -> str:
     """One store on the map, below the outcome of the latest request. With `tab_index`, links are buttons."""
     status, outcome = outcome_text(session, side)
-    land = {"fill": color("land"), "stroke": color("land"), "stroke_width": 10, "stroke_linejoin": "round"}
+    land = {"fill": color("band"), "stroke": color("band"), "stroke_width": 10, "stroke_linejoin": "round"}
     parts = [tag("path", d=outline, **land) for outline in LAND]
     parts += [_wire(link, link in session.cuts) for link in LINKS]
     parts += [_link(link, link in session.cuts, tab_index) for link in LINKS]

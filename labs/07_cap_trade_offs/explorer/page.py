@@ -63,13 +63,13 @@ def _guide(session: Session, tour: Tour | None, title: str, text: str) -> str:
     else:
         caption = "Restart the tour" if tour else "Reset for the tour"
     dots = [element("i", data_done=index < done) for index in range(len(STOPS))]
-    action = [_button(caption, "tour", class_="cx-next"), element("span", dots, class_="cx-dots")]
+    action = [_button(caption, "tour", class_="cx-next lk-primary"), element("span", dots, class_="cx-dots")]
     words = [element("b", clean(title)), element("div", clean(text), class_="cx-text")]
     parts = [
         element("div", words, class_="cx-words", role="status"),
         "" if session.is_closed else element("div", action, class_="cx-action"),
     ]
-    return element("div", parts, class_="cx-guide")
+    return element("div", parts, class_="cx-guide lk-callout")
 
 
 def _controls(session: Session) -> str:

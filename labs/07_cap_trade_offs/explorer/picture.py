@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from labkit.figures.display import Figure
+from labkit.figures.display import Figure, stylesheet
 from labkit.figures.svg import picture, rect, tag
 from labkit.figures.theme import clean, clip
 
@@ -103,6 +103,6 @@ def _escaped(text: str) -> str:
 
 def _in_light_colors(svg: str) -> str:
     """Replace each CSS variable by its first value in the stylesheet: not every SVG viewer knows variables."""
-    declared = re.findall(r"--cx-([\w-]+): (#\w+);", STYLESHEET.read_text(encoding="utf-8"))
+    declared = re.findall(r"--lk-([\w-]+): (#\w+);", stylesheet() + STYLESHEET.read_text(encoding="utf-8"))
     light = dict(reversed(declared))
-    return re.sub(r'="var\(--cx-([\w-]+)\)"', lambda found: f'="{light[found[1]]}"', svg)
+    return re.sub(r'="var\(--lk-([\w-]+)\)"', lambda found: f'="{light[found[1]]}"', svg)
