@@ -6,12 +6,18 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from grading.authoring.mutants import Kind
+from grading.classroom.explanation import counterexample_of
+from grading.classroom.record import CheckResult
 from grading.classroom.report import replacing
 from grading.oral.bank import Question
 from grading.oral.preparation import Prepared
-from grading.teaching.feedback import failures_of
-from grading.teaching.pages import render_from
+from grading.teaching.feedback import STEPS_MAX, Failure, file_of
+from grading.teaching.pages import data_url, render_from
+from labkit.figures import spacetime
 from labkit.figures.assets import stylesheet
+from labkit.figures.replicas import html
+from labkit.nodes.counterexample_summary import SHOWN
+from labkit.nodes.handle import origin
 
 TEMPLATES = Path(__file__).with_name("templates")
 HEADINGS = {
@@ -53,7 +59,7 @@ def write_sheets(
         "examiner.html",
         **shown,
         prepared=prepared,
-        failures=[next(failures_of([one["check"]])) for one in prepared["changes"]],
+        failures=[_failure(one["check"]) for one in prepared["changes"]],
         consequences=[consequences.get(one["property"]) for one in prepared["changes"]],
         answers=[one.answer for one in questions],
         replica_style=stylesheet("replicas"),
@@ -61,3 +67,15 @@ def write_sheets(
     for path, text in zip(paths, (student, examiner), strict=True):
         with replacing(path) as file:
             file.write(text)
+
+
+def _failure(check: CheckResult) -> Failure:
+    example = counterexample_of(check)
+    if example is None:
+        return Failure(check, file=file_of(check))
+    diagram = alt = ""
+    if example.steps and not (origin(example.what) and len(example.steps) == 1):
+        figure = spacetime(example, last=SHOWN)
+        diagram, alt = data_url(figure.svg(), "image/svg+xml"), figure.alt()
+    replicas = html(example.replicas) if example.replicas else ""
+    return Failure(check, True, example.text(STEPS_MAX), diagram, alt, file_of(check), replicas)

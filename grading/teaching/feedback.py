@@ -17,26 +17,25 @@ from grading.classroom.report import label, lateness_text, question_order, repla
 from grading.lms.export import match_class
 from grading.lms.roster import Roster
 from grading.teaching.pages import data_url, render
-from labkit.figures import spacetime
 from labkit.figures.assets import stylesheet
-from labkit.figures.replicas import html
+from labkit.figures.failure import failure_html
+from labkit.judging.explanation import STOPPED
 from labkit.nodes.atomic_file import open_atomic
 from labkit.nodes.counterexample_summary import SHOWN
-from labkit.nodes.handle import origin
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.display.report import name_of
 
 STEPS_MAX = 60
-"""The maximum number of counterexample steps shown on a feedback page.
-
-The page shows the final steps. The attached file contains the complete counterexample.
-"""
+"""The maximum length of ``Failure.steps``. The attached file contains the complete counterexample."""
 
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A check that did not pass. `diagram` and `file` are data URLs, and `replicas` is escaped HTML."""
+    """A check that did not pass. `diagram` and `file` are data URLs, and `replicas` is escaped HTML.
+
+    A feedback page shows `views`, the escaped HTML of all of these. An oral sheet arranges them itself.
+    """
 
     check: CheckResult
     is_open: bool = False
@@ -45,6 +44,7 @@ class Failure:
     alt: str = ""
     file: str = ""
     replicas: str = ""
+    views: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,9 +86,9 @@ def write_archive(records: Sequence[Record], pages: dict[str, Path], path: Path)
 def page(records: Sequence[Record], name: str = "") -> str:
     """Render one student's feedback page."""
     labs = [_lab(for_student(record)) for record in records]
-    return render(
-        "feedback.html", name=name or _own_name(records[0]), labs=labs, replica_style=stylesheet("replicas")
-    )
+    style = "".join(map(stylesheet, ("base", "report", "replicas")))
+    name = name or _own_name(records[0])
+    return render("feedback.html", name=name, labs=labs, report_style=style, stopped=STOPPED)
 
 
 def display_names(records: Sequence[Record], roster: Roster | None) -> dict[str, str]:
@@ -169,24 +169,16 @@ def _result(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -> str
 
 
 def failures_of(checks: Sequence[CheckResult]) -> Iterator[Failure]:
-    """Yield a Failure for each of these checks.
-
-    Only the first counterexample is expanded by default, because the others usually have the same cause.
-    """
-    is_first = True
+    """Yield a Failure for each of these checks."""
     if len({check["what"] for check in checks}) == 1 and not any("look_at" in check for check in checks):
         checks = checks[:1]  # one cause, such as a load error, has stopped them all
     for check in checks:
-        if "counterexample" not in check:
-            yield Failure(check)
-            continue
-        file = data_url(json.dumps(check["counterexample"], sort_keys=True), "application/json")
-        steps = diagram = alt = replicas = ""
-        if example := counterexample_of(check):
-            steps = example.text(STEPS_MAX)
-            replicas = html(example.replicas) if example.replicas else ""
-            if example.steps and not (origin(example.what) and len(example.steps) == 1):
-                figure = spacetime(example, last=SHOWN)
-                diagram, alt = data_url(figure.svg(), "image/svg+xml"), figure.alt()
-        yield Failure(check, is_first, steps, diagram, alt, file, replicas)
-        is_first = False
+        example = counterexample_of(check)
+        yield Failure(check, file=file_of(check), views=failure_html(example, SHOWN) if example else "")
+
+
+def file_of(check: CheckResult) -> str:
+    """Return a check's counterexample as a data URL, or "" if it has none."""
+    if "counterexample" not in check:
+        return ""
+    return data_url(json.dumps(check["counterexample"], sort_keys=True), "application/json")

@@ -16,6 +16,9 @@ STOPPED_BY = {
     Cause.MISSING_FUNCTION: "a function that the check calls is missing",
     Cause.MALFORMED_RESULT: "the check could not use a result of your code",
 }
+RAISED, TOO_MANY_MESSAGES = "an exception was raised", "the nodes send too many messages"
+STOPPED = (*STOPPED_BY.values(), RAISED, TOO_MANY_MESSAGES)
+"""The titles of the failures that stopped a check before it could judge its rule."""
 
 
 def broken_rule(verdict: Verdict) -> str:
@@ -58,9 +61,9 @@ def _why_stopped(verdict: Verdict) -> str:
     if reasons := [reason for cause, reason in STOPPED_BY.items() if cause in verdict.causes]:
         return reasons[0]
     if _frames(verdict):
-        return "an exception was raised"
+        return RAISED
     if verdict.counterexample and verdict.counterexample.rule == STORM:
-        return "the nodes send too many messages"
+        return TOO_MANY_MESSAGES
     return ""
 
 

@@ -122,7 +122,7 @@ def _define_suggested_functions() -> None:
 
 def _fail(report: Report) -> NoReturn:
     show(report)
-    raise CheckFailed(str(report).splitlines()[0])
+    raise CheckFailed(report.summary)
 
 
 def _with_debugger(report: Report, lab: Lab, bundle: Bundle, path: Path) -> DebuggableReport:

@@ -192,10 +192,9 @@ class DebuggableReport(Report):
             raise AttributeError(f"a report has no attribute {name!r}")
         return getattr(self.debugger, name)
 
-    def _repr_mimebundle_(self, **given: Any) -> dict[str, str]:
-        bundle = super()._repr_mimebundle_(**given)
-        if notebook_shell() is not None:
-            from labkit.debugger.view import button_html  # imported late: it loads the figures package
+    def _button(self) -> str:
+        if notebook_shell() is None or self.example is None:
+            return ""
+        from labkit.debugger.view import button_html  # imported late: it loads the figures package
 
-            bundle["text/html"] += button_html(self.open_debugger)
-        return bundle
+        return button_html(self.open_debugger)

@@ -1,120 +1,92 @@
-"""The rows of a report, as text wrapped for a terminal and as HTML that wraps to fit its window."""
+"""Format a report as text for a terminal."""
 
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterable
-from dataclasses import dataclass
-from html import escape
+from collections.abc import Iterator
 
-from labkit.nodes.counterexample import DETAILS_MAX, Counterexample
+from labkit.judging.explanation import broken_rule
+from labkit.nodes.counterexample import DETAILS_MAX, FAULTS, FINAL_STATE, MINIMIZED, Counterexample
+from labkit.nodes.counterexample_summary import SHOWN
+from labkit.nodes.formatting import cut
+from labkit.notebook.display.outline import MARKS, WHAT_MAX, Outline, evidence_of
 
 TEXT_COLUMNS, LABEL_COLUMNS = 96, 16
-STACKED_FROM = 60
-"""If one step is longer than this, the results of all steps go below them, so that they line up."""
-STYLE = "margin: 0.4em 0; white-space: pre-wrap; word-break: normal; overflow-wrap: anywhere"
-FONT = "font-size: var(--jp-code-font-size, 13px)"
+LINES_MAX = 60
+"""A longer report omits the details of steps, and then whole steps."""
+WHOLE_DETAILS_MAX = 100
+"""The number of lines for the results of one step, in a report that shows every step."""
 
 
-@dataclass(frozen=True)
-class Line:
-    """A line that is indented by `indent` columns."""
-
-    text: str
-    indent: int = 0
-
-    def __str__(self) -> str:
-        return _wrapped(" " * self.indent, self.text) if self.indent else self.text
-
-    def html(self) -> str:
-        """Render the line, with continuation lines indented a little further."""
-        return f'<div style="padding-left: {self.indent + 2}ch; text-indent: -2ch">{escape(self.text)}</div>'
-
-
-@dataclass(frozen=True)
-class Field:
-    """A row that consists of a label, such as "what happened", and a text value."""
-
-    label: str
-    text: str
-    is_list: bool = False
-    whole: str = ""
-    """The complete text, if `text` is shortened. In HTML, a click shows it."""
-
-    def __str__(self) -> str:
-        head = f"  {self.label:<{LABEL_COLUMNS}}"
-        if self.is_list:  # list items are never wrapped
-            return head + self.text.replace("\n", "\n" + " " * len(head))
-        return _wrapped(head, self.text)
-
-    def html(self) -> str:
-        """Render the field. The text moves below its label if there is no room beside it."""
-        row = _pair(f"{self.label:<{LABEL_COLUMNS}}", self.text, indent=2, hang=2)
-        return row + (
-            Folded(" " * (LABEL_COLUMNS + 2) + "in full", (self.whole,)).html() if self.whole else ""
-        )
+def as_text(report: Outline) -> str:
+    """Return the report, with as many of the counterexample's steps as fit."""
+    above, below, example = list(_above_steps(report)), list(_below_steps(report)), report.example
+    if example is None:
+        return "\n".join([*above, *below])
+    if report.whole:
+        return "\n".join([*above, example.steps_text(None, WHOLE_DETAILS_MAX), *below])
+    for last, details in _sizes(example):
+        text = "\n".join([*above, example.steps_text(last, details), *below])
+        if text.count("\n") < LINES_MAX:
+            break
+    return text
 
 
-@dataclass(frozen=True)
-class Steps:
-    """The steps of a counterexample. If `last` is set, only that many steps from the end are shown."""
-
-    counterexample: Counterexample
-    last: int | None = None
-    details: int = DETAILS_MAX
-
-    def __str__(self) -> str:
-        return self.counterexample.steps_text(self.last, self.details)
-
-    def html(self) -> str:
-        """Render the steps. Results appear beside short steps, and otherwise below them."""
-        steps = self.counterexample.numbered(self.last)
-        heads = self.counterexample.heads(self.last)
-        width = min(40, max(map(len, heads), default=0))
-        is_stacked = any(len(head) > STACKED_FROM for head in heads)
-        rows = [Line(self.counterexample.heading(self.last), 2).html()]
-        for (number, formatted), head in zip(steps, heads, strict=True):
-            details = "; ".join(formatted.details)
-            rows.append(
-                _pair(f"{number:>3}  {head:<{width}}  ", details, indent=2, hang=7, is_stacked=is_stacked)
-            )
-            rows += [Line(f"printed: {line}", 9).html() for line in formatted.printed]
-        return "".join(rows)
+def _sizes(example: Counterexample) -> Iterator[tuple[int, int]]:
+    """Yield (number of steps, lines for each step's results), from the longest listing to the shortest."""
+    # Any step of an excerpt may be the cause, so show as many of them as fit.
+    yield from ((last, DETAILS_MAX) for last in range(len(example.ranking), SHOWN, -1))
+    yield from ((SHOWN, details) for details in range(DETAILS_MAX, 0, -1))
+    yield from ((last, 1) for last in range(SHOWN - 1, 2, -1))
 
 
-@dataclass(frozen=True)
-class Folded:
-    """A collapsible line. In HTML, clicking it shows the `details`; plain text omits them."""
-
-    text: str
-    details: tuple[str, ...]
-
-    def __str__(self) -> str:
-        return self.text
-
-    def html(self) -> str:
-        """Render a ``<details>`` element. An ellipsis replaces its triangle, to keep ✓ and ✗ aligned."""
-        style = "display: block; cursor: pointer; padding-left: 2ch; text-indent: -2ch"
-        body = "".join(Line(line, 2).html() for line in self.details)
-        return f'<details><summary style="{style}">{escape(self.text)} …</summary>{body}</details>'
+def _above_steps(report: Outline) -> Iterator[str]:
+    yield from (f"! {warning}" for warning in report.first_warnings)
+    yield f"{report.mark} {report.result}"
+    for label, text in (*report.explanation, *report.commands):
+        yield _wrapped(_head(label), text if report.whole else cut(text, WHAT_MAX))
+    if example := report.example:
+        yield from _summary(example, is_before_steps=True)
+        yield from _replicas(example, brief=not report.whole and len(example.ranking) > SHOWN)
 
 
-Row = Line | Field | Steps | Folded
+def _below_steps(report: Outline) -> Iterator[str]:
+    if report.example:
+        yield from _summary(report.example, is_before_steps=False)
+    for verdict in report.passes if report.whole else ():
+        yield from (_wrapped("  ", line) for line in evidence_of(verdict))
+    for verdict in report.further:
+        option = f"  (-k {verdict.check.name})" if verdict.check.name in report.collapsed else ""
+        yield f"  {MARKS[verdict.status]} {broken_rule(verdict)}{option}"
+    yield from (_wrapped("  ", note) for note in report.notes)
+    yield from (f"! {warning}" for warning in report.other_warnings)
+    if printed := report.printed:
+        yield printed.heading
+        for step, lines in printed.steps:
+            yield _wrapped("  ", step)
+            yield from (_wrapped("    ", f"printed: {line}") for line in lines)
 
 
-def as_html(rows: Iterable[Row]) -> str:
-    """Render the rows as HTML in the notebook's code font size. Long lines wrap to fit the window."""
-    body = "".join(row.html() for row in rows)
-    return f'<pre style="{STYLE}; {FONT}">{body}</pre>' if body else ""
+def _summary(example: Counterexample, *, is_before_steps: bool) -> Iterator[str]:
+    for label, text in example.summary:
+        if (label in (MINIMIZED, FAULTS)) != is_before_steps:
+            continue
+        head = _head(label)
+        is_list = label in (FAULTS, FINAL_STATE)  # list items are never wrapped
+        yield head + text.replace("\n", "\n" + " " * len(head)) if is_list else _wrapped(head, text)
 
 
-def _pair(label: str, text: str, *, indent: int, hang: int, is_stacked: bool = False) -> str:
-    """Render a label and its text. If `is_stacked`, the text is always below the label, which is bold."""
-    weight, basis = ("; font-weight: 600", "100%") if is_stacked else ("", "44ch")
-    left = f'<div style="margin-left: -{hang}ch; padding-left: {hang}ch; text-indent: -{hang}ch{weight}">'
-    right = f'<div style="flex: 1 1 {basis}; min-width: 0">{escape(text)}</div>' if text else ""
-    row = f"display: flex; flex-wrap: wrap; padding-left: {indent + hang}ch"
-    return f'<div style="{row}">{left}{escape(label)}</div>{right}</div>'
+def _replicas(example: Counterexample, *, brief: bool) -> Iterator[str]:
+    """Yield the replicas' essential state. `brief` leaves more lines for a long excerpt."""
+    if example.replicas is None:
+        return
+    if essentials := example.replicas.essentials():
+        yield from (f"  {line}" for line in essentials.text(brief=brief).splitlines())
+    yield from (_wrapped(f"    {one.when}: ", one.text) for one in example.replicas.origins)
+
+
+def _head(label: str) -> str:
+    return f"  {label:<{LABEL_COLUMNS}}"
 
 
 def _wrapped(head: str, text: str) -> str:

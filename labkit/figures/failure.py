@@ -1,0 +1,100 @@
+"""Draw a counterexample for a report or a feedback page: one picture, with the other views folded below it.
+
+The picture is the table of inputs for a test of one node, the replicas' state if it holds the values that
+violate the rule, and otherwise the space-time diagram. The markup needs no script; report.css styles it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from html import escape
+
+from labkit.figures.replicas import tables_html
+from labkit.figures.spacetime import counterexample_picture
+from labkit.nodes.counterexample import FINAL_STATE, MINIMIZED, Counterexample
+from labkit.nodes.plain import counted
+from labkit.state.tables import Comparison, Origin
+
+INPUTS_SHOWN = 4
+"""A test of one node shows this many of its last inputs. The earlier ones are folded."""
+
+
+def failure_html(example: Counterexample, last: int | None, *, show_steps: bool = False) -> str:
+    """Return the views of `example`. The diagram has `last` steps. `show_steps` unfolds the list of steps."""
+    views = _of_one_node(example, show_steps) if example.is_unit_test else _of_run(example, last, show_steps)
+    return f'<div class="lk-views">{"".join(views)}{_other_state(example)}</div>'
+
+
+def folded(summary: str, html: str, *, is_open: bool = False) -> str:
+    """Return `html` folded under the text `summary`."""
+    return f"<details{' open' if is_open else ''}><summary>{escape(summary)}</summary>{html}</details>"
+
+
+def _of_one_node(example: Counterexample, show_steps: bool) -> Iterator[str]:
+    rows = _step_rows(example)
+    shown = len(rows) if show_steps else INPUTS_SHOWN
+    headings = "Input", "What your code did"
+    if earlier := rows[:-shown]:
+        yield folded(counted(len(earlier), "earlier input"), _table(earlier, headings))
+    yield _table(rows[-shown:], headings)
+    if essentials := example.replicas and example.replicas.essentials():
+        yield _state(essentials)
+
+
+def _of_run(example: Counterexample, last: int | None, show_steps: bool) -> Iterator[str]:
+    essentials = example.replicas.essentials() if example.replicas else None
+    origins = example.replicas.origins if example.replicas else ()
+    state = _state(essentials) + "".join(_origin(example, one) for one in origins) if essentials else ""
+    diagram = counterexample_picture(example, last=last)
+    is_state_first = essentials is not None and (_has_conflict(essentials) or not diagram)
+    yield state if is_state_first else diagram
+    yield from (_fact(label, text) for label, text in example.summary if label not in (MINIMIZED, FINAL_STATE))
+    if is_state_first and diagram:
+        yield folded("Space-time diagram", diagram)
+    elif state and diagram:
+        yield folded(f"State of the nodes: {', '.join(essentials.field_names if essentials else ())}", state)
+    minimized = "".join(_fact(label, text) for label, text in example.summary if label == MINIMIZED)
+    steps = minimized + _table(_step_rows(example), ("Event", "Effects"))
+    yield folded(example.heading().capitalize(), steps, is_open=show_steps)
+
+
+def _has_conflict(comparison: Comparison) -> bool:
+    return any(cell.is_conflict for table in comparison.tables for cell in table.cells)
+
+
+def _state(comparison: Comparison) -> str:
+    return f'<div class="lk-caption">{escape(comparison.title)}</div>{tables_html(comparison)}'
+
+
+def _origin(example: Counterexample, origin: Origin) -> str:
+    """Say when a conflicting value was set. A click shows that step, if the counterexample has it."""
+    text, position = f"{origin.when.capitalize()}: {origin.text}", example.position_of(origin.step)
+    if not position:
+        return f"<div>{escape(text)}</div>"
+    return folded(text, _table([_step_rows(example)[position - 1]], ("Event", "Effects")))
+
+
+def _other_state(example: Counterexample) -> str:
+    others = example.replicas.others() if example.replicas else None
+    final = "".join(_fact(label, text) for label, text in example.summary if label == FINAL_STATE)
+    if others is None:
+        return final and folded("Other state", final)
+    return folded(f"Other state: {counted(len(others.field_names), 'field')}", tables_html(others) + final)
+
+
+def _fact(label: str, text: str) -> str:
+    return f'<div class="lk-field lk-lines"><b>{label.capitalize()} </b><div>{escape(text)}</div></div>'
+
+
+def _step_rows(example: Counterexample) -> list[str]:
+    rows = []
+    for (number, step), head in zip(example.numbered(), example.heads(), strict=True):
+        effects = [*step.details, *(f"printed: {line}" for line in step.printed)] or ["nothing"]
+        cells = f"<td>{escape(head)}</td><td>{'<br>'.join(map(escape, effects))}</td>"
+        rows.append(f'<tr><th scope="row">{number}</th>{cells}</tr>')
+    return rows
+
+
+def _table(rows: list[str], headings: tuple[str, str]) -> str:
+    head = "".join(f'<th scope="col">{heading}</th>' for heading in ("Step", *headings))
+    return f'<table class="lk-step-table"><thead><tr>{head}</tr></thead><tbody>{"".join(rows)}</tbody></table>'

@@ -1,0 +1,123 @@
+"""Format a report as HTML. It needs no script or kernel, and stays readable if its styles are removed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from html import escape
+
+from labkit.figures.assets import stylesheet
+from labkit.figures.failure import failure_html, folded
+from labkit.judging.explanation import broken_rule
+from labkit.judging.verdict import Verdict
+from labkit.nodes.formatting import cut
+from labkit.nodes.plain import counted
+from labkit.notebook.display.outline import (
+    BROKEN_RULE,
+    LOOK_AT,
+    MARKS,
+    NOT_TESTED,
+    PROBLEM,
+    REFERENCE,
+    WHAT_MAX,
+    Outline,
+    command,
+    evidence_of,
+)
+
+TONES = {"✓": "lk-pass", "✗": "lk-fail", "?": "lk-warning", "○": "lk-hint"}
+FIELD_CLASSES = {
+    BROKEN_RULE: "lk-rule",
+    PROBLEM: "lk-rule",
+    NOT_TESTED: "lk-rule lk-untested",
+    LOOK_AT: "lk-advice",
+    REFERENCE: "lk-hint",
+}
+CLASSES = "lk lk-report mathjax_ignore tex2jax_ignore"
+"""A dollar sign in a learner's value must not start a formula."""
+
+
+def as_html(report: Outline, button: str = "") -> str:
+    """Return the report. `button` is the HTML of the button that opens the debugger."""
+    style = stylesheet("base") + stylesheet("report") + (stylesheet("replicas") if report.example else "")
+    parts = _failed(report, button) if report.has_failed else _calm(report)
+    plain = "" if report.has_failed else " lk-plain"
+    return f'<style>{style}</style><div class="{CLASSES}{plain}">{"".join(parts)}</div>'
+
+
+def _calm(report: Outline) -> Iterator[str]:
+    """Yield a report without failures: one line, which unfolds to list the passed checks."""
+    line = f"{_mark(report.mark)} {escape(report.result)}"
+    if report.passes:
+        yield f'<details class="lk-result"><summary>{line}</summary>{_passes(report)}</details>'
+    else:
+        yield f'<div class="lk-result">{line}</div>'
+    yield from map(_note, report.notes)
+    yield from map(_warning, report.other_warnings)
+    yield _printed(report)
+
+
+def _failed(report: Outline, button: str) -> Iterator[str]:
+    yield from map(_warning, report.first_warnings)
+    yield f'<div class="lk-result">{_mark(report.mark)} <b>{escape(report.result)}</b></div>'
+    for label, text in report.explanation:
+        html = f"<b>{label.capitalize()} </b><div>{_message(text, is_whole=report.whole)}</div>"
+        yield f'<div class="lk-field {FIELD_CLASSES.get(label, "")}">{html}</div>'
+    if report.commands:
+        calls = " or ".join(f"<code>{escape(call)}</code>" for _, call in report.commands)
+        yield f'<div class="lk-next">{button}<span class="lk-hint">In a cell: {calls}</span></div>'
+    yield from map(_warning, report.other_warnings)
+    if report.example:
+        yield failure_html(report.example, report.last, show_steps=report.whole or report.steps_have_output)
+    yield _printed(report)
+    if report.further:
+        yield folded(_further_heading(report), f"<ul>{''.join(map(_further, report.further))}</ul>")
+    if report.passes:
+        yield folded(f"{counted(len(report.passes), 'check')} passed", _passes(report))
+    yield from map(_note, report.notes)
+
+
+def _message(text: str, *, is_whole: bool = False) -> str:
+    """Format a message. Its further lines are a traceback or a table, so they keep their alignment."""
+    shown = text if is_whole else cut(text, WHAT_MAX)
+    first, _, rest = shown.partition("\n")
+    html = escape(first) + (f"<pre>{escape(rest)}</pre>" if rest else "")
+    return html if shown == text else html + folded("The whole message", f"<pre>{escape(text)}</pre>")
+
+
+def _further_heading(report: Outline) -> str:
+    failed = sum(verdict.status == "failed" for verdict in report.further)
+    counts = {"failed": failed, "had no result": len(report.further) - failed}
+    return ", and ".join(f"{counted(count, 'more check')} {end}" for end, count in counts.items() if count)
+
+
+def _further(verdict: Verdict) -> str:
+    title = f"{_mark(MARKS[verdict.status])} <b>{escape(broken_rule(verdict))}</b>"
+    replay = f"<code>{escape(command('replay', verdict))}</code>" if verdict.counterexample else ""
+    return f"<li>{title}<div>{_message(verdict.what)}</div>{replay}</li>"
+
+
+def _passes(report: Outline) -> str:
+    def item(verdict: Verdict) -> str:
+        return f"<li>{_mark('✓')} {escape(verdict.check.title)}{''.join(map(_note, evidence_of(verdict)))}</li>"
+
+    return f"<ul>{''.join(map(item, report.passes))}</ul>"
+
+
+def _printed(report: Outline) -> str:
+    if report.printed is None:
+        return ""
+    steps = ("\n  printed: ".join([step, *lines]) for step, lines in report.printed.steps)
+    text = escape("\n".join(steps))
+    return folded(report.printed.heading, f"<pre>{text}</pre>", is_open=True)
+
+
+def _mark(sign: str) -> str:
+    return f'<b class="lk-mark {TONES[sign]}">{sign}</b>'
+
+
+def _note(text: str) -> str:
+    return f'<div class="lk-hint">{escape(text)}</div>'
+
+
+def _warning(text: str) -> str:
+    return f'<div class="lk-callout lk-warning">! {escape(text)}</div>'

@@ -1,0 +1,250 @@
+"""Decide what a report says, and in which order. ``layout`` formats that as text, and ``card`` as HTML.
+
+A report gives its result, and then explains one failure: the broken rule, what happened, where to look, and
+how to debug it. Further failures usually have the same cause, so they are only listed.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from typing import NamedTuple
+
+from labkit.judging.evidence import Cause, Outcome
+from labkit.judging.explanation import STOPPED, broken_rule, look_at, reference
+from labkit.judging.goals import MISSED
+from labkit.judging.verdict import Verdict, main_cause
+from labkit.loading.cell_loading import Omission
+from labkit.nodes.counterexample import Counterexample
+from labkit.nodes.counterexample_summary import SHOWN
+from labkit.nodes.handle import origin
+from labkit.nodes.plain import counted
+from labkit.nodes.printing import SAMPLE_STEPS_MAX
+from labkit.runs.search import COMPLETE, INCOMPLETE
+
+MARKS = {"passed": "✓", "failed": "✗", "unwritten": "○", "waits": "○", "not exercised": "?", "unknown": "?"}
+NOT_STARTED = ("unwritten", "waits")
+"""The statuses of a check that is blocked by an unwritten exercise."""
+COVERAGE = {
+    Outcome.SEARCH_COMPLETE: COMPLETE,
+    Outcome.SEARCH_INCOMPLETE: INCOMPLETE,
+    Outcome.GOALS_MISSED: MISSED,
+}
+"""The outcomes that even a one-line pass shows, because they limit what it proves."""
+BROKEN_RULE, PROBLEM, NOT_TESTED = "broken rule", "problem", "no verdict on"
+"""The labels of a title: for a violation, for a check that was stopped, and for an inconclusive one."""
+WHAT_HAPPENED, LOOK_AT, REFERENCE = "what happened", "look at", "reference"
+WHAT_MAX = 600
+"""The length at which a failure message is cut. It can be very long if it compares two node states."""
+PRINTING_STEPS = 5
+"""If no counterexample shows printed output, a report lists the output of at most this many steps."""
+
+
+class Field(NamedTuple):
+    """A labelled line of a report, such as "what happened"."""
+
+    label: str
+    text: str
+
+
+class Printed(NamedTuple):
+    """The output of a learner's handlers: a heading, and the printed lines of each step."""
+
+    heading: str
+    steps: tuple[tuple[str, tuple[str, ...]], ...]
+
+
+@dataclass(frozen=True)
+class Outline:
+    """The verdicts from one ``check(...)`` call, with the parts of their report.
+
+    ``left`` counts the checks that are still to run, or were skipped after a failure. If ``whole`` is true,
+    the report shows every step of the counterexample instead of only the last ones. The failures of the
+    checks that are named in ``collapsed`` are not explained.
+    """
+
+    exercise: str
+    verdicts: tuple[Verdict, ...]
+    warnings: tuple[str, ...] = ()
+    left: int = 0
+    whole: bool = False
+    collapsed: frozenset[str] = frozenset()
+
+    @property
+    def passed(self) -> bool:
+        """Whether every check passed."""
+        return bool(self.verdicts) and not self.left and all(v.passed for v in self.verdicts)
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether any check failed or was inconclusive. Checks blocked by unwritten code do not count."""
+        return bool(self.failures)
+
+    @property
+    def never_returned(self) -> bool:
+        """Whether a check failed because a call into the learner's code did not return."""
+        return any(Cause.NEVER_RETURNED in verdict.causes for verdict in self.verdicts)
+
+    @property
+    def is_unwritten(self) -> bool:
+        """Whether every check is blocked by an unwritten exercise."""
+        return bool(self.verdicts) and all(verdict.status in NOT_STARTED for verdict in self.verdicts)
+
+    @property
+    def passes(self) -> list[Verdict]:
+        """The verdicts of the checks that passed."""
+        return [verdict for verdict in self.verdicts if verdict.passed]
+
+    @cached_property
+    def failures(self) -> list[Verdict]:
+        """The verdicts of the failed checks, followed by those of the inconclusive ones."""
+        others = (verdict for verdict in self.verdicts if verdict.status not in ("passed", *NOT_STARTED))
+        return sorted(others, key=lambda verdict: verdict.status != "failed")
+
+    @property
+    def first(self) -> Verdict | None:
+        """The failure that the report explains."""
+        return next((one for one in self.failures if one.check.name not in self.collapsed), None)
+
+    @property
+    def further(self) -> list[Verdict]:
+        """The failures that are only listed, except those that stopped at the first one's exception."""
+        return [one for one in self.failures if one is not self.first and not self._repeats_exception(one)]
+
+    def _repeats_exception(self, verdict: Verdict) -> bool:
+        exception = origin(self.first.what) if self.first else ""
+        return bool(exception) and verdict is not self.first and origin(verdict.what) == exception
+
+    @property
+    def example(self) -> Counterexample | None:
+        """The counterexample of the failure that the report explains."""
+        return self.first.counterexample if self.first else None
+
+    @property
+    def last(self) -> int | None:
+        """How many of the counterexample's steps are shown, or None for all."""
+        return None if self.whole else SHOWN
+
+    @property
+    def mark(self) -> str:
+        """The sign of the overall result."""
+        if self.failures:
+            return MARKS[self.failures[0].status]
+        return MARKS["passed" if self.passed else "waits"]
+
+    @property
+    def result(self) -> str:
+        """The overall result, such as "Exercise 9.8: 2 of 5 checks passed"."""
+        return f"{name_of(self.exercise)}: {self._outcome()}"
+
+    def _outcome(self) -> str:
+        total = len(self.verdicts) + self.left
+        if self.is_unwritten:
+            return self.verdicts[0].what
+        if self.first and main_cause(self.first):  # the failures with this cause were merged into one
+            return self.first.check.title
+        if self.passed:
+            count = "the check" if total == 1 else f"all {total} checks"
+            return " · ".join([f"{count} passed", *self._coverage()])
+        if total == 1:
+            return "the check failed" if self.mark == MARKS["failed"] else "the check was inconclusive"
+        return f"{len(self.passes)} of {total} checks passed"
+
+    def _coverage(self) -> Iterator[str]:
+        for outcome, text in COVERAGE.items():
+            if count := sum(outcome in verdict.outcomes for verdict in self.verdicts):
+                yield text if count == len(self.verdicts) else f"{text} in {counted(count, 'check')}"
+
+    @property
+    def explanation(self) -> list[Field]:
+        """The broken rule, what happened, where to look, and the rule's source."""
+        verdict = self.first
+        if verdict is None:
+            return []
+        fields = [
+            Field(_label_of_title(verdict), "" if main_cause(verdict) else broken_rule(verdict)),
+            Field(WHAT_HAPPENED, verdict.what),
+            Field(LOOK_AT, look_at(verdict)),
+            Field(REFERENCE, reference(verdict)),
+        ]
+        return [field for field in fields if field.text]
+
+    @property
+    def commands(self) -> list[Field]:
+        """The calls that open the first failure in the debugger, and replay it."""
+        if self.first is None or self.example is None:
+            return []
+        names = ("debug", "replay") if self.first.check.runtime == "simulation" else ("replay",)
+        return [Field(name, command(name, self.first)) for name in names]
+
+    @property
+    def notes(self) -> Iterator[str]:
+        """Yield a line for each group of checks that got no verdict of its own."""
+        if stopped := sum(map(self._repeats_exception, self.failures)):
+            yield f"{counted(stopped, 'more check')} stopped at the same exception"
+        blocked = Counter(verdict.what for verdict in self.verdicts if verdict.status in NOT_STARTED)
+        for reason, count in () if self.is_unwritten else blocked.items():
+            yield f"{counted(count, 'check')} did not finish: {reason}"
+        if self.left:
+            yield f"{counted(self.left, 'more check')} {self._why_left()}"
+
+    def _why_left(self) -> str:
+        if self.never_returned:
+            return "skipped, because your code does not return"
+        return "skipped: fix this failure first" if self.mark == MARKS["failed"] else "to run"
+
+    @property
+    def first_warnings(self) -> list[str]:
+        """The warnings that precede the result: a statement that was left out may explain every failure."""
+        return [one for one in self.warnings if isinstance(one, Omission) and self.has_failed]
+
+    @property
+    def other_warnings(self) -> list[str]:
+        """The remaining warnings. An unwritten exercise gets only those that may explain why it seems so."""
+        if self.is_unwritten:
+            return [one for one in self.warnings if isinstance(one, Omission)]
+        return [one for one in self.warnings if one not in self.first_warnings]
+
+    @property
+    def steps_have_output(self) -> bool:
+        """Whether a handler printed something in a step that the report shows."""
+        return bool(self.example and any(step.printed for _, step in self.example.numbered(self.last)))
+
+    @property
+    def printed(self) -> Printed | None:
+        """The first lines that handlers printed, unless the report's steps already include output."""
+        expanded = [one for one in self.failures if one.check.name not in self.collapsed]
+        others = [one for one in self.verdicts if one.status in ("passed", *NOT_STARTED)]
+        verdict = next((one for one in (*expanded, *others) if one.printed), None)
+        if verdict is None or self.steps_have_output or self.is_unwritten:
+            return None
+        limit = SAMPLE_STEPS_MAX if self.whole else PRINTING_STEPS
+        some = f" (first {limit} steps that printed)" if len(verdict.printed) > limit else ""
+        heading = f'Output of your handlers during "{verdict.check.title}"{some}'
+        return Printed(heading, verdict.printed[:limit])
+
+
+def _label_of_title(verdict: Verdict) -> str:
+    if verdict.status != "failed":
+        return NOT_TESTED
+    return PROBLEM if broken_rule(verdict) in STOPPED else BROKEN_RULE
+
+
+def command(function: str, verdict: Verdict) -> str:
+    """Return the call of ``debug`` or ``replay`` for a verdict's counterexample, or "" if it has none."""
+    if verdict.counterexample is None:
+        return ""
+    return f'{function}("{verdict.check.exercise}", "{verdict.counterexample.name}")'
+
+
+def evidence_of(verdict: Verdict) -> list[str]:
+    """Return the lines that say what a passed check has tested, and what it does not show."""
+    limits = verdict.check.not_shown and f"This check does not show: {verdict.check.not_shown}"
+    return [line for line in (verdict.evidence, limits) if line]
+
+
+def name_of(exercise: str) -> str:
+    """Return a display name, such as "Exercise 9.1" or "Part 9.E"."""
+    return f"{'Exercise' if exercise[-1].isdigit() else 'Part'} {exercise}"
