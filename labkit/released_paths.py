@@ -19,6 +19,8 @@ _KEPT_THEIR_NAME = {
     # (old package, current package): modules
     ("", "nodes"): "counterexample facts handle history lint message node plain program system trace",
     ("", "loading"): "bundle",
+    ("nodes", "mistakes"): "blocking lint",
+    ("nodes", "state"): "replicas",
     ("", "runs"): "actor byzantine disk explorer frozen nemesis network runtime search shrink simulation"
     " states workload world",
     ("", "cluster"): "host",
@@ -44,6 +46,7 @@ _RENAMED = {
     "judging.orders": "judging.model_checking",
     "judging.portfolio": "judging.randomized_testing",
     "judging.questions": "judging.model_based_testing",
+    "nodes.replica_tables": "state.tables",
     "nodes.story": "nodes.counterexample_summary",
     "nodes.telling": "nodes.formatting",
     "notebook.course_folder": "notebook.course.folder",

@@ -20,6 +20,7 @@ from labkit.nodes.handle import LocalHandle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect, NodeRandom
+from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.program import LocalProgram
 
 _OPAQUE = (type, Enum, FunctionType, MethodType)
@@ -107,6 +108,7 @@ class _ComparedHandle:
     def __init__(self, program: ComparedProgram, wrong: LocalHandle, right: LocalHandle) -> None:
         self._step: Callable[..., list[Effect]] = lambda *call: program.step(wrong, right, *call)
         self.observe, self.attributes, self.close = wrong.observe, wrong.attributes, wrong.close
+        self.snapshot = lambda: snapshot_of(wrong)
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
         return self._step("start", storage, life, now_us)

@@ -16,7 +16,7 @@ from grading.classroom.record import CheckResult, Record, without_policy
 from grading.untrusted.wire import read_classes
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.plain import is_message
-from labkit.nodes.value_text import MESSAGE_MAX, UNNAMED, readable
+from labkit.state.text import MESSAGE_MAX, UNNAMED, readable
 
 GRADER_FAILED = "The grader could not finish this submission. Your instructor will grade it again."
 

@@ -36,10 +36,10 @@ from labkit.judging.explanation import broken_rule, look_at, reference
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
-from labkit.nodes.value_text import brief
 from labkit.notebook.course.cells import answered_in, exercise_of, kind_of
 from labkit.notebook.program.hand_in_file import LocalResults, kit_version
 from labkit.notebook.program.project_file import embedded_in, embedded_modules, is_embedded
+from labkit.state.text import brief
 
 __all__ = ["REVIEW", "Grading", "Record", "answers_digest", "save_counterexamples"]
 

@@ -24,8 +24,8 @@ from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
 from labkit.nodes.formatting import cut
 from labkit.nodes.plain import counted
-from labkit.nodes.value_text import brief
 from labkit.notebook.course.lab import CourseError
+from labkit.state.text import brief
 
 OMITTED_AT_EACH_END = 2
 PROBLEM_MAX = 200

@@ -15,9 +15,9 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import Any
 
+from labkit.mistakes.snapshots import SCALARS, CachedFunction, References, is_in_program, is_logging
 from labkit.nodes.message import canonical, is_message
 from labkit.nodes.namespaces import namespaces_of
-from labkit.nodes.snapshots import SCALARS, CachedFunction, References, is_in_program, is_logging
 from labkit.nodes.streams import StepStream
 
 FIXED = frozenset({

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from grading.untrusted import wire
+from grading.untrusted import state_codec, wire
 from grading.untrusted.channel import HostFailed, Pipe, ProcessGone, Template, Zygote
 from grading.untrusted.codec import CACHE_BYTES_MAX, Codec
 from grading.untrusted.limits import ENDED, NOT_LOADED, LimitExceeded, Meter
@@ -29,6 +29,7 @@ from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.nodes.program import ProgramError, Unwritten
+from labkit.state.declaration import Snapshot
 
 LOST_MAX = 20
 """How many times nodes may kill their zygote in one check. This is only possible without a sandbox."""
@@ -299,8 +300,8 @@ class RemoteHandle:
     def attributes(self) -> dict[str, Any]:
         return self._look("attributes")
 
-    def layout(self) -> dict[str, Any]:
-        return self._look("layout")
+    def snapshot(self) -> Snapshot:
+        return state_codec.decoded(self._look("snapshot"))
 
     def close(self) -> None:
         # After a reset, another handle may have taken some of the processes.

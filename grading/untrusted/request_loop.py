@@ -14,19 +14,19 @@ from collections.abc import Callable, Mapping, Sequence
 from types import CodeType, FrameType
 from typing import Any, ClassVar, NoReturn
 
-from grading.untrusted import wire
+from grading.untrusted import state_codec, wire
 from grading.untrusted.codec import NodeCodec
 from grading.untrusted.leftover_state import LeftoverState
 from grading.untrusted.log_deltas import Logs, compressed
 from labkit.judging.inspector import Inspector
 from labkit.loading.bundle import Loaded, Section
 from labkit.loading.cell_loading import Omission
-from labkit.nodes import blocking
+from labkit.mistakes import blocking
 from labkit.nodes.handle import LocalHandle, explain, unless_oversized
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Effect
+from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
-from labkit.nodes.state_layout import paths_of
 from labkit.nodes.views import within_size_limit
 
 CPU_S = 2.0
@@ -152,8 +152,8 @@ class ServedNode:
     def _attributes(self) -> bytes:
         return self._view(self.handle.attributes())
 
-    def _layout(self) -> bytes:
-        return self._view(paths_of(self.handle.node))
+    def _snapshot(self) -> bytes:
+        return self._view(state_codec.encoded(snapshot_of(self.handle)))
 
     def _call(self, function: str, given: tuple[Any, ...]) -> bytes:
         return self.codec.pack(["result", self.program.call(function, *given)])
@@ -163,7 +163,7 @@ class ServedNode:
         return self.codec.pack(["causes", [[one.value, wire.encodable(text)] for one, text in found.items()]])
 
     _queries: ClassVar[dict[str, Callable[..., bytes]]] = {
-        "contents": _contents, "observe": _observe, "attributes": _attributes, "layout": _layout,
+        "contents": _contents, "observe": _observe, "attributes": _attributes, "snapshot": _snapshot,
         "call": _call, "causes": _causes,
     }  # fmt: skip
 

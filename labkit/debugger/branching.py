@@ -12,11 +12,11 @@ from typing import Any, NamedTuple, get_args
 from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError, NodeState, Step
 from labkit.debugger.timeline import Timeline
-from labkit.debugger.values import text
 from labkit.nodes.formatting import brief
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
 from labkit.runs.disk import Damage
+from labkit.state.text import text
 
 MAX_RUN_STEPS = 30_000
 

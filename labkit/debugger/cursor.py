@@ -9,12 +9,15 @@ from typing import Any, Self, TypeVar
 
 from labkit.debugger.steps import DebuggerError, Step
 from labkit.debugger.timeline import Timeline
-from labkit.debugger.values import snapshot, text
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
-from labkit.nodes.replicas import Replica
+from labkit.nodes.node_state import RULES
 from labkit.nodes.trace import Event, Trace
+from labkit.state.replicas import Replica
+from labkit.state.tables import Origin
+from labkit.state.text import text
+from labkit.state.values import snapshot
 
 Number = int | str
 """A step's number, such as 120, or "120a" for a fault between steps 120 and 121."""
@@ -61,6 +64,11 @@ class Cursor:
         return self.timeline.violation
 
     @property
+    def origins(self) -> Lines[Origin]:
+        """The steps at which the values that violate the invariant were set. ``goto`` takes each of them."""
+        return Lines(self.timeline.evidence.origins)
+
+    @property
     def faults(self) -> Lines[Step]:
         """The steps that are faults: crashes, restarts, pauses and network changes."""
         return Lines(step for step in self.timeline.steps if step.is_fault)
@@ -103,7 +111,7 @@ class Cursor:
             return {}
         if state.attributes is None:
             raise DebuggerError(f"The attributes of {node} are unknown. {self.timeline.note}")
-        return dict(snapshot(state.attributes))
+        return dict(snapshot(state.attributes, rules=RULES))
 
     def storage(self, node: NodeId, step: Number | Step | None = None) -> dict[str, Any]:
         """Return a copy of the storage of `node` after `step` (by default, the current step)."""
@@ -114,11 +122,8 @@ class Cursor:
         found = {}
         for id in self.timeline.servers:
             state = self.timeline.state(id, self.position)
-            now = self.timeline.own_attributes(id, state.attributes)
-            before = self.timeline.own_attributes(
-                id, self.step.before.attributes if id == self.step.node else {}
-            )
-            found[id] = Replica(now, state.storage, state.status, before)
+            before = self.step.before.snapshot if id == self.step.node else None
+            found[id] = Replica.of(state.snapshot, state.storage, state.status, before)
         return found
 
     @property
@@ -128,8 +133,8 @@ class Cursor:
 
     # -- moving ---------------------------------------------------------------------------------
 
-    def goto(self, step: Number | Step) -> Self:
-        """Go to `step`, which is a step number or a ``Step``, such as one returned by ``search``."""
+    def goto(self, step: Number | Step | Origin) -> Self:
+        """Go to `step`, which is a step number, or an item of ``steps``, ``search`` or ``origins``."""
         self.position = self.timeline.index(_number(step))
         return self
 
@@ -218,7 +223,9 @@ class Cursor:
         return [index for index, step in enumerate(steps) if getattr(step, wanted)]
 
 
-def _number(step: Number | Step) -> Number:
+def _number(step: Number | Step | Origin) -> Number:
+    if isinstance(step, Origin):
+        return step.step
     return step.number if isinstance(step, Step) else step
 
 

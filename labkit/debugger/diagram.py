@@ -92,6 +92,8 @@ def _spans(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterator
     for id, lane in lanes.items():
         statuses = stretches([timeline.state(id, index).status for index in window])
         yield from (Span(kind, lane, a, b, "") for kind, a, b in statuses if kind in ("down", "paused"))
+        roles = stretches(["leader" if timeline.state(id, index).leads else "" for index in window])
+        yield from (Span("leads", lane, a, b, role) for role, a, b in roles if role)
     for label, start, end in stretches(["links are cut" * bool(timeline.cuts(index)) for index in window]):
         if label:
             yield Span("cut", -1, start, end, label)

@@ -7,7 +7,7 @@ from dataclasses import replace
 from statistics import median_low
 from typing import Any, NamedTuple
 
-from labkit.debugger.stepper import Setup, Stepper, attributes_of
+from labkit.debugger.stepper import Setup, Stepper
 from labkit.debugger.steps import (
     UNLIMITED,
     DebuggerError,
@@ -16,14 +16,15 @@ from labkit.debugger.steps import (
     with_logged_states,
 )
 from labkit.debugger.timeline import Timeline, numbered_sends
-from labkit.debugger.values import text
 from labkit.nodes.facts import Violation
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
+from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.trace import Trace
 from labkit.runs.explorer import Judge
 from labkit.runs.runtime import Ends, Runtime
+from labkit.state.text import text
 
 READ_ONLY = "This trace is read-only. It records messages, storage and output, but not the nodes' attributes."
 NOT_REPEATABLE = (
@@ -90,7 +91,7 @@ def _with_states(run: Runtime, setup: Setup, steps: list[Step]) -> tuple[list[St
         if not step.printed:
             step.effects += [event for event in taken.effects if event.kind == "print"]
     for id, state in stepper.states.items():
-        if run.is_up(id) and not _same(attributes_of(run.handle(id)), state.attributes):
+        if run.is_up(id) and not _same(snapshot_of(run.handle(id)).attributes, state.attributes):
             return steps, (
                 f"Replaying the run left {id} in a different state than the original run, so the attributes "
                 "shown may be wrong. If you have changed the code, run the simulation again."
@@ -144,7 +145,8 @@ def timeline_of(stepper: Stepper, steps: list[Step], prefix: Timeline | None = N
         except Exception as error:  # the assertions may crash on a run that is incomplete
             note = f"The check's final test could not be applied here ({type(error).__name__}: {error})."
     history = replace(stepper.history, operations=list(stepper.history.operations))
-    return Timeline(stepper.trace.nodes, steps, history, stepper.setup, violation, failed_at, note, prefix)
+    nodes, rows = stepper.trace.nodes, list(stepper.step_rows)
+    return Timeline(nodes, steps, history, stepper.setup, violation, failed_at, note, prefix, rows)
 
 
 class Difference(NamedTuple):

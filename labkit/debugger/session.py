@@ -14,12 +14,13 @@ from labkit.debugger.recording import Difference
 from labkit.debugger.stepper import Setup, Stepper
 from labkit.debugger.steps import DebuggerError
 from labkit.debugger.timeline import Timeline
-from labkit.debugger.values import text
 from labkit.nodes.formatting import cut
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.runs.disk import Damage
+from labkit.state.text import text
+from labkit.state.values import public
 
 Reload = Callable[[Setup, tuple[type[Node], ...]], tuple[Setup, str]]
 """A callback for ``rerun``. It returns a ``Setup`` that uses the edited code, and a note for the user."""
@@ -198,7 +199,9 @@ class Session(Cursor):
         return notes
 
     def _lines(self) -> Iterator[str]:
-        yield from (cut(self.verdict, 600), *self.notes)
+        yield cut(self.verdict, 600)
+        yield from (f"    {origin.when}: {origin.text}" for origin in self.origins)
+        yield from self.notes
         if self.branch_point is not None:
             yield f"Branch: {self.line}"
         step = self.step
@@ -208,9 +211,8 @@ class Session(Cursor):
         for id in filter(self.timeline.of_node, self.timeline.nodes):
             state = self.timeline.state(id, self.position)
             yield f"{id} ({state.status})"
-            attributes = {} if state.status == "down" else state.attributes or {}
-            names = [name for name in attributes if name not in self.timeline.private_fields(id)]
-            yield from (f"    {name} = {text(attributes[name], 100)}" for name in names)
+            attributes = public({} if state.status == "down" else state.attributes or {})
+            yield from (f"    {name} = {text(value, 100)}" for name, value in attributes.items())
             yield from (f"    storage {name} = {text(value, 100)}" for name, value in state.storage.items())
             if state.timers:
                 yield f"    timers: {', '.join(map(text, state.timers))}"

@@ -12,11 +12,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from labkit.debugger.steps import NodeState, Numbering, Step
-from labkit.debugger.values import snapshot
 from labkit.nodes import network_change
-from labkit.nodes.handle import Handle
 from labkit.nodes.message import NodeId, decode, encode
-from labkit.nodes.node import Node
+from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.program import Program
 from labkit.nodes.system import Call, System
 from labkit.nodes.trace import Event, event_of
@@ -50,13 +48,6 @@ class Setup:
     is_hidden: bool = False
 
 
-def attributes_of(handle: Handle, previous: Any = None) -> dict[str, Any]:
-    """A snapshot of the attributes of the node behind `handle`."""
-    node = getattr(handle, "node", None)
-    found: dict[str, Any] = snapshot(vars(node) if isinstance(node, Node) else handle.attributes(), previous)
-    return found
-
-
 class Stepper(Runtime):
     """Executes `setup` step by step from boot. ``in_flight`` maps message numbers to ``send`` events."""
 
@@ -69,6 +60,8 @@ class Stepper(Runtime):
         self.in_flight: dict[int, Event] = {}
         self.messages: dict[int, Event] = {}
         self.states = {id: NodeState() for id in self._members}
+        self.step_rows: list[int] = []
+        """The index in ``trace`` at which each step begins."""
         self._time_us = 0  # orders the pending events, even if the nodes have no clock
         self._arrivals: dict[int, int] = {}
         self._free_at: dict[NodeId, int] = {}
@@ -215,6 +208,7 @@ class Stepper(Runtime):
         ]
         self._taken = step = Step(0, event, effects, detail)
         step.number = self._numbering.next(step)
+        self.step_rows.append(first)
         if self._cuts != self._cuts_shown:
             step.cuts = self._cuts_shown = self._cuts
         if event.node and self.records_state:
@@ -224,11 +218,11 @@ class Stepper(Runtime):
     def capture(self, id: NodeId) -> NodeState:
         """Take a snapshot of one node, and keep it in ``states``."""
         member, before = self._members[id], self.states[id]
-        attributes = attributes_of(member.handle, before.attributes) if member.up else before.attributes
+        attributes, display = snapshot_of(member.handle, before.snapshot) if member.up else before.snapshot
         storage = before.storage if member.disk.fields == before.storage else dict(member.disk.fields)
         timers = dict(member.timers) if self.setup.is_timed else dict.fromkeys(member.timers)
         status = "paused" if member.paused else "up" if member.up else "down"
-        self.states[id] = NodeState(status, attributes or {}, storage, timers, self._next_call(member))
+        self.states[id] = NodeState(status, attributes, storage, timers, self._next_call(member), display)
         return self.states[id]
 
     def _next_call(self, member: Member) -> Call | None:

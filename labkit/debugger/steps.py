@@ -12,13 +12,15 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from labkit.debugger.values import Change, differences, text
 from labkit.nodes.formatting import brief
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import Ends, NetworkChange
 from labkit.nodes.plain import counted
 from labkit.nodes.system import Call
 from labkit.nodes.trace import HANDLERS, Event, Trace
+from labkit.state.declaration import Display, Snapshot
+from labkit.state.diff import Change, differences
+from labkit.state.text import text
 
 FAULTS = ("crash", "pause", "resume", "net")
 UNLIMITED = 1 << 30
@@ -41,6 +43,17 @@ class NodeState(NamedTuple):
     storage: Mapping[str, Any] = {}
     timers: Mapping[Any, int | None] = {}
     next_call: Call | None = None
+    display: Display = Display()
+
+    @property
+    def snapshot(self) -> Snapshot:
+        """The node's attributes and its declaration."""
+        return Snapshot(self.attributes or {}, self.display)
+
+    @property
+    def leads(self) -> bool:
+        """Whether the node is running, and has declared that it leads."""
+        return self.status != "down" and self.display.leads
 
 
 @dataclass(repr=False)
@@ -87,13 +100,12 @@ class Step:
     @property
     def changes(self) -> list[Change]:
         """The step's changes to its node's attributes."""
-        after = self.after.attributes
-        return [] if after is None else differences(self.before.attributes or {}, after)
+        return [] if self.after.attributes is None else differences(self.before.snapshot, self.after.snapshot)
 
     @property
     def storage_changes(self) -> list[Change]:
         """The step's changes to its node's storage."""
-        return differences(self.before.storage, self.after.storage)
+        return differences(*(Snapshot(state.storage, state.display) for state in (self.before, self.after)))
 
     @property
     def crash(self) -> Event | None:

@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import InitVar, dataclass, field
 from functools import cached_property
 from typing import Any
 
 from labkit.debugger.stepper import Setup
 from labkit.debugger.steps import DebuggerError, NodeState, Step
-from labkit.debugger.values import MISSING, Path, lookup
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.state_layout import private_names
-from labkit.nodes.trace import Event, Trace
+from labkit.nodes.trace import HANDLERS, Event, Trace
 from labkit.runs.runtime import Ends
+from labkit.state.conflicts import Evidence, Moment, evidence_for
+from labkit.state.values import MISSING, Path, lookup
 
 MessageKey = tuple[NodeId | None, int]
 """A message's sender and number. In a real cluster, each sender numbers its own messages."""
@@ -44,12 +43,14 @@ class Timeline:
     """The deliveries and losses of each message."""
     prefix: InitVar[Timeline | None] = None
     """A timeline that is a prefix of this one. Its lookup tables are copied instead of being rebuilt."""
+    rows: Sequence[int] = ()
+    """Where each step begins in the trace of ``violation``, unless that is the original trace."""
 
     def __post_init__(self, prefix: Timeline | None) -> None:
         if not self.steps:
             raise DebuggerError("this run has no steps yet; advance it first, as in run.run(1_000)")
         self._by_node: dict[NodeId, list[int]] = {id: [] for id in ("", *self.nodes)}
-        self._by_number: dict[str, int] = {}
+        self._by_number: dict[str, int] = {"0": 0}  # a report calls the boot step 0
         self._cuts: list[tuple[int, frozenset[Ends]]] = list(prefix._cuts) if prefix else []
         first = len(prefix.steps) if prefix else 0
         if prefix:
@@ -81,6 +82,16 @@ class Timeline:
         clients = {step.node for step in self.steps if step.event.kind == "invoke"}
         return [id for id in self.nodes if id not in clients and self.of_node(id)]
 
+    @cached_property
+    def evidence(self) -> Evidence:
+        """The values that violate the invariant, and the steps at which they were set."""
+        rows = self.rows or [step.row for step in self.steps]
+        steps = (
+            (step, row) for step, row in zip(self.steps, rows, strict=False) if step.event.kind in HANDLERS
+        )
+        moments = (Moment(step.number, row, step.node, step.after.snapshot) for step, row in steps)
+        return evidence_for(self.violation.marks if self.violation else (), moments)
+
     def index(self, number: int | str) -> int:
         """Return the index in ``steps`` of the step numbered `number`."""
         found = self._by_number.get(str(number).strip().replace(",", ""))
@@ -108,20 +119,6 @@ class Timeline:
         wanted = {id for step in steps for event in step.events for id in (event.node, event.peer)}
         wanted.update(servers if len(servers) <= limit else ())
         return [id for id in self.nodes if id in wanted or len(self.nodes) <= limit]
-
-    def private_fields(self, node: NodeId) -> frozenset[str]:
-        """Return the names of a node's attributes that are private to the lab's given code."""
-        if self.setup is None or not isinstance(program := self.setup.program, LocalProgram):
-            return frozenset()
-        role = dict((*self.setup.system.nodes, *self.setup.system.clients)).get(node)
-        return private_names(program.role(role)) if role else frozenset()
-
-    def own_attributes(self, node: NodeId, attributes: Mapping[str, Any] | None) -> dict[str, Any]:
-        """Remove the given code's private fields. If the node's class is unknown, remove all private ones."""
-        is_known = self.setup is not None and isinstance(self.setup.program, LocalProgram)
-        names = attributes or {}
-        private = self.private_fields(node) if is_known else {name for name in names if name.startswith("_")}
-        return {name: value for name, value in names.items() if name not in private}
 
     def of_node(self, node: NodeId) -> list[int]:
         """Return the indexes of the steps that happened at `node`."""

@@ -16,15 +16,19 @@ from labkit.debugger.branching import Action
 from labkit.debugger.diagram import Diagram
 from labkit.debugger.session import Session
 from labkit.debugger.steps import Step
-from labkit.debugger.values import Path, entries, is_private, subscript, text
 from labkit.figures.display import image
 from labkit.figures.replicas import Element, elements
 from labkit.figures.theme import clean
 from labkit.nodes.formatting import cut
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
-from labkit.nodes.replicas import comparison
 from labkit.runs.replica_state import protocol_tables
+from labkit.state.conflicts import Evidence
+from labkit.state.declaration import LOG
+from labkit.state.diff import subscript
+from labkit.state.replicas import comparison
+from labkit.state.text import text
+from labkit.state.values import Path, entries, is_private
 
 LISTED_STEPS, MAX_NODES, MAX_ENTRIES, MAX_LINES, MAX_OPTIONS = 11, 10, 100, 60, 80
 LISTED_LENGTH, VALUE_LENGTH, DETAIL_LENGTH = 44, 140, 600
@@ -123,6 +127,7 @@ class View:
             "verdict": cut(debugger.verdict, DETAIL_LENGTH),
             "hasFailed": timeline.violation is not None,
             "failedAt": timeline.failed_at,
+            "origins": [(one.when, one.text, timeline.index(one.step)) for one in debugger.origins],
             "notes": debugger.notes,
             "position": debugger.position,
             "count": len(timeline.steps),
@@ -149,12 +154,27 @@ class View:
         rows = (row for one in islice(timeline.steps, self.debugger.position + 1) for row in one.events)
         setup, what = timeline.setup, timeline.violation.what if timeline.violation else ""
         found = comparison(
-            f"Replicas after step {step.number}: {step.title(2 * VALUE_LENGTH)}",
+            f"Replicas after step {step.number}",
             self.debugger.replicas(),
             f"{step.node} {what}",
             lambda: protocol_tables(setup.judge, setup.system, rows, what) if setup else [],
+            self._evidence(),
         )
         return found and elements(found)
+
+    def _evidence(self) -> Evidence:
+        """Return the values to mark. Before the violation, none of them violates the invariant yet."""
+        timeline = self.debugger.timeline
+        rows = [mark.row for mark in timeline.violation.marks] if timeline.violation else []
+        if timeline.failed_at is not None:
+            violated_at = timeline.failed_at
+        elif rows and None not in rows:
+            violated_at = max(
+                (timeline.index(origin.step) for origin in timeline.evidence.origins), default=0
+            )
+        else:
+            violated_at = len(timeline.steps) - 1
+        return timeline.evidence if self.debugger.position >= violated_at else Evidence()
 
     def _list(self) -> dict[str, Any]:
         stops, steps = self._stops(), self.debugger.timeline.steps
@@ -196,9 +216,7 @@ class View:
         """Whether an attribute's path is private to the given code, and the user has not asked for those."""
         if self._shows_private or not any(isinstance(key, str) and key.startswith("_") for key in path):
             return False
-        timeline = self.debugger.timeline
-        attributes = timeline.state(node, self.debugger.position).attributes
-        return is_private(attributes, path, timeline.private_fields(node))
+        return is_private(self.debugger.timeline.state(node, self.debugger.position).attributes, path)
 
     def _shown_nodes(self) -> list[NodeId]:
         """Return the nodes to display: those from ``nodes_near``, plus any node selected in the filter."""
@@ -236,7 +254,7 @@ class View:
         is_open = key in self._expanded
         has_parts = bool(value if isinstance(value, dict | list | tuple) else entries(value))
         shown = self._text(value)
-        parts = list((entries(value) or {}).items()) if is_open and has_parts else []
+        parts = list(entries(value).items()) if is_open and has_parts else []
         yield {
             "key": f"{node} {is_storage} {path!r}", "name": name, "depth": len(path) - 1,
             "value": _count(parts) if parts else text(value, 20 * DETAIL_LENGTH) if is_open else shown,
@@ -245,8 +263,15 @@ class View:
             if has_parts or "…" in shown else None,
             "history": self._link(self.debugger.last_change, node, *path, storage=is_storage),
         }  # fmt: skip
+        first = self._first_index(node, path) if parts and isinstance(value, list | tuple) else None
         for part, item in parts[-MAX_ENTRIES:]:
-            yield from self._rows(node, is_storage, (*path, part), subscript(value, part), item, changed)
+            label = subscript(value, part) if first is None else f"index {first + part}"
+            yield from self._rows(node, is_storage, (*path, part), label, item, changed)
+
+    def _first_index(self, node: NodeId, path: Path) -> int | None:
+        """Return the first index of the log at `path`, or None if the node declares no log there."""
+        fields = self.debugger.timeline.state(node, self.debugger.position).display.fields.values()
+        return next((field.first_index for field in fields if field.kind == LOG and field.path == path), None)
 
     def _text(self, value: Any) -> str:
         """Format a value. Snapshots share the values that a step leaves unchanged, so reuse their texts."""

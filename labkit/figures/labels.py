@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from labkit.nodes.value_text import POSITIONAL_MAX
+from labkit.state.text import POSITIONAL_MAX
 
 TEXT_RADIUS, ARROW_RADIUS, SIGN_RADIUS = 5.5, 3.0, 5.0
 """Half the thickness of a label, an arrow (including its head) and an event marker, in pixels."""

@@ -17,14 +17,13 @@ from collections.abc import Iterable
 from typing import Any
 
 from labkit.figures.presets import cuts_of_ring, groups_of
-from labkit.figures.replicas import Element, elements
+from labkit.figures.replicas import Element, elements, replica_of
 from labkit.figures.ring import Snapshot
 from labkit.figures.theme import clip, node_colours
-from labkit.nodes.formatting import observed
-from labkit.nodes.replicas import Replica, comparison
-from labkit.nodes.reprs import Source
 from labkit.nodes.trace import ENDS, Event
-from labkit.nodes.value_text import readable
+from labkit.state.replicas import comparison
+from labkit.state.text import readable
+from labkit.state.values import Text
 
 ERAS = ("current_term", "term", "view", "ballot")
 LEADERS = ("leader", "primary", "captain")
@@ -107,16 +106,10 @@ class Panel:
         return {name: self.cluster.observe(name) for name in up}
 
     def _replicas(self, seen: dict[str, dict[str, Any]]) -> Element | None:
-        """Compare what the nodes have saved, and any log that they keep only in memory."""
-        replicas = {}
-        for name in self.nodes:
-            storage = self.cluster.storage(name) if hasattr(self.cluster, "storage") else {}
-            state = seen.get(name) or {}
-            # The storage is read later than the attributes, so a saved log takes precedence.
-            shown = {key: state[key] for key in ("log", "commit_index") if key in state} | storage
-            status = self.status[name]
-            replicas[name] = Replica({} if status == "down" else shown, storage, status)
-        found = comparison("Saved state and logs", replicas)
+        replicas = {
+            id: replica_of(self.cluster, id, seen.get(id) or {}, self.status[id]) for id in self.nodes
+        }
+        found = comparison("Replicas", replicas)
         return found and elements(found)
 
     def _node(self, name: str, seen: dict[str, Any]) -> dict[str, Any]:
@@ -292,7 +285,7 @@ class Panel:
 def _line(event: Event) -> str:
     """Describe an event for the log, with its message formatted as in a report."""
     if event.kind in ("deliver", "drop"):
-        event = event._replace(data=Source(readable(event.data, TEXT_MAX)))
+        event = event._replace(data=Text(readable(event.data, TEXT_MAX)))
     return clip(str(event), 2 * TEXT_MAX)
 
 
@@ -300,4 +293,4 @@ def _plain(value: Any, limit: int = 60) -> str:
     name = getattr(value, "name", None)  # an Enum member
     if isinstance(name, str):
         return name.lower()
-    return clip(value, limit) if isinstance(value, str) else observed(value, limit)
+    return clip(value, limit) if isinstance(value, str) else readable(value, limit)

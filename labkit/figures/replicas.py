@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 import re
-from collections import deque
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from labkit.figures.assets import stylesheet
-from labkit.figures.theme import NODE_COLOURS, clean
-from labkit.nodes.handle import view
+from labkit.figures.theme import clean
 from labkit.nodes.message import NodeId
-from labkit.nodes.replica_tables import Cell, Comparison, Table
-from labkit.nodes.replicas import Replica, compare
-from labkit.nodes.reprs import as_source
-from labkit.nodes.state_layout import DEPTH_MAX, layout_of
+from labkit.nodes.node_state import RULES, observed_snapshot, snapshot_of
+from labkit.state.replicas import Replica, compare
+from labkit.state.tables import Cell, Comparison, Table
+from labkit.state.values import snapshot
 
-SCREEN_COLUMNS, SCREEN_LINES = 156, 22
-"""The room for tables, in characters. Further tables are collapsed."""
-COLOURS = [NODE_COLOURS[place] for place in (0, 1, 2, 4, 5, 7, 6, 3)]
-"""The palette in an order that keeps similar colours apart."""
+COLOURS = ("#E6B800", "#56B4E9", "#009E73", "#A080FF", "#A0C060", "#0072B2", "#8C96A0")
+"""The colours of successive terms. None is close to red, which marks a violation."""
+NAMES_MAX = 8
 
 
 class Element(NamedTuple):
@@ -40,62 +37,67 @@ class Replicas:
         return self.comparison.text() if self.comparison.tables else "The nodes have no state to compare."
 
     def _repr_html_(self) -> str | None:
-        return (
-            f"<style>{stylesheet('replicas')}</style>{html(self.comparison)}"
-            if self.comparison.tables
-            else None
-        )
+        if not self.comparison.tables:
+            return None
+        return f"<style>{stylesheet('base')}{stylesheet('replicas')}</style>{html(self.comparison)}"
 
 
 def compare_replicas(source: Any, *names: str, around: Any = None) -> Replicas:
-    """Show the servers' state side by side, with logs and dicts aligned and their disagreements marked.
+    """Show the servers' state side by side, with logs and dicts aligned and their differences marked.
 
     `source` is a simulated run, a cluster, a recording, a debugger, or a dict from node ids to dicts of
     values. `names` selects attributes or saved values. Of a long log, only the most important entries are
     shown, or those near the index `around`.
     """
-    if hasattr(source, "replicas"):  # a debugger
-        replicas = source.replicas()
-    elif isinstance(source, Mapping) and all(isinstance(state, Mapping) for state in source.values()):
-        replicas = {
-            str(id): Replica({str(name): _frozen(value) for name, value in state.items()})
-            for id, state in source.items()
-        }
-    elif hasattr(source, "observe") and hasattr(source, "system"):
-        replicas = {id: _replica(source, id) for id in source.system.node_ids}
-    else:
-        raise TypeError(
-            f"cannot compare the replicas of a {type(source).__name__}; pass a run, a cluster, a debugger, "
-            'or a dict such as {"n1": {"log": [...]}, "n2": {"log": [...]}}'
-        )
+    replicas = _replicas_in(source)
     known = {name for one in replicas.values() for name in (*one.attributes, *one.storage)}
     if unknown := [name for name in names if known and name.partition(".")[0] not in known]:
         raise ValueError(f"no node has {unknown[0]!r}; they have {', '.join(sorted(known))}")
-    return Replicas(Comparison("Replicas", compare(replicas, around=around, names=names)))
+    tables = compare(replicas, around=around, names=names)
+    if names:  # nothing that was asked for is folded
+        tables = [table._replace(is_essential=False) for table in tables]
+    errors = [
+        f"{id}'s __display__ raised {one.display.error}" for id, one in replicas.items() if one.display.error
+    ]
+    return Replicas(Comparison(": ".join(["Replicas", *errors[:1]]), tables))
 
 
-def _replica(run: Any, id: NodeId) -> Replica:
-    is_up = run.is_up(id) if hasattr(run, "is_up") else True
-    state = run.observe(id) if is_up else {}
-    if is_up and hasattr(run, "handle"):  # a simulation also knows its dicts, and the fields of its objects
-        handle = run.handle(id)
-        state = layout_of(handle).displayed(state | handle.attributes())
-    return Replica(state, run.storage(id), "up" if is_up else "down")
+def _replicas_in(source: Any) -> Mapping[NodeId, Replica]:
+    if hasattr(source, "replicas"):  # a debugger
+        return dict(source.replicas())
+    if isinstance(source, Mapping) and all(isinstance(state, Mapping) for state in source.values()):
+        named = {str(id): {str(name): value for name, value in state.items()} for id, state in source.items()}
+        return {id: Replica(snapshot(state, rules=RULES)) for id, state in named.items()}
+    if hasattr(source, "observe") and hasattr(source, "system"):
+        up = {id: not hasattr(source, "is_up") or source.is_up(id) for id in source.system.node_ids}
+        return {
+            id: replica_of(source, id, source.observe(id)) if is_up else replica_of(source, id, {}, "down")
+            for id, is_up in up.items()
+        }
+    raise TypeError(
+        f"cannot compare the replicas of a {type(source).__name__}; pass a run, a cluster, a debugger, "
+        'or a dict such as {"n1": {"log": [...]}, "n2": {"log": [...]}}'
+    )
 
 
-def _frozen(value: Any, depth: int = 0) -> Any:
-    """Copy a live value, and replace each object with a text that lists its fields."""
-    if depth < DEPTH_MAX and isinstance(value, Mapping):
-        return {key: _frozen(item, depth + 1) for key, item in value.items()}
-    if depth < DEPTH_MAX and isinstance(value, list | tuple | deque):
-        make = getattr(value, "_make", tuple) if isinstance(value, tuple) else list  # keep a tuple's names
-        return make(_frozen(item, depth + 1) for item in value)
-    return as_source(view(value, set()))
+def replica_of(source: Any, id: NodeId, observed: Mapping[str, Any], status: str = "up") -> Replica:
+    """Return a node's state in a simulation, a cluster or a recording. `observed` is from ``observe``."""
+    storage = source.storage(id) if hasattr(source, "storage") else {}
+    if status != "down" and hasattr(source, "handle"):
+        return Replica.of(snapshot_of(source.handle(id)), storage, status)
+    return Replica.of(
+        observed_snapshot(source, id, {} if status == "down" else observed, storage), storage, status
+    )
 
 
 def html(comparison: Comparison) -> str:
-    """Return the comparison's markup, which replicas.css styles."""
+    """Return the markup of ``elements``, which base.css and replicas.css style."""
     return _markup(elements(comparison))
+
+
+def tables_html(comparison: Comparison) -> str:
+    """Return the markup of all the comparison's tables and their legend, without a title."""
+    return _markup(_root(*_tables(comparison.tables)))
 
 
 def _markup(part: Element | str) -> str:
@@ -110,71 +112,72 @@ def _element(name: str, *children: Element | str, kind: str = "", **attributes: 
     return Element(name, {key: value for key, value in attributes.items() if value}, children)
 
 
+def _root(*children: Element) -> Element:
+    return _element("div", *children, kind="lk lk-plain lk-replicas")
+
+
 def elements(comparison: Comparison) -> Element:
-    """Return the comparison as a tree of elements. A widget builds these, and never parses markup."""
-    tables, count = comparison.tables, _fitting(comparison.tables)
-    if not tables:
-        return _element("div")
-    cells = [cell for table in tables for cell in table.cells]
-    signs = ["thick underline: committed"] * any(cell.is_committed for cell in cells)
-    signs += ["*: changed in this step"] * any(cell.is_changed for cell in cells)
-    footer = _element("small", " · ".join([*signs, "click a value to see all of it"]))
-    if rest := tables[count:]:
-        names = ", ".join(one.title or ", ".join(one.columns[1:]) for one in rest)
-        summary = _element("summary", f"More: {names}", footer)
-        footer = _element("details", summary, _element("div", *map(_table, rest)))
+    """Return the comparison as a tree of elements. A widget builds these, and never parses markup.
+
+    The declared fields are open, even if they are empty, so that they keep their place. Other state is
+    folded, unless nothing is declared.
+    """
+    declared = [table for table in comparison.tables if table.is_essential]
+    others = [table for table in comparison.tables if not table.is_essential and table.cells]
     title, colon, step = comparison.title.partition(":")
-    heading = _element("p", _element("b", title), colon + step)
-    return _element("div", heading, _element("div", *map(_table, tables[:count])), footer, kind="lk-replicas")
+    parts = [_element("p", _element("b", title), colon + step), *_tables(declared or others)]
+    if declared and others:
+        names = Comparison("", others).field_names
+        listed = ", ".join(names[:NAMES_MAX]) + (", …" if names[NAMES_MAX:] else "")
+        parts.append(_element("details", _element("summary", f"Other state: {listed}"), *_tables(others)))
+    return _root(*parts)
 
 
-def _fitting(tables: Sequence[Table]) -> int:
-    """Estimate how many tables fit on the first screen, if they flow like words. At least two are shown."""
-    top = bottom = right = 0
-    for count, table in enumerate(tables):
-        rows = [
-            table.headings,
-            *([label, *(max(c.text, c.tag, key=len) for c in cells)] for label, cells in table.rows),
-        ]
-        width = sum(max(map(len, column)) + 2 for column in zip(*rows, strict=False))
-        width = max(width, len(table.title + table.note)) + 3
-        height = 2 + len(table.rows) * (2 if any(" " in cell.tag for cell in table.cells) else 1)
-        if right + width > SCREEN_COLUMNS:
-            top, right = bottom, 0
-        bottom, right = max(bottom, top + height), right + width
-        if bottom > SCREEN_LINES and count >= 2:
-            return count
-    return len(tables)
+def _tables(tables: Sequence[Table]) -> list[Element]:
+    return [_element("div", *map(_table, tables), kind="lk-tables"), _legend(tables)]
+
+
+def _legend(tables: Sequence[Table]) -> Element:
+    cells = [cell for table in tables for cell in table.cells]
+    tagged = next((cell for cell in cells if cell.short_tag), Cell())
+    signs = {
+        "✗ violates the rule": any(cell.is_conflict for cell in cells),
+        "≠ replicas differ": any(table.differing for table in tables),
+        f"{tagged.short_tag} is {tagged.tag}": bool(tagged.tag),
+        "underlined: committed": any(cell.is_committed for cell in cells),
+        "* changed in this step": any(cell.is_changed for cell in cells),
+        "click a value to see all of it": any("…" in cell.text for cell in cells),
+    }
+    return _element("div", " · ".join(sign for sign, is_used in signs.items() if is_used), kind="lk-legend")
 
 
 def _table(table: Table) -> Element:
     head = (
-        _element("th", name, scope="col", kind="lk-differs" * (place in table.differing))
+        _element("th", name, scope="col", kind="lk-differs" if place in table.differing else "")
         for place, name in enumerate(table.headings, -1)
     )
     rows = [_element("tr", *head)]
     for label, cells in table.rows:
-        row = (
-            _cell(cell, f"{label}, {table.title} {name}", place in table.differing[:1])
-            for place, (name, cell) in enumerate(zip(table.columns[1:], cells, strict=False))
-        )
-        rows.append(_element("tr", _element("th", label, scope="row"), *row))
-    note = _element("span", table.note, kind="lk-differs" * bool(table.differing))
+        places = (f"{label}, {table.title} {name}" for name in table.columns[1:])
+        rows.append(_element("tr", _element("th", label, scope="row"), *map(_cell, cells, places)))
+    caption = _element("div", _element("b", table.title), " ", table.note, kind="lk-table-title")
     body = _element("table", _element("tbody", *rows))
-    return _element("div", _element("b", table.title), " ", note, body, kind="lk-strip" * bool(table.title))
+    # A table that is too wide scrolls, so the keyboard must be able to reach it.
+    return _element("div", caption, body, kind="lk-strip" if table.title else "lk-values", tabindex="0")
 
 
-def _cell(cell: Cell, place: str, is_first_disagreement: bool) -> Element:
+def _cell(cell: Cell, place: str) -> Element:
     if not cell.text:
         return _element("td")
-    states = {"lk-first": is_first_disagreement, "lk-committed": cell.is_committed, "lk-new": cell.is_changed}
+    states = {"lk-conflict": cell.is_conflict, "lk-committed": cell.is_committed, "lk-new": cell.is_changed}
     return _element(
         "td",
-        _element("b", cell.tag) if " " in cell.tag else "",
-        cell.text + "*" * cell.is_changed,
+        "✗ " if cell.is_conflict else "",
+        _element("b", f"{cell.short_tag} ") if cell.short_tag else "",
+        f"{cell.text}*" if cell.is_changed else cell.text,
         kind=" ".join(["lk-cell", *(name for name, is_on in states.items() if is_on)]),
-        style=cell.tag and f"background: {_colour(cell.tag)}55",
-        tabindex="0" if is_first_disagreement else "-1",
+        style=f"background: {_colour(cell.tag)}40" if cell.tag and not cell.is_conflict else "",
+        tabindex="0" if cell.is_conflict else "-1",
         title=f"{place}: {cell.detail or cell.text}",
     )
 

@@ -11,15 +11,16 @@ from typing import Any, NamedTuple
 from labkit.nodes.counterexample import FormattedStep, Step
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
-from labkit.nodes.replica_tables import Comparison
-from labkit.nodes.replicas import Replica, comparison
+from labkit.state.declaration import Snapshot
+from labkit.state.replicas import Replica, comparison
+from labkit.state.tables import Comparison
 
 STEPS_MAX = 2_000
 """Only the last STEPS_MAX steps of a test case are reported."""
 
 
 class HarnessStep(NamedTuple):
-    """One handler call, with the node's storage before the call and its attributes after the call.
+    """One handler call, with the node's storage before the call and its state after the call.
 
     ``role`` is the node's class name, and ``incarnation`` is its incarnation number.
     """
@@ -31,8 +32,14 @@ class HarnessStep(NamedTuple):
     incarnation: int
     now_us: int
     storage: dict[str, Any]
-    attributes: dict[str, Any]
+    state: Snapshot
     effects: list[Effect]
+
+    @property
+    def storage_after(self) -> dict[str, Any]:
+        """The node's storage after the call."""
+        saves = (effect[1] for effect in self.effects if effect[0] == "save")
+        return self.storage | {name: value for fields in saves for name, value in fields.items()}
 
 
 class Taken(NamedTuple):
@@ -60,18 +67,12 @@ def last_case_steps(taken: Sequence[Taken]) -> list[HarnessStep]:
 
 def last_case_state(taken: Sequence[Taken]) -> Comparison | None:
     """Return the state of the nodes in the last test case, with the changes of its last step."""
-    replicas: dict[NodeId, Replica] = {}
-    for one in last_case_steps(taken):
-        earlier = replicas.get(one.step.node)
-        replicas = {id: replica._replace(before=None) for id, replica in replicas.items()}
-        saved = {
-            name: value for kind, *data in one.effects if kind == "save" for name, value in data[0].items()
-        }
-        # These steps do not record which private fields belong to the given code, so all are left out.
-        public = {name: value for name, value in one.attributes.items() if not name.startswith("_")}
-        replicas[one.step.node] = Replica(
-            public, one.storage | saved, "up", earlier.attributes if earlier else None
-        )
+    steps = last_case_steps(taken)
+    latest = {one.step.node: one for one in steps}
+    replicas = {id: Replica.of(one.state, one.storage_after) for id, one in latest.items()}
+    own = [one for one in steps if one.step.node == steps[-1].step.node]
+    if len(own) > 1:
+        replicas[own[-1].step.node] = Replica.of(own[-1].state, own[-1].storage_after, before=own[-2].state)
     return comparison("State after the last step", replicas)
 
 

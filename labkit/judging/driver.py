@@ -32,7 +32,6 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.program import Program
-from labkit.nodes.replicas import ProtocolView
 from labkit.nodes.system import System
 from labkit.runs.explorer import Judge
 from labkit.runs.interception import Predicate, Rule
@@ -40,6 +39,7 @@ from labkit.runs.network import Link, Stream
 from labkit.runs.replica_state import JudgeWithView
 from labkit.runs.runtime import Runtime
 from labkit.runs.simulation import Simulation
+from labkit.state.replicas import ProtocolView
 
 Condition = Callable[[], object]
 """A function without arguments whose truth value says whether to stop waiting."""

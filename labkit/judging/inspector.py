@@ -15,8 +15,9 @@ from labkit.judging.shared import SharedState
 from labkit.loading.bundle import CLASH
 from labkit.loading.deprecations import DEPRECATED
 from labkit.loading.system_calls import FORBIDDEN
-from labkit.nodes import breakpoints, nondeterminism
-from labkit.nodes.class_mistakes import class_mistakes
+from labkit.mistakes import nondeterminism
+from labkit.mistakes.class_mistakes import class_mistakes
+from labkit.nodes import breakpoints
 from labkit.nodes.namespaces import namespaces_of
 
 ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE)

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from types import FunctionType
 from typing import Any
 
-from labkit.nodes.lint import syntax_tree
+from labkit.mistakes.lint import syntax_tree
 from labkit.nodes.plain import surely_plain
 
 

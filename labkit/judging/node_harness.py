@@ -15,13 +15,15 @@ from labkit.judging.cases import HarnessStep, Taken
 from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.counterexample import FormattedStep, Step
 from labkit.nodes.formatting import as_words, attribute_of, brief, changes, sendings
-from labkit.nodes.handle import view
 from labkit.nodes.history import Operation, call_text
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
+from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.printing import printed_by
 from labkit.nodes.program import Program, Unwritten
-from labkit.nodes.state_layout import StateLayout, layout_of
+from labkit.state.declaration import Snapshot
+from labkit.state.replicas import is_saved
+from labkit.state.values import MISSING
 
 
 class _Transcript:
@@ -29,20 +31,22 @@ class _Transcript:
 
     def __init__(self, id: NodeId, storage: dict[str, Any]) -> None:
         self.id, self.storage = id, storage
-        self.layout = StateLayout()
         self.operations: dict[int, Operation] = {}
 
     def describe(
-        self, step: Step, before: dict[str, Any], after: dict[str, Any], disk: dict[str, Any],
-        effects: list[Effect],
-    ) -> FormattedStep:  # fmt: skip
+        self, step: Step, before: Snapshot, after: Snapshot, disk: dict[str, Any], effects: list[Effect]
+    ) -> FormattedStep:
         """Describe a step for a counterexample. This is only called if the check fails."""
-        notes = [self._note(effect, after, disk) for effect in effects]
+        notes = [self._note(effect, after.attributes, disk) for effect in effects]
         sent = sendings(effect[1:] for effect in effects if effect[0] == "send")
-        changed = changes(self.layout.displayed(before), self.layout.displayed(after)) if before else ()
-        return FormattedStep(step, changed, sent, "; ".join(filter(None, notes)), printed=printed_by(effects))
+        changed = changes(before, after) if before.attributes else ()
+        led, leads = ((self.id,) if state.display.leads else () for state in (before, after))
+        note, printed = "; ".join(filter(None, notes)), printed_by(effects)
+        return FormattedStep(
+            step, changed, sent, note, printed=printed, leaders_before=led, leaders_after=leads
+        )
 
-    def _note(self, effect: Effect, after: dict[str, Any], disk: dict[str, Any]) -> str:
+    def _note(self, effect: Effect, after: Mapping[str, Any], disk: dict[str, Any]) -> str:
         if effect[0] == "save":
             return _saved(effect[1], after, disk)
         if effect[0] == "error":
@@ -80,7 +84,7 @@ class NodeHarness:
         self.ended: dict[int, tuple[str, Any]] = {}
         self.now_us = 0
         self._incarnation, self._calls = 0, 0
-        self._seen: dict[str, Any] = {}
+        self._seen = Snapshot()
         self._transcript = _Transcript(id, self.storage)
         is_restart, reserved = self._is_restart(), trial().reserved
         self._boot(Step("start", id, None, None if is_restart else tuple(sorted(storage.items()))))
@@ -172,8 +176,7 @@ class NodeHarness:
         transcript.storage = self.storage  # the check may have replaced it
         self.effects = handler()
         if self._records_state:
-            self._seen = self._handle.attributes()  # take a snapshot before the next step runs
-            transcript.layout |= layout_of(self._handle)
+            self._seen = snapshot_of(self._handle, before)
         describe = partial(transcript.describe, step, before, self._seen, disk, self.effects)
         record = HarnessStep(
             step, *self._place, self._incarnation, self.now_us, disk, self._seen, self.effects
@@ -230,11 +233,11 @@ def _saved(fields: Mapping[str, Any], after: Mapping[str, Any], disk: Mapping[st
 
     A value is omitted if the node's attribute of the same name (in `after`) already shows it.
     """
-    now = {name: view(value) for name, value in fields.items()}
     parts = dict[str, None]()
-    for change in changes({name: view(disk.get(name)) for name in fields}, now):
+    for change in changes(Snapshot({name: disk.get(name) for name in fields}), Snapshot(fields)):
         name = attribute_of(change[0])
-        parts[name if name in after and after[name] == now[name] else as_words(change)] = None
+        is_shown = name in fields and is_saved(after.get(name, MISSING), fields[name])
+        parts[name if is_shown else as_words(change)] = None
     return f"saves {', '.join(parts) or 'nothing new'}"
 
 

@@ -18,7 +18,7 @@ from labkit.judging.evidence import search_skipped, searched
 from labkit.judging.replayed import Replayed
 from labkit.judging.timed import Play, fail, play_one
 from labkit.judging.verdict import NoLongerFails, NotExercised, Trial, expect, trial
-from labkit.nodes import nondeterminism
+from labkit.mistakes import nondeterminism
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId

@@ -15,9 +15,9 @@ from types import FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from labkit.judging.memoization import is_memo
+from labkit.mistakes.snapshots import SCALARS, CachedFunction, References, is_in_program, snapshot
 from labkit.nodes.frozen_dataclass import functions_in
 from labkit.nodes.namespaces import FILES, file_of, is_learners, namespaces_of
-from labkit.nodes.snapshots import SCALARS, CachedFunction, References, is_in_program, snapshot
 
 _ATOMIC = frozenset({*SCALARS, FunctionType, ModuleType, EnumType, type, property})
 """The types whose instances need no snapshot. The scan finds the variables inside them separately."""

@@ -41,6 +41,7 @@ from labkit.runs.step_recorder import Watched, steps_of
 from labkit.runs.subjects import Subjects
 from labkit.runs.summary import formatted_step, progress_line, state_lines
 from labkit.runs.timing_feasibility import pace_of
+from labkit.state.conflicts import Moment
 
 Play = Callable[[Simulation], None]
 """A scenario: a function that advances a simulation, injects faults, and makes assertions with ``expect``."""
@@ -262,9 +263,9 @@ def _described(
     # Without a script, the servers' state could reveal operations of a hidden check that no step shows.
     if "script" not in setup and scenario.current.budget != "public":
         return found
-    last = (steps[-1].step, excerpt.all[-1].before) if excerpt.all[-1] is excerpt.violating else None
-    final = {id: (state, watched.layouts[id]) for id, state in watched.final.items()}
-    replicas = final_comparison(run, scenario.experiment.judge, final, violation.what, last)
+    last = (steps[-1].step, excerpt.all[-1].state_before) if excerpt.all[-1] is excerpt.violating else None
+    moments = (Moment(step.number, step.row, step.node, step.state) for step in excerpt.all)
+    replicas = final_comparison(run, scenario.experiment.judge, violation, watched.final, moments, last)
     return replace(found, replicas=replicas)
 
 

@@ -24,7 +24,8 @@ from labkit.judging.inspector import ALWAYS_FAIL, EXPLAIN, Inspector
 from labkit.judging.replayed import Replayed, base_seed_of
 from labkit.judging.watchdog import StillRunning, watched
 from labkit.loading.deprecations import recording_deprecations
-from labkit.nodes import breakpoints, nondeterminism, printing
+from labkit.mistakes import nondeterminism
+from labkit.nodes import breakpoints, printing
 from labkit.nodes.counterexample import NODE_HARNESS, Counterexample
 from labkit.nodes.counterexample_summary import condensed
 from labkit.nodes.facts import Violation

@@ -17,7 +17,8 @@ from types import FrameType
 from typing import Any
 
 from labkit.judging.alarms import SignalAlarm, ThreadAlarm
-from labkit.nodes import blocking, breakpoints, handle, running
+from labkit.mistakes import blocking
+from labkit.nodes import breakpoints, handle, running
 from labkit.nodes.program import LocalProgram, ProgramError
 from labkit.nodes.source_files import label_of
 

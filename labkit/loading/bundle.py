@@ -43,7 +43,7 @@ from labkit.loading.statements import reachable, uses
 from labkit.loading.substitutes import Substitutes
 from labkit.loading.system_calls import watched_open
 from labkit.loading.undefined_names import undefined_names
-from labkit.nodes.blocking import forbidden, guarded_input
+from labkit.mistakes.blocking import forbidden, guarded_input
 from labkit.nodes.handle import GIVEN, explain
 from labkit.nodes.message import canonical, classes_of
 from labkit.nodes.namespaces import file_of, namespaces_of

@@ -4,10 +4,10 @@ They behave like the originals, with these differences:
 
 - ``logging`` is a private copy for each program, so its configuration never reaches the notebook or another
   load. Like ``warnings``, it writes to the handler's step, even if it is configured to write to a file.
-- Calls that read the wall clock or use unseeded randomness are recorded (``nodes.nondeterminism``).
+- Calls that read the wall clock or use unseeded randomness are recorded (``mistakes.nondeterminism``).
 - Operations that the grader's sandbox forbids are recorded too (``system_calls``).
 - ``random`` behaves the same on every version of Python (``nodes.portable_random``).
-- ``time.sleep`` raises during a check (``nodes.blocking``).
+- ``time.sleep`` raises during a check (``mistakes.blocking``).
 - ``pdb.set_trace`` and its relatives are ignored where no debugger can open (``debugger_modules``).
 - ``functools.lru_cache`` remembers mutable results, so that a check can tell whether a node modified one.
 """
@@ -30,11 +30,11 @@ from types import CodeType, MethodType, ModuleType
 from typing import Any
 
 from labkit.loading import debugger_modules, system_calls
+from labkit.mistakes.blocking import guarded_time
+from labkit.mistakes.nondeterminism import CLOCK, RANDOM, note, watched_call
+from labkit.mistakes.snapshots import CachedFunction
 from labkit.nodes import running
-from labkit.nodes.blocking import guarded_time
-from labkit.nodes.nondeterminism import CLOCK, RANDOM, note, watched_call
 from labkit.nodes.portable_random import METHODS, portable
-from labkit.nodes.snapshots import CachedFunction
 from labkit.nodes.streams import OTHER_LINES_MAX, StepStream
 
 LOGGING = ("logging", "logging.config", "logging.handlers")

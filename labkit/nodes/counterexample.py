@@ -33,7 +33,7 @@ from labkit.nodes.formatting import (
 from labkit.nodes.legacy_text import read_result
 from labkit.nodes.message import NodeId, canonical, decode, encode
 from labkit.nodes.plain import counted
-from labkit.nodes.replica_tables import Comparison
+from labkit.state.tables import Comparison
 
 LINE_MAX, DETAILS_MAX = 100, 3
 """The maximum line width, and the maximum number of lines for the results of one step."""
@@ -94,6 +94,9 @@ class FormattedStep:
     """The handler's output. It is not serialized, so a ``print`` cannot change a counterexample's hash."""
     number: int | None = None
     """In an excerpt of a timed run, the step's position in the whole run."""
+    leaders_before: tuple[NodeId, ...] = field(default=(), compare=False)
+    leaders_after: tuple[NodeId, ...] = field(default=(), compare=False)
+    """The nodes that declare that they lead. Like ``Counterexample.replicas``, these are not hashed."""
 
     def __str__(self) -> str:
         return self.step.text(is_timed=self.number is not None) + self.when
@@ -181,15 +184,21 @@ class Counterexample:
     @property
     def name(self) -> str:
         """The first 8 hex digits of the counterexample's hash. Pass this name to ``replay``."""
-        return hashlib.sha256(canonical(replace(self, replicas=None).encoded()).encode()).hexdigest()[:8]
+        return hashlib.sha256(canonical(self._hashed_part()).encode()).hexdigest()[:8]
 
     def encoded(self) -> dict[str, Any]:
         """Serialize the counterexample to JSON values."""
-        steps = [step.encoded() for step in self.steps]
-        replicas = {"replicas": self.replicas.encoded()} if self.replicas else {}
+        raw = self._hashed_part()
+        if self.replicas:
+            raw["replicas"] = self.replicas.encoded()
+        if any(step.leaders_before or step.leaders_after for step in self.steps):
+            raw["leaders"] = [[list(step.leaders_before), list(step.leaders_after)] for step in self.steps]
+        return raw
+
+    def _hashed_part(self) -> dict[str, Any]:
         return {
             "check": self.check, "rule": self.rule, "what": self.what, "events": self.events,
-            "seed": self.seed, "setup": dict(self.setup), "steps": steps, **replicas,
+            "seed": self.seed, "setup": dict(self.setup), "steps": [step.encoded() for step in self.steps],
         }  # fmt: skip
 
     @classmethod
@@ -197,6 +206,8 @@ class Counterexample:
         """Rebuild a counterexample from the output of ``encoded``. Raise ValueError if `raw` is malformed."""
         try:
             steps = tuple(FormattedStep.from_encoded(step, classes) for step in raw["steps"])
+            if "leaders" in raw:
+                steps = tuple(map(_with_leaders, steps, raw["leaders"]))
             rest = {name: raw[name] for name in ("check", "rule", "what", "events", "seed", "setup")}
             replicas = Comparison.from_encoded(raw["replicas"]) if "replicas" in raw else None
         except (KeyError, TypeError, ValueError) as error:
@@ -275,6 +286,11 @@ class Counterexample:
             return [(number, step) for number, step in numbered if step.number in relevant]
         return numbered[-(last or 0) :]
 
+    def position_of(self, step: int | str) -> int | None:
+        """Return the number in ``numbered`` of the step that the debugger calls `step`, if it is included."""
+        numbers = ((place, one.number or place) for place, one in enumerate(self.steps, 1))
+        return next((place for place, number in numbers if number == step), None)
+
     @property
     def ranking(self) -> list[int]:
         """For an excerpt, the steps' positions in the run, with the most relevant step first. Else empty."""
@@ -290,6 +306,11 @@ class Counterexample:
             heading += f" ({how} {self.events:,})"
         shown = f"the {last} most relevant" if self.ranking else f"the last {last}"
         return f"{heading}, showing {shown}" if last and last < len(self.steps) else heading
+
+
+def _with_leaders(step: FormattedStep, raw: Any) -> FormattedStep:
+    before, after = (tuple(map(str, ids)) for ids in raw)
+    return replace(step, leaders_before=before, leaders_after=after)
 
 
 def _with_references(formatted: FormattedStep, later: list[tuple[int, FormattedStep]]) -> FormattedStep:

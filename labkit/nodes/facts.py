@@ -12,6 +12,7 @@ from typing import Any
 from labkit.nodes.legacy_text import read_exception, read_stub
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import words
+from labkit.state.conflicts import Mark
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,9 +20,10 @@ class Violation:
     """An invariant violation: ``rule`` names the invariant, and ``what`` describes how it was violated.
 
     ``at`` and ``earlier`` are the trace indexes of the violation and of the contradicted fact. ``about``
-    lists the nodes, operations and values involved. ``safety`` marks a safety property, which must hold
-    even if faults and operations are omitted from the run. ``look_at`` is advice on where to look for the
-    bug. ``stated`` is the ``Requirement`` that a scenario's failed assertion named, if any.
+    lists the nodes, operations and values involved, and a ``Mark`` for each value that conflicts. ``safety``
+    marks a safety property, which must hold even if faults and operations are omitted from the run.
+    ``look_at`` is advice on where to look for the bug. ``stated`` is
+    the ``Requirement`` that a scenario's failed assertion named, if any.
     """
 
     rule: str
@@ -32,6 +34,11 @@ class Violation:
     safety: bool = field(default=False, compare=False, repr=False)
     look_at: str = field(default="", compare=False, repr=False)
     stated: Any = field(default=None, compare=False, repr=False)
+
+    @property
+    def marks(self) -> tuple[Mark, ...]:
+        """The values in the nodes' state that violate the invariant, as far as they are known."""
+        return tuple(one for one in self.about if isinstance(one, Mark))
 
     @property
     def is_unwritten(self) -> bool:
@@ -75,7 +82,7 @@ class FactBook:
         what = f"{subject} is {_show(first)} according to {by}, but {_show(value)} according to {node}"
         if by == node:
             what = f"{subject} is first {_show(first)} and then {_show(value)}, according to {node}"
-        return Violation(rule, what, at, earlier)
+        return Violation(rule, what, at, earlier, (_mark(key, *known), _mark(key, value, node, at)))
 
     def value(self, key: Any) -> Any:
         """Return the value asserted for `key`, or None."""
@@ -87,6 +94,12 @@ class FactBook:
 
     def __len__(self) -> int:
         return len(self._known)
+
+
+def _mark(key: Any, value: Any, node: NodeId, at: int) -> Mark:
+    parts = key if isinstance(key, tuple) and key else (key,)
+    claim = f"{_words(key)[1]} is {_show(value)} according to {node}"
+    return Mark(node, key=parts[-1], row=at, claim=claim, fact=str(parts[0]))
 
 
 def _words(key: Any) -> tuple[str, str]:

@@ -64,7 +64,7 @@ class Handle(Protocol):
         """Return the result of the node's ``observe``, as plain data."""
 
     def attributes(self) -> dict[str, Any]:
-        """Return all attributes, including private ones, as plain data. Used to show state changes."""
+        """Return all attributes, including private ones, as plain data. Checks measure these."""
 
     def close(self) -> None:
         """Release the node's resources."""

@@ -51,6 +51,10 @@ class Operation:
             return f"{call} -> {self.result!r}"
         return f"{call} {'failed' if self.outcome == 'fail' else '(unknown)'}"
 
+    def short_form(self) -> str:
+        """Describe the operation as part of a client's state, where it is in flight rather than unknown."""
+        return f"{self.process}: {call_text(self)}" if self.outcome == "info" else str(self)
+
 
 def call_text(operation: Operation) -> str:
     """Format an operation as a call, such as ``write('x', 1)``, without its process and outcome."""

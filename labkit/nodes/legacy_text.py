@@ -18,7 +18,7 @@ from labkit.nodes import network_change
 from labkit.nodes.formatting import Sending
 from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.plain import is_message
-from labkit.nodes.value_text import readable, short_form_of
+from labkit.state.text import readable, short_form_of
 
 _FRAME = re.compile(r"(?m)^  (?P<file>.+), line (?P<line>\d+), in [^:]*")
 _NO_CLOCK = "this check explores schedules without a clock"

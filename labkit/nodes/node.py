@@ -23,6 +23,7 @@ from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId, NotPlainData, is_message, plain
 from labkit.nodes.plain import SENDABLE, is_sendable, surely_plain
 from labkit.nodes.portable_random import portable
+from labkit.state.declaration import Show
 
 Effect = tuple[Any, ...]
 """An action that a handler requests from the runtime. The first item is its kind:
@@ -181,6 +182,9 @@ class Node:
     def facts(self) -> Iterable[tuple[Any, Any]]:
         """Return invariants as (key, value) pairs, checked after each event. No key may have two values."""
         return ()
+
+    def __display__(self, show: Show) -> None:
+        """Declare the fields that reports, the debugger and the panel show first. It must change nothing."""
 
     # -- actions and the clock, provided by the runtime -------------------------------------
 

@@ -82,15 +82,17 @@ class Trace:
     """The events of one run, in order. ``nodes`` lists the servers and then the clients.
 
     A call of a simulation's ``network.heal`` is not an event. Figures find it in ``unlogged_heals``, under
-    the index of the next row.
+    the index of the next row. ``leadership`` lists (row, node, whether it leads from there on), if the run
+    tracks its leaders.
     """
 
-    __slots__ = ("nodes", "rows", "unlogged_heals")
+    __slots__ = ("leadership", "nodes", "rows", "unlogged_heals")
 
     def __init__(self, nodes: Iterable[NodeId], rows: list[tuple[Any, ...]] | None = None) -> None:
         self.nodes = tuple(nodes)
         self.rows: list[tuple[Any, ...]] = [] if rows is None else rows
         self.unlogged_heals: dict[int, list[Event]] = {}
+        self.leadership: list[tuple[int, NodeId, bool]] = []
 
     def __iter__(self) -> Iterator[Event]:
         return map(event_of, self.rows)

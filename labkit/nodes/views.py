@@ -14,7 +14,7 @@ from json.encoder import encode_basestring_ascii
 from types import MemberDescriptorType
 from typing import Any
 
-from labkit.nodes.history import Operation, call_text
+from labkit.nodes.history import Operation
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.node import Node, Storage
 from labkit.nodes.plain import (
@@ -138,7 +138,7 @@ class _Viewer:
 
     def _text(self, value: Any, opens: bool) -> str:
         if isinstance(value, Operation):
-            return f"{value.process}: {call_text(value)}" if value.outcome == "info" else str(value)
+            return value.short_form()
         if isinstance(value, type):
             return value.__name__
         if opens and self._opened is not None and id(value) not in self._opened and _has_default_repr(value):

@@ -41,6 +41,7 @@ def simulate(
     name = "" if client is None else client.__name__
     system = System.of(nodes, node.__name__, client=name, workload=workload, fifo=fifo)
     run = Simulation(LocalProgram.of(*roles), system, seed=seed, link=Link(**link))
+    run.track_leaders()
     if partition_ms is not None:
         first, last = partition_ms
         run.at(first, run.isolate, system.node_ids[0]).at(last, run.heal)

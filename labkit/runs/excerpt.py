@@ -187,9 +187,10 @@ class Excerpt:
     # -- sources of steps, each with the most relevant step first -------------------------------
 
     def _violation(self) -> list[RunStep]:
-        """Return the step that violated an invariant, and the step that asserted the contradicted fact."""
+        """Return the step that violated an invariant, and the steps that set the conflicting values."""
         violation = self._run.violation
-        rows = (violation.at, violation.earlier) if violation else ()
+        rows = [violation.at, violation.earlier] if violation else []
+        rows += self.subjects.marked_rows
         return [self.step_at(row) for row in rows if row is not None]
 
     def _path_steps(self) -> Iterator[RunStep]:

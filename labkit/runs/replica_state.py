@@ -9,14 +9,13 @@ from typing import Any
 from labkit.nodes.counterexample import Step
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
-from labkit.nodes.replica_tables import Comparison, Table
-from labkit.nodes.replicas import ProtocolView, Replica, comparison
-from labkit.nodes.state_layout import StateLayout
 from labkit.nodes.system import System
 from labkit.runs.explorer import Judge
 from labkit.runs.runtime import Runtime
-
-State = Mapping[str, Any]
+from labkit.state.conflicts import Moment, evidence_for
+from labkit.state.declaration import Snapshot
+from labkit.state.replicas import ProtocolView, Replica, comparison
+from labkit.state.tables import Comparison, Table
 
 
 @dataclass(frozen=True)
@@ -33,27 +32,31 @@ class JudgeWithView:
 def final_comparison(
     run: Runtime,
     judge: Judge | None,
-    final: Mapping[NodeId, tuple[State, StateLayout]],
-    what: str,
-    last: tuple[Step, State] | None,
+    violation: Violation | None,
+    final: Mapping[NodeId, Snapshot],
+    moments: Iterable[Moment],
+    last: tuple[Step, Snapshot] | None,
 ) -> Comparison | None:
-    """Compare the servers' `final` attributes and their storage, for the failure described by `what`.
+    """Compare the servers' `final` states and their storage. `moments` holds the state after each step.
 
-    If the last step caused the failure, `last` is that step and its node's attributes before it.
+    If the last step caused the failure, `last` is that step and its node's state before it.
     """
     before, replicas = {last[0].node: last[1]} if last else {}, {}
     for id in run.system.node_ids:
-        attributes, layout = final.get(id, ({}, StateLayout()))
-        now, earlier = layout.displayed(attributes), layout.displayed(before.get(id, {}))
-        replicas[id] = Replica(now, run.storage(id), "up" if run.is_up(id) else "down", earlier)
+        status = "up" if run.is_up(id) else "down"
+        replicas[id] = Replica.of(final.get(id, Snapshot()), run.storage(id), status, before.get(id))
     title = (
         f"Replicas after the last step: {last[0].text(is_timed=run.now_us is not None)}"
         if last
         else "Replicas at the end of the run"
     )
-    about = f"{what} {' '.join(before)}"
+    what, marks = (violation.what, violation.marks) if violation else ("", ())
     return comparison(
-        title, replicas, about, lambda: protocol_tables(judge, run.system, run.trace.rows, what)
+        title,
+        replicas,
+        f"{what} {' '.join(before)}",
+        lambda: protocol_tables(judge, run.system, run.trace.rows, what),
+        evidence_for(marks, moments),
     )
 
 

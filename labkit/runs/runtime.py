@@ -25,6 +25,7 @@ from labkit.nodes.system import Call, Members, System
 from labkit.nodes.trace import ENDS, KIND, KINDS, NODE, Event, Trace, event_of
 from labkit.runs.disk import Damage, Disk
 from labkit.runs.network import Stream
+from labkit.state.declaration import display_of
 
 Derive = Callable[[Event], Iterable[tuple[Any, Any]]]
 """A function that derives facts from an event (such as a send), so that checks need not trust ``Node.facts``.
@@ -111,6 +112,7 @@ class Runtime:
         self._derive, self._events_max = tuple(derive), events_max
         self._derive_by_kind = by_kind(self._derive)
         self._sent = 0
+        self._leading: dict[NodeId, bool] | None = None
         self._members = Members()
         nodes, calls = system.node_ids, dict(system.workload)
         for id, role in system.members:
@@ -151,6 +153,18 @@ class Runtime:
     def is_up(self, id: NodeId) -> bool:
         """Return True unless the node has crashed. A paused node counts as up."""
         return self._members[id].up
+
+    def track_leaders(self) -> None:
+        """From now on, record in ``trace.leadership`` when a node declares that it leads, for diagrams."""
+        self._leading = {}
+        for member in self._members.values():
+            self._note_leader(member, max(0, len(self._rows) - 1), self._leading)
+
+    def _note_leader(self, member: Member, row: int, leading: dict[NodeId, bool]) -> None:
+        leads = member.up and display_of(getattr(member.handle, "node", None)).leads
+        if leads != leading.get(member.id, False):
+            leading[member.id] = leads
+            self.trace.leadership.append((row, member.id, leads))
 
     def close(self) -> None:
         """Release the nodes. This is required if they run in other processes."""
@@ -210,6 +224,8 @@ class Runtime:
                 self._effect(member, kind, effect)
         if crash_after is not None:
             self._crash(member, count_effects(effects))
+        if self._leading is not None:
+            self._note_leader(member, first, self._leading)
         if self._derive and self.violation is None:
             self._derive_facts(first)
         if self.events >= self._events_max:
@@ -257,6 +273,8 @@ class Runtime:
         self.faults["crash" if within is None else "crash within a handler"] += 1
         self._log("crash", member.id, None if within is None else "within", None, within or 0)
         self.fault_details[len(self._rows) - 1] = damage
+        if self._leading is not None:
+            self._note_leader(member, len(self._rows) - 1, self._leading)
         self._disconnect(member.id, is_within_handler=within is not None)
         if damage == "kept":
             member.disk.sync()

@@ -12,25 +12,26 @@ result must not leave a message undelivered for longer than its link's maximum d
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
 from labkit.nodes.facts import Violation
 from labkit.nodes.formatting import REMOVED, changes, sendings
 from labkit.nodes.garbage_collection import without_collection
-from labkit.nodes.handle import Handle, origin
+from labkit.nodes.handle import origin
+from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.printing import bounded
 from labkit.nodes.program import ProgramError
-from labkit.nodes.replica_tables import Comparison
-from labkit.nodes.state_layout import layout_of
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
 from labkit.runs.duplicates import duplicates_of
 from labkit.runs.explorer import Experiment
 from labkit.runs.replica_state import final_comparison
 from labkit.runs.timing_feasibility import fits
 from labkit.runs.world import World
+from labkit.state.conflicts import Moment
+from labkit.state.declaration import Snapshot
+from labkit.state.tables import Comparison
 
 REPLAYS_MAX = 3_000
 STEPS_MAX = 5_000
@@ -231,24 +232,34 @@ def _replayed(
 ) -> tuple[list[FormattedStep], Violation | None, Comparison | None]:
     """Like ``replay_steps``, and also compare the replicas after the last step."""
     world = experiment.world()
-    formatted, last = [], None
+    states = {id: _state(world, id, Snapshot()) for id in world.trace.nodes}
+    moments = [Moment(0, 0, id, state) for id, state in states.items()]
+    formatted, last = list[FormattedStep](), None
     for step in schedule:
         if world.violation:
             break
-        handle = world.handle(step.node)
-        before, mark = handle.attributes(), len(world.trace)
-        taken = world.perform(step)
-        if taken:
-            formatted.append(_formatted_step(world, taken, before, mark, handle))
+        before, leaders, mark = states[step.node], _leaders(states), len(world.trace)
+        if taken := world.perform(step):
+            states[step.node] = after = _state(world, step.node, before)
+            described = _formatted_step(world, taken, before, after, mark)
+            formatted.append(replace(described, leaders_before=leaders, leaders_after=_leaders(states)))
+            moments.append(Moment(len(formatted), mark, step.node, after))
             last = taken, before
     violation = experiment.verdict(world)
-    replicas = None
-    with suppress(ProgramError):  # a sandboxed node may have stopped responding
-        handles = {id: world.handle(id) for id in world.system.node_ids if world.is_up(id)}
-        final = {id: (handle.attributes(), layout_of(handle)) for id, handle in handles.items()}
-        replicas = final_comparison(world, experiment.judge, final, violation.what if violation else "", last)
+    replicas = final_comparison(world, experiment.judge, violation, states, moments, last)
     world.close()
     return formatted, violation, replicas
+
+
+def _state(world: World, id: str, previous: Snapshot) -> Snapshot:
+    try:
+        return snapshot_of(world.handle(id), previous) if world.is_up(id) else previous
+    except ProgramError:  # a sandboxed node may have stopped responding
+        return previous
+
+
+def _leaders(states: Mapping[str, Snapshot]) -> tuple[str, ...]:
+    return tuple(id for id, state in states.items() if state.display.leads)
 
 
 def counterexample(
@@ -281,14 +292,11 @@ def counterexample(
     )
 
 
-def _formatted_step(
-    world: World, step: Step, before: dict[str, object], mark: int, handle: Handle
-) -> FormattedStep:
+def _formatted_step(world: World, step: Step, before: Snapshot, after: Snapshot, mark: int) -> FormattedStep:
     events = [world.trace[index] for index in range(mark, len(world.trace))]
     sent = sendings((e.peer or "", e.data) for e in events if e.kind == "send")
     notes = [str(e).strip() for e in events if e.kind in ("ok", "fail", "info", "fact", "error")]
-    layout = layout_of(handle)
-    news = changes(layout.displayed(before), layout.displayed(handle.attributes()))
+    news = changes(before, after)
     if step.node in world.system.client_ids:  # hide a client's counters and cleared fields
         news = tuple(one for one in news if not one[2].isdigit() and one[2] not in ("None", REMOVED))
     printed = bounded(e.data for e in events if e.kind == "print")

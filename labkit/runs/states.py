@@ -14,7 +14,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from labkit.nodes import nondeterminism, stops
+from labkit.mistakes import nondeterminism
+from labkit.nodes import stops
 from labkit.nodes.counterexample import Step
 from labkit.nodes.facts import RAISED, FactBook, Violation
 from labkit.nodes.message import NodeId

@@ -5,7 +5,6 @@ Runs are deterministic, so states are recorded only when a failed run is repeate
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import zip_longest
@@ -15,11 +14,12 @@ from labkit.nodes.handle import Handle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
+from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.program import Program
-from labkit.nodes.state_layout import StateLayout, layout_of
 from labkit.nodes.trace import HANDLERS, Event, Trace, event_of
+from labkit.state.declaration import Snapshot
 
-State = dict[str, Any]
+State = Mapping[str, Any]
 
 
 class Watched:
@@ -27,9 +27,8 @@ class Watched:
 
     def __init__(self, program: Program, *, with_states: bool) -> None:
         self._program, self.classes, self.with_states = program, program.classes, with_states
-        self.calls: list[tuple[list[Effect], State | None]] = []
-        self.final: dict[NodeId, State] = {}
-        self.layouts: defaultdict[NodeId, StateLayout] = defaultdict(StateLayout)
+        self.calls: list[tuple[list[Effect], Snapshot]] = []
+        self.final: dict[NodeId, Snapshot] = {}
 
     def handle(
         self, role: str, id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
@@ -46,7 +45,6 @@ class _Recorder:
     def __init__(self, handle: Handle, id: NodeId, watched: Watched) -> None:
         self._handle, self._id, self._watched = handle, id, watched
         self._has_started = False
-        self._changes: Counter[str] = Counter()
 
     def start(self, storage: Mapping[str, Any], incarnation: int, now_us: int | None) -> list[Effect]:
         self._has_started = True
@@ -63,30 +61,18 @@ class _Recorder:
 
     def close(self) -> None:
         if self._has_started and not self._watched.with_states:
-            self._watched.final[self._id] = self._handle.attributes()
-            self._watched.layouts[self._id] = layout_of(self._handle)
+            self._watched.final[self._id] = snapshot_of(self._handle)
         self._handle.close()
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._handle, name)  # methods that only inspect the node are not recorded
 
     def _record(self, effects: list[Effect]) -> list[Effect]:
-        state = None
+        state, final = Snapshot(), self._watched.final
         if self._watched.with_states:
-            before, state = self._watched.final.get(self._id, {}), self._handle.attributes()
-            state = {
-                name: before[name] if before.get(name, ...) == now else now for name, now in state.items()
-            }
-            self._watched.final[self._id] = state  # unchanged attributes are shared, to save memory
-            self._sample_layout([name for name, now in state.items() if before.get(name, ...) is not now])
+            state = final[self._id] = snapshot_of(self._handle, final.get(self._id))
         self._watched.calls.append((effects, state))
         return effects
-
-    def _sample_layout(self, changed: list[str]) -> None:
-        """Update the layout at an attribute's 1st, 2nd, 4th, 8th, ... change, because it seldom changes."""
-        self._changes.update(changed)
-        if any(self._changes[name].bit_count() == 1 for name in changed):
-            self._watched.layouts[self._id] |= layout_of(self._handle)
 
 
 @dataclass(eq=False, slots=True)
@@ -95,8 +81,8 @@ class RunStep:
 
     `cause` is the step that sent the message or set the timer that triggered this step, and `previous` is the
     same node's preceding step. `intended` lists all effects (sends, saves, ...) that the handler returned; if
-    the node crashed in this step, only the first `cut` effects were applied. `after` contains the node's
-    attributes after the step, or is empty if they were not recorded. `deliveries` and `timeouts` are the
+    the node crashed in this step, only the first `cut` effects were applied. `state` is the node's
+    state after the step, or is empty if it was not recorded. `deliveries` and `timeouts` are the
     steps that this step caused. `lost` lists the drop events of messages that were sent in this step and
     never arrived.
     """
@@ -105,7 +91,7 @@ class RunStep:
     row: int
     event: Event
     intended: list[Effect]
-    after: State
+    state: Snapshot
     cause: RunStep | None = None
     previous: RunStep | None = None
     effects: list[Event] = field(default_factory=list)
@@ -114,7 +100,8 @@ class RunStep:
     lost: list[Event] = field(default_factory=list)
     is_duplicate: bool = False
     cut: int | None = None
-    layout: StateLayout = field(default_factory=StateLayout)
+    leaders_before: tuple[NodeId, ...] = ()
+    leaders_after: tuple[NodeId, ...] = ()
 
     @property
     def node(self) -> NodeId:
@@ -122,9 +109,19 @@ class RunStep:
         return self.event.node
 
     @property
+    def state_before(self) -> Snapshot:
+        """The node's state before the step or, if the step is a restart, before the crash."""
+        return self.previous.state if self.previous else Snapshot()
+
+    @property
     def before(self) -> State:
-        """The node's attributes before the step or, if the step is a restart, before the crash."""
-        return self.previous.after if self.previous else {}
+        """The attributes in ``state_before``."""
+        return self.state_before.attributes
+
+    @property
+    def after(self) -> State:
+        """The attributes in ``state``."""
+        return self.state.attributes
 
     @property
     def is_restart(self) -> bool:
@@ -185,8 +182,7 @@ def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
             if len(steps) == len(watched.calls):  # the handler did not return
                 break
             intended, state = watched.calls[len(steps)]
-            step = RunStep(len(steps) + 1, row, event, intended, state or {}, previous=latest.get(node))
-            step.layout = watched.layouts[node]
+            step = RunStep(len(steps) + 1, row, event, intended, state, previous=latest.get(node))
             if kind == "deliver":
                 step.cause, step.is_duplicate = causes[event.id], event.id in delivered
                 step.cause.deliveries.append(step)
@@ -206,4 +202,17 @@ def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
                 causes[event.id if kind == "send" else (node, event.data[0])] = latest[node]
     for step in steps:
         step.lost = [event for event in step.lost if event.id not in delivered]
+    _add_leaders(steps, trace)
     return steps
+
+
+def _add_leaders(steps: list[RunStep], trace: Trace) -> None:
+    by_row = {step.row: step for step in steps}
+    leaders: tuple[NodeId, ...] = ()
+    for row, (_, kind, node, *_) in enumerate(trace.rows):
+        step, before = by_row.get(row), leaders
+        if step or kind == "crash":
+            others = tuple(id for id in leaders if id != node)
+            leaders = (*others, node) if step and step.state.display.leads else others
+        if step:
+            step.leaders_before, step.leaders_after = before, leaders

@@ -16,10 +16,15 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import is_message
 from labkit.runs.runtime import Runtime
+from labkit.state.conflicts import Mark
+from labkit.state.text import readable
 
 NOTHING: frozenset[Any] = frozenset()
+COLLECTIONS = (dict, list, tuple, set, frozenset)
 WORD_MAX = 16
 """Strings up to this length match only as whole words, so that "c1-1" does not match "c1-12"."""
+STORED_MAX = 400
+"""A value under a key is compared by a text of at most this length."""
 
 
 class Subjects:
@@ -30,9 +35,10 @@ class Subjects:
     """
 
     def __init__(self, run: Runtime, violation: Violation) -> None:
-        ids, about = run.trace.nodes, violation.about
+        ids, about = run.trace.nodes, [one for one in violation.about if not isinstance(one, Mark)]
         self.nodes = [one for one in about if isinstance(one, str) and one in ids]
         self.nodes = self.nodes or _mentioned(ids, violation.what)
+        self.marked_rows = [mark.row for mark in violation.marks]
         self.is_safety, self.what = violation.safety, violation.what
         self.operations = [one for one in about if isinstance(one, Operation)]
         values = (
@@ -79,8 +85,12 @@ class Subjects:
             parts: Any = [
                 getattr(value, name) for name in value.__message_fields__ if name not in self._counters
             ]
-        elif type(value) in (tuple, frozenset):
+        elif isinstance(value, dict):
+            parts = [*value, *value.values()]
+        elif isinstance(value, COLLECTIONS):
             parts = value
+        elif isinstance(value, Operation):
+            parts = [value.key, value.value]
         else:
             return NOTHING
         if type(value) is tuple and any(type(one) is tuple and one == value for one in self.values):
@@ -99,8 +109,8 @@ def _mentioned(ids: Iterable[str], what: str) -> list[str]:
 class Mentions:
     """Finds the keys and values of the failing operations, and the strings that the failure message quotes.
 
-    Unlike ``Subjects.within``, this also looks inside longer strings, such as the result of several appends
-    or the ``repr`` of a store, and it notices when the value that is stored under a key changes.
+    Unlike ``Subjects.within``, this also looks inside longer strings, such as the result of several appends,
+    and it notices when the value that is stored under a key changes.
     """
 
     def __init__(self, subjects: Subjects) -> None:
@@ -108,25 +118,27 @@ class Mentions:
         words = set(_strings((*given, *subjects.values, *_quoted(subjects.what)))) - {""}
         self._words = frozenset(words)
         any_word = "|".join(map(re.escape, sorted(words, key=lambda word: (-len(word), word)))) or "(?!)"
-        # The second group is the value that follows a key in the repr of a dict.
-        self._pattern = re.compile(rf"(?<!\w)({any_word})(?:(?<=\W)|(?!\w))(': '[^']*'|': \w+)?")
+        self._pattern = re.compile(rf"(?<!\w)({any_word})(?:(?<=\W)|(?!\w))")
         self._known: dict[int, tuple[Any, frozenset[Any]]] = {}
 
     def within(self, value: Any) -> frozenset[Any]:
-        """Return the mentions in `value`, as (word, what is stored under that word or "") pairs."""
-        if type(value) not in (str, tuple, frozenset) and not is_message(value):
+        """Return the mentions in `value`, as words, or as (key, the value under that key)."""
+        if not isinstance(value, (str, *COLLECTIONS)) and not is_message(value):
             return NOTHING
         if id(value) not in self._known:
             self._known[id(value)] = value, self._search(value)  # holding the value keeps its id unique
         return self._known[id(value)][1]
 
     def _search(self, value: Any) -> frozenset[Any]:
-        if type(value) is str:
+        if isinstance(value, str):
             return frozenset(self._pattern.findall(value))
+        if isinstance(value, dict):
+            stored = {(key, readable(value[key], STORED_MAX)) for key in self._words if key in value}
+            return NOTHING.union(stored, *map(self.within, value), *map(self.within, value.values()))
         if is_message(value):
             value = [getattr(value, name) for name in value.__message_fields__]
         elif type(value) is tuple and len(value) == 2 and type(value[0]) is str and value[0] in self._words:
-            return frozenset((value,))
+            return frozenset(((value[0], readable(value[1], STORED_MAX)),))
         return NOTHING.union(*map(self.within, value))
 
 

@@ -11,19 +11,19 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from labkit.nodes.counterexample import FormattedStep, Step
-from labkit.nodes.formatting import as_map, attribute_of, brief, changes, sendings
+from labkit.nodes.formatting import attribute_of, brief, changes, sendings
 from labkit.nodes.handle import view
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 from labkit.nodes.printing import printed_by
-from labkit.nodes.reprs import Source, as_source
-from labkit.nodes.state_layout import StateLayout
 from labkit.nodes.trace import Event
-from labkit.nodes.value_text import VALUE_MAX, readable
 from labkit.runs.excerpt import Excerpt
 from labkit.runs.fault_list import milliseconds
 from labkit.runs.scripted import ScriptedSimulation
 from labkit.runs.step_recorder import RunStep, State
+from labkit.state.declaration import Snapshot
+from labkit.state.text import VALUE_MAX, listed, readable
+from labkit.state.values import Text, public
 
 SENDS_SHOWN, NODES_SHOWN, STATE_MAX = 2, 3, 150
 
@@ -32,8 +32,7 @@ def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
     """Describe one step for the report: its state changes, its effects, and the faults that hit it."""
     event = step.event
     gone = [(brief(value), "", f"is gone from {step.node}") for value in excerpt.dropped_by(step)]
-    before, after = map(step.layout.displayed, (step.before, step.after))
-    news = changes(before, after, about=excerpt.subjects.values) if step.previous else ()
+    news = changes(step.state_before, step.state, about=excerpt.subjects.values) if step.previous else ()
     if step.node not in excerpt.servers:  # hide a client's private attributes
         news = tuple(change for change in news if not change[0].startswith("_"))
     holders = excerpt.subjects.held_in(step.before) | excerpt.subjects.held_in(step.after)
@@ -47,6 +46,8 @@ def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
         round((event.time_us or 0) / 1000, 1),
         printed_by(step.intended),
         step.number,
+        step.leaders_before,
+        step.leaders_after,
     )
 
 
@@ -89,7 +90,7 @@ def _saved(saves: Sequence[dict[str, Any]]) -> str:
 
 def _names(names: Sequence[str], limit: int) -> str:
     """Join names with commas. If they do not fit, count those in the middle."""
-    return readable(list(map(Source, names)), limit + 2)[1:-1]
+    return listed(map(Text, names), limit)
 
 
 def _effect(effect: tuple[Any, ...]) -> str:
@@ -147,12 +148,13 @@ def _kind(event: Event) -> str:
     return f"timer {brief(event.data, 20)}" if event.kind == "timer" else event.kind
 
 
-def state_lines(run: ScriptedSimulation, excerpt: Excerpt, final: dict[str, State]) -> list[str]:
+def state_lines(run: ScriptedSimulation, excerpt: Excerpt, states: dict[str, Snapshot]) -> list[str]:
     """Format the final states of the nodes involved in the failure.
 
     Attributes that hold a subject value come first, followed by those that the excerpt's steps changed.
     """
     subjects, servers = excerpt.subjects, [id for id in run.trace.nodes if id in excerpt.servers]
+    final = {id: state.attributes for id, state in states.items()}
     holders = [id for id in servers if run.is_up(id) and subjects.held_in(final.get(id, {}))]
     involved = [*subjects.nodes[:2], excerpt.focus.node, *holders[:1], *(s.node for s in excerpt.ranked)]
     nodes = [id for id in dict.fromkeys(involved) if id in servers and id in final]
@@ -168,10 +170,9 @@ def state_lines(run: ScriptedSimulation, excerpt: Excerpt, final: dict[str, Stat
 
 def _state_line(run: ScriptedSimulation, excerpt: Excerpt, id: str, state: State) -> str:
     """Format as many of one node's attributes as fit on a line, and then its timers."""
-    layout = next((step.layout for step in excerpt.all if step.node == id), StateLayout())
-    shown = layout.displayed(state)
+    shown = public(state)
     names = [name for name in _by_relevance(state, excerpt) if name in shown]
-    texts = [_attribute(name, state[name], shown[name], excerpt) for name in names]
+    texts = [_attribute(name, shown[name], excerpt) for name in names]
     while len(texts) > 1 and len("; ".join(texts)) > STATE_MAX - 30:
         texts.pop()
     if len(texts) < len(names):
@@ -190,15 +191,15 @@ def _by_relevance(state: State, excerpt: Excerpt) -> list[str]:
     return list(dict.fromkeys([*names, *state]))
 
 
-def _attribute(name: str, value: Any, shown: Any, excerpt: Excerpt) -> str:
-    """Format an attribute, whose snapshot `value` is displayed as `shown`.
+def _attribute(name: str, value: Any, excerpt: Excerpt) -> str:
+    """Format an attribute.
 
     For a dict that contains a subject value, show only the first matching entry.
     """
-    for key, item in (as_map(value) or {}).items() if isinstance(shown, dict) else ():
+    for key, item in value.items() if type(value) is dict else ():
         if excerpt.subjects.within((key, item)):
-            return f"{name}[{readable(key, 24)}] = {brief(as_source(shown[key]), VALUE_MAX)}"
-    return f"{name} = {brief(as_source(shown), 44)}"
+            return f"{name}[{readable(key, 24)}] = {brief(item, VALUE_MAX)}"
+    return f"{name} = {brief(value, 44)}"
 
 
 def _stored(run: ScriptedSimulation, id: str) -> State:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from labkit import System, checks, walks
 from labkit.nodes.facts import Violation
+from labkit.state.conflicts import Mark
 
 
 def one_captain(run):
@@ -11,7 +12,8 @@ def one_captain(run):
     captains = [id for id in run.system.node_ids if run.observe(id).get("role") == "captain"]
     if len(captains) <= 1:
         return None
-    return Violation("at most one leader", f"{' and '.join(captains)} both claim to be the leader")
+    marks = tuple(Mark(id, "role") for id in captains)
+    return Violation("at most one leader", f"{' and '.join(captains)} both claim to be the leader", about=marks)
 
 
 @checks(

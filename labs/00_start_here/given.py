@@ -55,6 +55,11 @@ class Crew(Node):
         self.captain = min([self.id, *self.heard])
         self.role = "captain" if self.captain == self.id else "crew"
 
+    def __display__(self, show: Any) -> None:
+        show.field("role")
+        show.field("captain", "leader", agrees=True)
+        show.leads(self.role == "captain")
+
 
 def repair(cluster: Any) -> None:
     """Resume or restart every stopped node, and heal every link."""

@@ -95,6 +95,10 @@ class IdServer(Node):
             case _:
                 super().on_message(source, message)
 
+    def __display__(self, show: Any) -> None:
+        show.field("boots")
+        show.field("made", "ids made")
+
 
 class BusyIdServer(IdServer):
     """For the checks: `self.made` skips ahead, as if many ids had been generated in between."""
@@ -136,6 +140,9 @@ class KeyValueServer(Node):
     def on_request(self, source: NodeId, request: Request) -> None:
         self.send(source, Reply(request.session, request.number, self.apply(request)))
 
+    def __display__(self, show: Any) -> None:
+        show.table("tabs", "store")
+
 
 class RetryingClient(Client):
     """Sends one operation at a time to the server, and retries after a timeout."""
@@ -167,6 +174,10 @@ class AtMostOnceServer(KeyValueServer):
     def on_start(self) -> None:
         super().on_start()
         self.answered: dict[str, Reply] = {}
+
+    def __display__(self, show: Any) -> None:
+        super().__display__(show)
+        show.table("answered", "last replies")
 
 
 class RecoveringServer(AtMostOnceServer):
@@ -207,6 +218,9 @@ class NaiveServer(Node):
                 return super().on_message(source, message)
         self.send(source, Reply(message.session, message.number, result))
 
+    def __display__(self, show: Any) -> None:
+        show.table("tabs", "store")
+
 
 class NaiveClient(Client):
     """Sends a request, and retries until it gets a reply."""
@@ -244,6 +258,9 @@ class SaveThenReply(Node):
         self.tab = message.value
         self.storage.save(tab=self.tab)
         self.send(source, Reply(message.session, message.number, None))
+
+    def __display__(self, show: Any) -> None:
+        show.field("tab", "value")
 
 
 class ReplyThenSave(SaveThenReply):

@@ -113,6 +113,9 @@ class LamportClerk(Clerk):
     def stamp(self, received: Any) -> Stamp:
         return self.next_time(received)
 
+    def __display__(self, show: Any) -> None:
+        show.field("time", "Lamport clock")
+
 
 class VectorClerk(Clerk):
     """Timestamps its events with a vector clock, `self.vector`.
@@ -129,6 +132,9 @@ class VectorClerk(Clerk):
 
     def stamp(self, received: Any) -> Stamp:
         return self.next_vector(received)
+
+    def __display__(self, show: Any) -> None:
+        show.field("vector", "vector clock")
 
 
 class WallClerk(Clerk):
@@ -152,6 +158,10 @@ class HybridClerk(WallClerk):
 
     def stamp(self, received: Any) -> Stamp:
         return self.next_hybrid(received)
+
+    def __display__(self, show: Any) -> None:
+        show.field("l")
+        show.field("c")
 
 
 class LongHybridClerk(HybridClerk):
@@ -406,6 +416,9 @@ class Forum(Node):
         for place, text in enumerate(self.feed, 1):
             yield (f"the post that {self.id} delivers in position", place), text
 
+    def __display__(self, show: Any) -> None:
+        show.log("feed", "delivered posts", agrees=False)
+
 
 class NaiveForum(Forum):
     """Delivers each post as soon as it arrives."""
@@ -461,6 +474,10 @@ class CausalForum(ForgetfulForum):
     def on_start(self) -> None:
         super().on_start()
         self.held: list[Post] = []
+
+    def __display__(self, show: Any) -> None:
+        super().__display__(show)
+        show.field("held", "hold-back queue")
 
 
 # -- part order: first in, first out ---------------------------------------------------------------------
@@ -551,6 +568,11 @@ class TotalForum(FifoNode, Forum):
         for place, text in enumerate(self.feed, 1):
             yield ("the post in position", place), text
 
+    def __display__(self, show: Any) -> None:
+        show.log("feed", "delivered posts", facts=["the post in position"])
+        show.field("time", "Lamport clock")
+        show.field("queue", "hold-back queue")
+
 
 class LongCausalForum(CausalForum):
     """A CausalForum that posts for three seconds."""
@@ -628,6 +650,12 @@ class Bank(FifoNode):
             amount = self.random.randint(1, max(1, self.balance // 3))
             self.balance -= amount
             self.tell(self.random.choice(self.peers), Transfer(amount))
+
+    def __display__(self, show: Any) -> None:
+        show.field("balance")
+        show.field("recorded", "recorded balance")
+        show.field("open", "recording channels")
+        show.field("channels", "channel state")
 
 
 class EmptyBank(Bank):

@@ -145,6 +145,9 @@ class Tower(Node):
             case _:
                 super().on_message(source, message)
 
+    def __display__(self, show: Any) -> None:
+        show.field("book", "updates", agrees=True)
+
 
 class AntiEntropy(Tower):
     """Floods updates, and also sends its digest to a random peer every second."""
@@ -226,6 +229,10 @@ class Monger(Tower):
             return super().on_timer(name)
         self.spread()
 
+    def __display__(self, show: Any) -> None:
+        super().__display__(show)
+        show.field("hot", "hot rumours")
+
 
 class Chatterbox(Monger):
     """A Monger with a higher fan-out that loses interest sooner."""
@@ -259,6 +266,10 @@ class Courier(Star):
         for neighbour, sightings in sorted(self.outbox.items()):
             self.send(neighbour, News(tuple(sightings)))
         self.outbox = {}
+
+    def __display__(self, show: Any) -> None:
+        super().__display__(show)
+        show.field("outbox")
 
 
 class Express(Courier):
@@ -310,6 +321,9 @@ class Counter(Node):
     def save(self) -> None:
         """Write `self.counts` and `self.added` to stable storage."""
         self.storage.save(counts=self.pairs(), added=tuple(sorted(self.added.items())))
+
+    def __display__(self, show: Any) -> None:
+        show.table("counts", agrees=True)
 
 
 class Watcher(Client):
@@ -523,6 +537,9 @@ class Heartbeats(Node):
         self.look()
         self.set_timer("beat", HEARTBEAT_MS)
 
+    def __display__(self, show: Any) -> None:
+        show.field("suspected")
+
 
 class PatientHeartbeats(Heartbeats):
     """A detector with a longer timeout, for slow links."""
@@ -713,6 +730,10 @@ class Swim(Node):
     def opinion(self, member: NodeId) -> Update:
         """The current update about `member`. A member always considers itself alive."""
         return Update(self.id, Status.ALIVE, self.incarnation) if member == self.id else self.table[member]
+
+    def __display__(self, show: Any) -> None:
+        show.table("table", "membership", agrees=True)
+        show.field("incarnation")
 
 
 def first_said(run: Any, member: NodeId) -> dict[str, int]:

@@ -114,6 +114,10 @@ class AsyncStore(Node):
             self.log.append(request)
         self.send(source, ShipmentReply(len(self.log)))
 
+    def __display__(self, show: Any) -> None:
+        show.table("data", "store", agrees=True)
+        show.leads(self.id == "n1")
+
 
 class FailoverClient(Client):
     """A client that uses n1 until three attempts in a row time out, and then switches to n2 for good."""
@@ -210,6 +214,9 @@ class Watch(Node):
         """The live members, in the order of their first pings."""
         return [member for member in self.silent if self.is_alive(member)]
 
+    def __display__(self, show: Any) -> None:
+        show.table("silent", "ticks since the last ping")
+
 
 @message
 class Roll:
@@ -276,6 +283,11 @@ class Seating(Watch):
     def facts(self) -> Any:
         """Invariant: a view number is never used for two different assignments of the roles."""
         yield ("view", self.view.number), (self.view.primary, self.view.backup)
+
+    def __display__(self, show: Any) -> None:
+        show.field("view", agrees=True, facts=["view"])
+        show.field("acknowledged", "acknowledged view")
+        super().__display__(show)
 
 
 class Proposer(Seating):
@@ -444,6 +456,13 @@ class Pair(Node):
     def resend(self) -> None:
         """Retransmit the requests that the backup has not acknowledged."""
         self.forward()
+
+    def __display__(self, show: Any) -> None:
+        show.field("view", agrees=True)
+        show.field("life", "incarnation")
+        show.field("executed")
+        show.table("data", "store", agrees=True)
+        show.leads(self.is_primary)
 
 
 class Alone(Pair):

@@ -100,6 +100,10 @@ class Shelf(Node):
             case _:
                 super().on_message(source, message)
 
+    def __display__(self, show: Any) -> None:
+        show.field("tag", agrees=True)
+        show.field("value", agrees=True)
+
 
 def _tag(pair: tuple[Tag, str | None]) -> Tag:
     return pair[0]
@@ -301,6 +305,10 @@ class Replica(Node):
             case _:
                 super().on_message(source, message)
 
+    def __display__(self, show: Any) -> None:
+        show.field("tag", agrees=True)
+        show.field("value", agrees=True)
+
 
 class QuorumClient(Client):
     """A client that works in numbered phases. Each phase sends to all replicas and waits for a majority."""
@@ -427,6 +435,10 @@ class NaiveReplica(Node):
             self.tag, self.value = message.tag, message.value
             self.send(source, UpdateReply(message.phase))
 
+    def __display__(self, show: Any) -> None:
+        show.field("tag", agrees=True)
+        show.field("value", agrees=True)
+
 
 class NaiveClient(Client):
     """A client that waits for two of three replicas. A read returns the newer of the two values."""
@@ -551,6 +563,10 @@ class StandIn(Replica):
     def save_hints(self) -> None:
         """Persist `self.hints`."""
         self.storage.save(hints=tuple(sorted(self.hints.items())))
+
+    def __display__(self, show: Any) -> None:
+        super().__display__(show)
+        show.field("hints")
 
 
 class SloppyStore(Client):

@@ -305,6 +305,9 @@ class Store(Node):
         """Return the timestamp for a write. Only last writer wins uses the clock."""
         return 0
 
+    def __display__(self, show: Any) -> None:
+        show.table("data", "store", agrees=True)
+
 
 class LastWriterStore(Store):
     """Keeps the value with the latest timestamp."""
@@ -674,6 +677,9 @@ class Replicated(Node):
         """Return the timestamp for an update. Only the map uses the clock."""
         return 0
 
+    def __display__(self, show: Any) -> None:
+        show.field("state", agrees=True)
+
 
 class SetReplica(Replicated):
     """A replica of a set."""
@@ -837,6 +843,10 @@ class Editor(Node):
             self.broadcast(Typed(first + place, self.seen, edit))
         self.set_timer("again", GOSSIP_MS)
 
+    def __display__(self, show: Any) -> None:
+        show.field("text", agrees=True)
+        show.field("pending", "unacknowledged edits")
+
 
 class NaiveEditor(Editor):
     """Applies remote edits without transforming them."""
@@ -957,6 +967,9 @@ class MerkleStore(Node):
         if newer:
             self.items.update(newer)
             self.storage.save(items=as_pairs(self.items))
+
+    def __display__(self, show: Any) -> None:
+        show.table("items", "versions", agrees=True)
 
 
 class CopyAllStore(MerkleStore):

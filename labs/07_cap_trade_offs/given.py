@@ -126,6 +126,9 @@ class Keys:
     def send(self, peer: NodeId, message: Any) -> None:
         super().send(peer, Keyed(self.key, message))
 
+    def __display__(self, show: Any) -> None:
+        show.table("kept", "store (tag, value)", agrees=True)
+
 
 class AboutOneKey:
     """A mixin that directs a single-register client's messages to the key of its current operation."""
@@ -700,6 +703,9 @@ class TunableReplica(Node):
         for key, pair in sorted(self.kept.items()):
             self.send(self.peers[self.turn % len(self.peers)], Rumour(key, *pair))
         self.set_timer("gossip", GOSSIP_MS)
+
+    def __display__(self, show: Any) -> None:
+        show.table("kept", "store (tag, value)", agrees=True)
 
 
 class TunableClient(Client):

@@ -107,6 +107,11 @@ class Acceptor(Node):
             case _:
                 super().on_message(source, message)
 
+    def __display__(self, show: Any) -> None:
+        show.field("promised")
+        show.field("accepted_ballot", "accepted ballot")
+        show.field("accepted_value", "accepted value", agrees=True)
+
 
 class Proposer(Client):
     """A Paxos proposer and learner. Its peers are the acceptors.
@@ -180,6 +185,9 @@ class NaiveAcceptor(Node):
     def on_message(self, source: NodeId, message: Any) -> None:
         self.accepted_value = message.value
         self.send(source, Accepted(message.ballot, message.value))
+
+    def __display__(self, show: Any) -> None:
+        show.field("accepted_value", "accepted value", agrees=True)
 
 
 class NaiveProposer(Client):
@@ -530,6 +538,14 @@ class Replica(Node):
             self.send(command.client, last)
         return True
 
+    def __display__(self, show: Any) -> None:
+        show.log("chosen", first_index=None, facts=["command chosen in slot"])
+        show.log("accepted", first_index=None, term="ballot")
+        show.field("role")
+        show.field("promised")
+        show.field("applied")
+        show.leads(self.role is Role.LEADER)
+
 
 def _applied(data: dict[str, str], command: Command) -> str | None:
     """Apply `command` to `data` and return its result."""
@@ -640,6 +656,10 @@ class NaiveLog(Node):
     def write(self, slot: int, command: Command) -> None:
         self.log[slot - 1 :] = [command.value or ""]
         self.commands[slot] = command
+
+    def __display__(self, show: Any) -> None:
+        show.log("log")
+        show.leads(self.leads)
 
 
 SALES = {"c1": [("append", "sold", guest + " ") for guest in ("Ana", "Ben", "Cem", "Dee")]}

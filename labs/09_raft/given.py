@@ -186,6 +186,12 @@ class Raft(Node):
         if self.role is Role.LEADER:
             yield ("leader of term", self.current_term), self.id
 
+    def __display__(self, show: Any) -> None:
+        show.field("role", facts=["leader of term"])
+        show.field("current_term", "term")
+        show.field("voted_for", "voted for")
+        show.leads(self.role is Role.LEADER)
+
 
 class Undecided(Raft):
     """Replies to RequestVote without recording a vote, to test exercise 9.1 alone."""
@@ -237,6 +243,10 @@ class NaiveElection(Node):
         self.role = Role.LEADER
         self.broadcast(IAmLeader())
         self.set_timer("silence", 100)
+
+    def __display__(self, show: Any) -> None:
+        show.field("role")
+        show.leads(self.role is Role.LEADER)
 
 
 # -- part LOG: the messages ------------------------------------------------------------------------
@@ -412,6 +422,14 @@ class LogRaft(Raft):
         if self.book:
             yield ("command at index", len(self.book)), self.book[-1]
 
+    def __display__(self, show: Any) -> None:
+        super().__display__(show)
+        show.field("commit_index", "commit index")
+        show.field("last_applied", "last applied")
+        show.field("match_index", "match index")
+        first = self.last_log_index - len(self.log) + 1
+        show.log("log", first_index=first, commit_index=self.commit_index, facts=["command at index"])
+
 
 class Eager(LogRaft):
     """Pipelines AppendEntries as etcd does, so `next_index` runs ahead of what followers have."""
@@ -505,6 +523,10 @@ class NaiveLog(Node):
                 self.log += (message,)
             case _:
                 super().on_message(source, message)
+
+    def __display__(self, show: Any) -> None:
+        show.log("log")
+        show.leads(self.id == "n1")
 
 
 class Story(NamedTuple):
@@ -770,6 +792,10 @@ class CompactingRaft(DurableRaft):
         """Report the leader of each term, and the state after each applied entry."""
         yield from Raft.facts(self)
         yield ("book after entry", self.last_applied), tuple(sorted(self.book.items()))
+
+    def __display__(self, show: Any) -> None:
+        super().__display__(show)
+        show.table("book", "state machine", agrees=True)
 
 
 class Lagging(CompactingRaft):

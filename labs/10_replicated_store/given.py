@@ -164,6 +164,10 @@ class Store(lab09.DurableRaft):
         yield from lab09.Raft.facts(self)
         yield ("data after entry", self.last_applied), tuple(sorted(self.data.items()))
 
+    def __display__(self, show: Any) -> None:
+        super().__display__(show)
+        show.table("data", "store", agrees=True)
+
 
 class Clerk(Client):
     """A client of the store. It runs one operation at a time.

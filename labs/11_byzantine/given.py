@@ -403,6 +403,13 @@ class Replica(Node):
         for request in self.waiting.values():
             self.order(request)
 
+    def __display__(self, show: Any) -> None:
+        show.log("book", "executed log", facts=["log entry"])
+        show.field("view", agrees=True)
+        show.field("is_active", "active")
+        show.field("stable", "stable checkpoint")
+        show.leads(self.is_active and self.primary(self.view) == self.id)
+
 
 class TidyReplica(Replica):
     """A replica with garbage collection.  `marks` maps (sequence number, digest) to signatures by sender."""

@@ -169,6 +169,11 @@ class ShardServer(Node):
         if request.number == last.number:
             self.send(source, last)
 
+    def __display__(self, show: Any) -> None:
+        show.field("plan", "configuration", agrees=True)
+        show.table("home", "shards served")
+        show.table("leaving", "shards in handoff")
+
 
 class Writer(Client):
     """A client that sends each request to all servers, and retries until the shard's owner replies."""

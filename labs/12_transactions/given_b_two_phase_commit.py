@@ -153,6 +153,11 @@ class Participant(Node):
         """Return whether the transaction passes validation.  Part c overrides this."""
         return True
 
+    def __display__(self, show: Any) -> None:
+        show.table("decided", "commit timestamp (None: aborted)", agrees=True, facts=["outcome"])
+        show.field("locks")
+        show.table("prepared")
+
 
 class ClosedShard(Participant):
     """A participant whose validation rejects every transaction."""
@@ -252,6 +257,10 @@ class Coordinator(Node):
             self.audience[transaction] = (*self.audience.get(transaction, ()), source)
         if transaction in self.decided or transaction not in self.running:
             self.decide(transaction, False)
+
+    def __display__(self, show: Any) -> None:
+        show.table("decided", "commit timestamp (None: aborted)", agrees=True, facts=["outcome"])
+        show.field("votes")
 
 
 class Payer(Client):

@@ -293,6 +293,14 @@ class Broker(Node):
         else:
             self.fetch()
 
+    def __display__(self, show: Any) -> None:
+        show.log("log", first_index=0, commit_index=self.watermark - 1, facts=["record"])
+        show.field("leader", agrees=True)
+        show.field("epoch", agrees=True)
+        show.field("isr", "ISR", agrees=True)
+        show.field("watermark", "high watermark")
+        show.leads(self.leads())
+
 
 class SteadyBroker(Broker):
     """A broker whose ISR never changes."""
@@ -409,6 +417,11 @@ class Controller(Node):
         self.storage.save(version=self.version, epoch=epoch, leader=leader, isr=isr)
         for broker in sorted(brokers_of(self.peers)):
             self.send(broker, self.news())
+
+    def __display__(self, show: Any) -> None:
+        show.field("leader", agrees=True)
+        show.field("epoch", agrees=True)
+        show.field("isr", "ISR", agrees=True)
 
 
 class Producer(Client):

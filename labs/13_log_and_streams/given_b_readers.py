@@ -173,6 +173,10 @@ class Member(Node):
         if partition in self.open:
             self.send(coordinator_of(self.id), self.open[partition])
 
+    def __display__(self, show: Any) -> None:
+        show.field("generation", agrees=True)
+        show.table("positions", "committed offsets", agrees=True)
+
 
 class Tracker(Member):
     """A consumer that outputs a line for every record, including letters."""
@@ -275,6 +279,12 @@ class Coordinator(Node):
             owned = [name for name in self.partitions if self.turns.get(name) == member]
             positions = tuple((name, self.positions[name]) for name in owned)
             self.send(member, Turn(self.members[member], self.generation, positions))
+
+    def __display__(self, show: Any) -> None:
+        show.field("generation", agrees=True)
+        show.field("turns", "assignment")
+        show.table("positions", "committed offsets", agrees=True)
+        show.table("bill", "output")
 
 
 class SmallCoordinator(Coordinator):

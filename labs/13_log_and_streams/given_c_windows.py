@@ -216,6 +216,13 @@ class Listener(Node):
     def restore(self) -> None:
         """Called on every start, after the attributes have been initialized."""
 
+    def __display__(self, show: Any) -> None:
+        show.field("mark", "watermark")
+        show.field("positions", "offsets")
+        show.field("idle")
+        show.table("windows", "open windows")
+        show.table("published")
+
 
 class Tally(Listener):
     """Counts parcels in event-time windows. After a crash, it starts from scratch.

@@ -211,6 +211,10 @@ class ViewService(Node):
             self.view, self.is_acknowledged = View(self.view.number + 1, primary, backup), False
             self.storage.save(view=self.view, is_acknowledged=False)
 
+    def __display__(self, show: Any) -> None:
+        show.field("view")
+        show.field("is_acknowledged", "acknowledged")
+
 
 # -- the client ------------------------------------------------------------------------------------
 

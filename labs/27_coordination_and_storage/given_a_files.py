@@ -46,6 +46,10 @@ class FencedStore(Node):
     on_start = unwritten("27.3")
     on_message = unwritten("27.3")
 
+    def __display__(self, show: Any) -> None:
+        show.field("highest_token", "highest token")
+        show.table("files")
+
 
 class FileWorker(FairLock):
     """Adds a line to a file in four operations: acquire, read, write and release."""

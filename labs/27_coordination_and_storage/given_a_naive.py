@@ -51,6 +51,9 @@ class UnfencedStore(Node):
             self.files[message.file] = message.lines
         self.send(source, FencedReply(message.number, True, self.files.get(message.file, ())))
 
+    def __display__(self, show: Any) -> None:
+        show.table("files")
+
 
 class WriteFencedStore(UnfencedStore):
     """Rejects a write if an earlier write had a higher token."""
@@ -64,3 +67,7 @@ class WriteFencedStore(UnfencedStore):
                 return
             self.highest_token = message.token
         super().on_message(source, message)
+
+    def __display__(self, show: Any) -> None:
+        super().__display__(show)
+        show.field("highest_token", "highest token")

@@ -144,3 +144,7 @@ class ZooKeeper(Node):
                 session.watches.remove((kind, path))
                 session.events.append(WatchEvent(id, len(session.events), path))
                 self.send(session.client, session.events[-1])
+
+    def __display__(self, show: Any) -> None:
+        show.table("znodes")
+        show.table("sessions")

@@ -62,6 +62,9 @@ class Database(Node):
         self.storage.save(rows=tuple(self.rows.items()), last_write=tuple(self._last_write.items()))
         self.send(client, DbWritten(write.id))
 
+    def __display__(self, show: Any) -> None:
+        show.table("rows", "values", agrees=True)
+
 
 class DatabaseClient(Client):
     """Runs one get or put at a time. It retries requests, and ignores responses to earlier ones."""

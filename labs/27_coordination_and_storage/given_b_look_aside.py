@@ -84,6 +84,9 @@ class NaiveCache(Node):
     def on_cache_delete(self, request: CacheDelete) -> None:
         self.values.pop(request.key, None)
 
+    def __display__(self, show: Any) -> None:
+        show.table("values", "cached values")
+
 
 class Memcache(NaiveCache):
     """A cache server with leases."""

@@ -88,6 +88,10 @@ class Chunkserver(Node):
         self.replicas[handle] = replica
         self.storage.save(replicas=tuple(self.replicas.items()))
 
+    def __display__(self, show: Any) -> None:
+        show.table("replicas", "chunk replicas", agrees=True)
+        show.table("leases")
+
 
 class NaiveChunkserver(Chunkserver):
     """A primary that assumes that its lease is valid, the record fits and every write arrives."""

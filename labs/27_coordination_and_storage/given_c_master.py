@@ -123,6 +123,11 @@ class GfsMaster(Node):
         servers = sorted(racks, key=lambda server: server not in first_in_rack.values())
         return tuple(servers[:REPLICATION_GOAL]) if len(servers) >= REPLICATION_GOAL else ()
 
+    def __display__(self, show: Any) -> None:
+        show.table("namespace")
+        show.table("durable", "persistent chunk metadata")
+        show.table("volatile", "volatile chunk metadata")
+
 
 class VersionlessMaster(GfsMaster):
     """Leaves every chunk at version 1, and trusts every replica."""

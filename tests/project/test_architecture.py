@@ -24,15 +24,28 @@ ROOT = Path(__file__).resolve().parents[2]
 KIT = ROOT / "labkit"
 
 PACKAGES = {
-    "nodes": (),
-    "loading": ("nodes",),
-    "runs": ("nodes",),
+    "state": (),
+    "nodes": ("state",),
+    "mistakes": ("nodes",),
+    "loading": ("mistakes", "nodes"),
+    "runs": ("mistakes", "nodes", "state"),
     "consistency": ("nodes",),
-    "figures": ("nodes",),
+    "figures": ("nodes", "state"),
     "cluster": ("runs", "loading", "nodes"),
-    "judging": ("cluster", "consistency", "runs", "loading", "nodes"),
-    "debugger": ("figures", "runs", "loading", "nodes"),
-    "notebook": ("debugger", "judging", "cluster", "consistency", "figures", "runs", "loading", "nodes"),
+    "judging": ("cluster", "consistency", "runs", "loading", "mistakes", "nodes", "state"),
+    "debugger": ("figures", "runs", "loading", "nodes", "state"),
+    "notebook": (
+        "debugger",
+        "judging",
+        "cluster",
+        "consistency",
+        "figures",
+        "runs",
+        "loading",
+        "mistakes",
+        "nodes",
+        "state",
+    ),
     "command": (
         "notebook",
         "debugger",
@@ -42,7 +55,9 @@ PACKAGES = {
         "figures",
         "runs",
         "loading",
+        "mistakes",
         "nodes",
+        "state",
     ),
 }
 """Each package, and those that it may import from. The top-level modules are above all of them."""
@@ -244,7 +259,11 @@ def test_a_module_imports_only_packages_allowed_in_its_package(module: str) -> N
 
 @pytest.mark.parametrize(
     "module",
-    [module for module in MODULES if package_of(module) in ("nodes", "runs", "consistency", "figures")],
+    [
+        module
+        for module in MODULES
+        if package_of(module) in ("state", "nodes", "mistakes", "runs", "consistency", "figures")
+    ],
 )
 def test_no_threads_below_the_cluster(module: str) -> None:
     used = [found for found in imports_of(module) if found.name.split(".")[0] in THREADS]

@@ -1,7 +1,7 @@
 // The debugger's front end: it draws the state from labkit/debugger/view.py, and sends commands back.
 
 const KEYS = "Keys: ← → previous and next, Home and End, F and Shift+F next and previous fault, "
-  + "S go to the send, / search. Click a field's name to go to its last change.";
+  + "S go to the send, / search.";
 
 function render({ model, el }) {
   const root = element("div", { class: "lk lk-debugger", tabindex: 0, role: "group", "aria-label": "Debugger" }, el);
@@ -47,6 +47,7 @@ function draw(page, state) {
   if (state.isOpen) {
     page.parts ??= build(page);
     drawControls(page.parts, state);
+    drawOrigins(page, state);
     drawReplicas(page.parts.replicas, state.replicas);
     drawDiagram(page, state);
     drawList(page, state);
@@ -56,7 +57,7 @@ function draw(page, state) {
   } else {
     root.replaceChildren();
     button(root, "Open the debugger", "Open the debugger at this failure", () => page.send("open"));
-    element("span", { class: "lk-alert", role: "status" }, root, state.notice);
+    element("span", { class: "lk-warning", role: "status" }, root, state.notice);
   }
   if (hadFocus && !root.contains(document.activeElement)) {
     const again = focused && [...root.querySelectorAll("[data-key]")].find((one) => one.dataset.key === focused);
@@ -71,7 +72,10 @@ function build({ root, send, sendLatest }) {
   const onEnter = (input, name) => input.addEventListener("keydown", (event) => {
     if (event.key === "Enter" && !event.shiftKey) send(name, input.value);
   });
-  const parts = { verdict: add("div", "lk-verdict"), notes: add("div", "lk-notes") };
+  const parts = { callout: add("div", "lk-callout") };
+  parts.verdict = add("div", "lk-verdict", parts.callout, { tabindex: 0 });
+  parts.origins = add("div", "lk-origins", parts.callout);
+  parts.notes = add("div", "lk-notes");
   const bar = add("div", "lk-bar");
   button(bar, "◀ Back", "Back", () => send("move", -1));
   button(bar, "Forward ▶", "Forward", () => send("move", 1));
@@ -90,21 +94,23 @@ function build({ root, send, sendLatest }) {
   parts.last = add("span", "", place);
   parts.slider = add("input", "", place, { type: "range", min: 0, "aria-label": "Position in the run" });
   parts.slider.addEventListener("input", () => sendLatest("position", Number(parts.slider.value)));
-  parts.notice = add("div", "lk-alert lk-notice", root, { role: "status" });
+  element("div", { class: "lk-caption" }, root, KEYS);
+  parts.notice = add("div", "lk-warning lk-notice", root, { role: "status" });
+  parts.step = add("div", "lk-current", root, { "aria-live": "polite", tabindex: 0 });
   parts.replicas = add("div", "");
   const top = add("div", "lk-top");
   const stage = add("div", "lk-diagram", top);
   parts.picture = add("img", "", stage);
   parts.columns = add("div", "", stage, { "aria-hidden": true });
   parts.list = add("div", "lk-steps", top);
-  parts.step = add("div", "lk-current", root, { "aria-live": "polite" });
   parts.whatIf = add("details", "lk-what-if");
   element("summary", {}, parts.whatIf, "What if …");
   parts.options = add("div", "lk-options", parts.whatIf);
   parts.branch = add("div", "lk-bar", parts.whatIf);
-  parts.nodes = add("div", "lk-nodes");
+  const all = add("details", "lk-all", root, { open: "" });
+  element("summary", {}, all, "Each node in full. Click a field's name to go to its last change.");
+  parts.nodes = add("div", "lk-nodes", all);
   parts.line = element("code", {}, element("div", { class: "lk-replay" }, root, "To return here: "));
-  element("div", { class: "lk-hint" }, root, KEYS);
   return parts;
 }
 
@@ -115,7 +121,7 @@ function keyed(parent, key, face, label, action, kind = "") {
 
 function drawControls(parts, state) {
   parts.verdict.textContent = state.verdict;
-  parts.verdict.classList.toggle("lk-alert", state.hasFailed);
+  parts.callout.classList.toggle("lk-fail", state.hasFailed);
   parts.notes.replaceChildren(...state.notes.map((note) => element("div", {}, null, note)));
   parts.notice.textContent = state.notice;
   if (isNew(parts, "filters", state.filters)) {
@@ -133,6 +139,18 @@ function drawControls(parts, state) {
   parts.line.textContent = state.line;
 }
 
+/** Offer the steps at which the conflicting values were set. */
+function drawOrigins({ parts, send }, state) {
+  parts.origins.replaceChildren();
+  state.origins.forEach(([when, text, position], place) => {
+    const row = element("div", {}, parts.origins);
+    const face = `Go to ${when}`;
+    const go = keyed(row, `origin ${place}`, face, `${face}: ${text}`, () => send("position", position));
+    if (position === state.position) go.setAttribute("aria-current", "step");
+    element("span", { class: "lk-value" }, row, text);
+  });
+}
+
 function drawDiagram({ parts, send }, state) {
   parts.picture.src = `data:image/svg+xml;base64,${state.picture}`;
   parts.picture.alt = state.alt;
@@ -147,10 +165,10 @@ function drawDiagram({ parts, send }, state) {
 function drawList({ parts, send }, state) {
   parts.list.replaceChildren();
   for (const [position, number, time, title] of state.list.rows) {
-    const row = keyed(parts.list, `step ${position}`, "", `${number} ${title}`, () => send("position", position), "lk-row");
+    const row = keyed(parts.list, `step ${position}`, "", [number, time, title].filter(Boolean).join(" "), () => send("position", position), "lk-row");
     if (position === state.position) row.setAttribute("aria-current", "step");
-    element("span", { class: "lk-row-number" }, row, number);
-    if (time) element("span", { class: "lk-row-time" }, row, time);
+    element("span", { class: "lk-row-number" }, row, `${number} `);
+    if (time) element("span", { class: "lk-row-time" }, row, `${time} `);
     element("span", {}, row, title);
   }
   element("div", { class: "lk-hint" }, parts.list, state.list.caption);
@@ -161,14 +179,14 @@ function drawStep({ parts, send }, step) {
   const head = element("div", {}, parts.step);
   element("b", {}, head, `${step.heading}: `);
   element("span", { class: "lk-value" }, head, step.title);
-  if (step.sentAt) keyed(head, "send", `sent at step ${step.sentAt}`, `Go to the send, step ${step.sentAt}`, () => send("to_send"), "lk-jump");
+  if (step.sentAt) keyed(head, "send", `sent at step ${step.sentAt}`, `sent at step ${step.sentAt}: go there`, () => send("to_send"), "lk-jump");
   const columns = element("div", { class: "lk-below" }, parts.step);
   for (const [heading, lines] of [["Changes", step.changes.map((line) => [line, null])], ["Effects", step.effects]]) {
     const column = element("div", {}, columns);
     element("div", { class: "lk-hint" }, column, lines.length ? heading : `${heading}: none`);
     lines.forEach(([line, link], place) => {
       const row = element("div", { class: "lk-value lk-item" }, column, line);
-      if (link !== null) keyed(row, `effect ${place}`, "follow", "Follow this message", () => send("link", link), "lk-jump");
+      if (link !== null) keyed(row, `effect ${place}`, "follow", "follow this message", () => send("link", link), "lk-jump");
     });
   }
   element("div", { class: "lk-hint" }, parts.step, step.more);
@@ -179,8 +197,8 @@ function drawNodes({ parts, send }, nodes) {
   parts.nodes.replaceChildren();
   nodes.forEach((node, place) => {
     const card = element("section", { class: `lk-card${node.isCurrent ? " lk-here" : ""}`, "aria-label": node.id }, parts.nodes);
-    const head = element("div", { class: "lk-title" }, card, node.id);
-    if (node.status !== "up") element("span", { class: "lk-alert" }, head, ` ${node.status}`);
+    const head = element("div", { class: "lk-card-title" }, card, node.id);
+    if (node.status !== "up") element("span", { class: "lk-hint" }, head, ` ${node.status}`);
     for (const row of node.state) drawField(card, row, send);
     if (node.storage.length) element("div", { class: "lk-hint" }, card, "Storage");
     for (const row of node.storage) drawField(card, row, send);
@@ -197,7 +215,7 @@ function drawField(card, row, send) {
       .setAttribute("aria-expanded", row.isOpen);
   }
   const rest = element("span", {}, line);
-  keyed(rest, row.key, row.name, `Go to the last change of ${row.name}`, () => send("link", row.history), "lk-name");
+  keyed(rest, row.key, row.name, `${row.name}: go to its last change`, () => send("link", row.history), "lk-name");
   element("span", {}, rest, ` ${row.value}`);
 }
 

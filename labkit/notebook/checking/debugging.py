@@ -67,11 +67,11 @@ def debug_failure(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> Debugg
         run, judge = again.run, again.experiment.judge
         return replace(setup, program=run.program, derive=run.derive, judge=judge), _outcome(again.verdict)
 
-    failing, example, program = _reproduced(lab, bundle, exercise, path)
+    failing, example, _ = _reproduced(lab, bundle, exercise, path)
     with watched():
         if failing.run is None or failing.experiment is None:
             timeline = record_step_check(
-                program, failing.trace, failing.history, failing.harness_steps, failing.violation
+                failing.trace, failing.history, failing.harness_steps, failing.violation
             )
         else:
             timeline = record(failing.run, failing.experiment.judge, failing.violation)

@@ -26,8 +26,8 @@ from typing import Any, TypeVar
 
 from labkit.loading.annotations import with_safe_annotations
 from labkit.loading.bundle import Bundle, Section, loading
+from labkit.mistakes.lint import advice_on
 from labkit.nodes import stops
-from labkit.nodes.lint import advice_on
 from labkit.nodes.loading_guard import refuse_while_loading
 from labkit.nodes.node import Node, why_it_never_runs
 from labkit.notebook.course.cells import OWN, Cell, answered_in, kind_of, program_cells, read_notebook

@@ -15,13 +15,13 @@ from textwrap import dedent
 from types import CodeType, SimpleNamespace
 from typing import Any, ClassVar, NamedTuple
 
-from labkit.debugger.values import text
 from labkit.nodes.message import NodeId, message
 from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.study.question_format import Block, Listing, Table
 from labkit.runs.explorer import Experiment
+from labkit.state.text import text
 
 RESTART = "restart"
 """The local event that stands for a crash and the restart after it. Its handler says what is lost."""

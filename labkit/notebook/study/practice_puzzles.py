@@ -15,13 +15,13 @@ from dataclasses import asdict, dataclass
 from html import escape
 from typing import Any, Self
 
-from labkit.debugger.values import text
 from labkit.notebook.course.lab import CourseError, Lab, is_strict
 from labkit.notebook.study.practice_display import WRAPPED, block_text
 from labkit.notebook.study.practice_history import QuestionSequence
 from labkit.notebook.study.practice_model import RESTART, Model
 from labkit.notebook.study.practice_schedule import Schedule
 from labkit.notebook.study.question_format import Block, Table
+from labkit.state.text import text
 
 PUZZLE_FILE = "practice_schedules.json"
 FOR_PROJECTS = "For project 24, practise labs 01 and 04; for project 25, lab 09; for project 26, lab 12."

@@ -8,10 +8,10 @@ from labkit.debugger.branching import Action
 from labkit.debugger.recording import record
 from labkit.debugger.session import Session
 from labkit.debugger.steps import Step
-from labkit.debugger.values import text
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
 from labkit.notebook.study.practice_model import RESTART, Model
+from labkit.state.text import text
 
 Move = tuple[Any, ...]
 """One step: ("fire", node, event), ("deliver", message number) or ("drop", message number)."""

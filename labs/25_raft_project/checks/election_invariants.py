@@ -22,6 +22,7 @@ from checks.limits import TIMEOUT_MS, TIMEOUT_SLACK_MS
 from labkit import NodeId, Violation
 from labkit.nodes.trace import HANDLERS
 from labkit.runs.runtime import Runtime
+from labkit.state.conflicts import Mark
 
 FROM_LEADER = (AppendEntries, InstallSnapshot)
 TO_LEADER = (AppendEntriesReply, InstallSnapshotReply)
@@ -61,6 +62,7 @@ class ElectionMonitor:
         self.leaders: dict[int, NodeId] = {}
         self.heard: dict[NodeId, tuple[int, int]] = dict.fromkeys(self.servers, (0, -1))
         """The term and the row of the last request that each server received from a current leader."""
+        self._led_since: dict[int, int] = {}
         self._asked: dict[tuple[NodeId, NodeId, int], int] = {}
         """By (voter, candidate, term), the row at which the first RequestVote arrived."""
         self._received_term = dict.fromkeys(self.servers, 0)
@@ -168,7 +170,10 @@ class ElectionMonitor:
     def on_leader(self, node: NodeId, term: int) -> None:
         if term in self.leaders:
             what = f"{self.leaders[term]} and {node} both acted as the leader of term {term}"
-            self.fail("Election Safety: at most one leader per term", what, node, self.leaders[term])
+            first = self.leaders[term]
+            since = ((first, self._led_since[term]), (node, self.row))
+            marks = (Mark(id, row=row, claim=f"{id} acted as the leader of term {term}") for id, row in since)
+            self.fail("Election Safety: at most one leader per term", what, node, first, *marks)
         voters = sorted(self.ballots[node, term] | ({node} if (node, term) in self.candidates else set()))
         if len(voters) < self.majority:
             what = (
@@ -176,7 +181,7 @@ class ElectionMonitor:
                 f"that it needs in that term ({', '.join(voters) or 'none'})"
             )
             self.fail("a leader has the votes of a majority", what, node)
-        self.leaders[term] = node
+        self.leaders[term], self._led_since[term] = node, self.row
 
     def _vote(self, node: NodeId, candidate: NodeId, term: int) -> None:
         earlier = self.votes.setdefault((node, term), candidate)

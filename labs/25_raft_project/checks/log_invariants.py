@@ -15,6 +15,7 @@ from given import AppendEntries, Command, InstallSnapshot, RequestVote
 from checks.election_invariants import FROM_LEADER, TO_LEADER, ElectionMonitor, Position
 from labkit import NodeId
 from labkit.runs.runtime import Runtime
+from labkit.state.conflicts import Mark
 
 EMPTY = Position(0, 0)
 
@@ -42,6 +43,8 @@ class LogMonitor(ElectionMonitor):
         """By term, the highest acknowledgement from each follower that has reached the leader."""
         self.committed, self._committed_in = EMPTY, 0
         """The last entry that any server has treated as committed."""
+        self._committed_by: tuple[NodeId, int] = "", 0
+        """The first server that did so, and the row at which it did."""
         self._winners: dict[int, NodeId] = {}
         self._eligible: set[tuple[NodeId, NodeId, int]] = set()
         """Each (voter, candidate, term) whose RequestVote arrived while the voter's log allowed a vote."""
@@ -102,7 +105,10 @@ class LogMonitor(ElectionMonitor):
                 f"{node} leads term {term} with a log that ends at {self.inherited[term]} and lacks the "
                 f"committed entry at {self.committed}"
             )
-            self.fail("Leader Completeness", what, node)
+            (by, row), index = self._committed_by, self.committed.place
+            commit = Mark(by, "log", index, row, f"{by} treated the entry at {self.committed} as committed")
+            loss = Mark(node, "log", index, self.row, f"{node} leads term {term} without that entry")
+            self.fail("Leader Completeness", what, node, commit, loss)
 
     def on_send(self, node: NodeId, peer: NodeId, message: Any) -> None:
         super().on_send(node, peer, message)
@@ -154,10 +160,10 @@ class LogMonitor(ElectionMonitor):
         terms = sorted(self.acknowledged, reverse=True)
         term = next((term for term in terms if self._committable(term) >= index), 0)
         if not term:
-            self.fail(
-                "only committed entries are applied or announced", self._why_not(node, index, action), node
-            )
+            what, mark = self._why_not(node, index, action), Mark(node, "log", index)
+            self.fail("only committed entries are applied or announced", what, node, mark)
         self.committed, self._committed_in = Position(self.term_at(term, index), index), term
+        self._committed_by = node, self.row
         leader, copies = self.leaders[term], sum(m >= index for m in self.acknowledged[term].values())
         if copies < self.majority and self.term[leader] == term >= self.heard[leader][0]:
             self.holds[leader] = max(self.holds[leader], self.committed)  # it has counted its own copy

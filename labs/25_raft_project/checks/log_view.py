@@ -12,8 +12,10 @@ from checks.election_invariants import Position
 from checks.log_invariants import EMPTY
 from checks.service_invariants import MachineMonitor
 from labkit import NodeId, System, message
-from labkit.nodes.replica_tables import Table
-from labkit.nodes.replicas import Replica, compare
+from labkit.state.conflicts import Moment, evidence_for
+from labkit.state.declaration import Show, Snapshot
+from labkit.state.replicas import Replica, compare
+from labkit.state.tables import Table
 
 TITLE = "logs as last seen in messages"
 
@@ -58,24 +60,33 @@ class LogTracker(MachineMonitor):
     def _check_timeout(self, node: NodeId, term: int) -> None:
         """Skip this invariant, which needs to know about clock faults."""
 
-    def replica(self, node: NodeId) -> Replica:
-        """Return what is known of a server's log, with its term and role as its status."""
-        end, term = self.ends[node], self.term[node]
+    def snapshot(self, node: NodeId) -> Snapshot:
+        """Return what is known of a server's log."""
+        end = self.ends[node]
         entries = ((self.term_at(end.term, index), index) for index in range(1, end.place + 1))
         log = {
             index: KnownEntry(created, self.commands.get((created, index), "not sent") or "no-op")
             for created, index in entries
         }
-        status = f"{'leads' if self.leaders.get(term) == node else 'in'} term {term}"
-        return Replica(
-            {"log": log, "commit_index": max(self.commits[node], self.last_applied[node])}, {}, status
+        show = Show()
+        show.log(
+            "log", TITLE, first_index=None, commit_index=max(self.commits[node], self.last_applied[node])
         )
+        return Snapshot({"log": log}, show.display())
+
+    def status(self, node: NodeId) -> str:
+        """Describe a server's role and term."""
+        term = self.term[node]
+        return f"{'leads' if self.leaders.get(term) == node else 'in'} term {term}"
 
 
 def known_logs(system: System, rows: Sequence[tuple[Any, ...]], what: str = "") -> list[Table]:
     """Return the servers' logs after these rows of a trace. Each server has its own commit point."""
     tracker = LogTracker(SimpleNamespace(system=system, trace=SimpleNamespace(rows=rows), fault_details={}))
-    tracker.scan()
-    tables = compare({id: tracker.replica(id) for id in tracker.servers}, about=what, names=["log"])
+    violation = tracker.scan()
+    states = {id: tracker.snapshot(id) for id in tracker.servers}
+    moments = [Moment(0, 0, id, state) for id, state in states.items()]
+    conflicts = evidence_for(violation.marks if violation else (), moments).conflicts
+    replicas = {id: Replica.of(state, {}, tracker.status(id)) for id, state in states.items()}
     safe = f"safely committed up to index {tracker.committed.place}"
-    return [table._replace(title=TITLE, note="; ".join(filter(None, [table.note, safe]))) for table in tables]
+    return [table.with_note(safe) for table in compare(replicas, about=what, conflicts=conflicts)]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from grading.classroom.explanation import counterexample_of, messages_of
 from labkit import message
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
-from labkit.nodes.value_text import brief
+from labkit.state.text import brief
 
 
 @message

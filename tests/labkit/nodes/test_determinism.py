@@ -15,7 +15,7 @@ from labkit.judging.evidence import Cause
 from labkit.judging.randomized_testing import portfolio
 from labkit.judging.verdict import Check, run_check
 from labkit.loading.bundle import Bundle, Section
-from labkit.nodes.lint import advice_on, findings_in
+from labkit.mistakes.lint import advice_on, findings_in
 from labkit.nodes.program import LocalProgram
 from tests.second_process import differs_in_another_process
 

@@ -6,7 +6,7 @@ import pytest
 
 from labkit.loading.bundle import run_text
 from labkit.loading.cell_loading import OMISSION, left_out
-from labkit.nodes import blocking
+from labkit.mistakes import blocking
 from labkit.nodes.formatting import Sending, sendings
 from labkit.nodes.handle import explain, origin
 from labkit.nodes.legacy_text import read_exception, read_result

@@ -13,8 +13,8 @@ from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
 from labkit.nodes.formatting import Sending, observed, sendings
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.state_layout import StateLayout, layout_of
-from labkit.nodes.value_text import brief, readable
 from labkit.runs.simulation import Simulation
+from labkit.state.text import brief, readable
 
 
 @message

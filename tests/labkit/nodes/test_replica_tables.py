@@ -2,7 +2,7 @@
 
 import pytest
 
-from labkit.nodes.replica_tables import Cell, Comparison, Table
+from labkit.state.tables import Cell, Comparison, Table
 
 
 def comparison(differing, *, is_committed=False):

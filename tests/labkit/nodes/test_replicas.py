@@ -11,8 +11,8 @@ from labkit import compare_replicas, message
 from labkit.debugger.values import snapshot
 from labkit.figures.replicas import html
 from labkit.nodes.handle import view
-from labkit.nodes.replica_tables import GAP, TEXT_COLUMNS, Comparison, Table
-from labkit.nodes.replicas import UNALIGNED, Replica, compare, comparison
+from labkit.state.replicas import UNALIGNED, Replica, compare, comparison
+from labkit.state.tables import GAP, TEXT_COLUMNS, Comparison, Table
 
 
 @message

@@ -9,8 +9,8 @@ from typing import NamedTuple
 import pytest
 
 from labkit import Node, Simulation, System, compare_replicas, debug, message, panel
-from labkit.nodes.replica_tables import Table
-from labkit.nodes.replicas import UNALIGNED, Replica, compare
+from labkit.state.replicas import UNALIGNED, Replica, compare
+from labkit.state.tables import Table
 
 
 @message

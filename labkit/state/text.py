@@ -8,16 +8,18 @@ only a single long string is cut in the middle.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import fields
+from enum import Enum
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from labkit.nodes.plain import is_message, words
-from labkit.nodes.reprs import Record, Source, parse
+from labkit.state.values import Instance, as_text, is_message, public
 
 VALUE_MAX, MESSAGE_MAX, SHORT_MAX, FIELD_MIN = 64, 140, 24, 12
 UNLIMITED = 1 << 30
+SUMMARY_MAX, DISPLAY_MAX = 200, 100_000
+"""``text`` uses short forms up to the first limit. Above the second, an exact text includes defaults."""
 POSITIONAL_MAX = 2
 """A message with at most this many fields is shown without their names."""
 UNNAMED = "__unnamed_fields__"
@@ -37,7 +39,7 @@ def cut(text: str, limit: int) -> str:
 def brief(value: Any, limit: int | None = None) -> str:
     """Like ``readable``, but without quotes around a simple string, and with a default limit of one line."""
     limit = limit or (MESSAGE_MAX if is_message(value) else VALUE_MAX)
-    is_bare = isinstance(value, str) and _BARE.fullmatch(value)
+    is_bare = type(value) is str and _BARE.fullmatch(value)
     return cut(_abbreviated(value), limit) if is_bare else readable(value, limit)
 
 
@@ -54,12 +56,42 @@ def readable(value: Any, limit: int = UNLIMITED, *, is_exact: bool = False) -> s
     text = _prefix(value, limit)
     if len(text) <= limit:
         return text
-    group = _group(parse(value) if isinstance(value, Source) else value)
-    if group is None or not group.items or limit < len(group.opening) + 2 or _short_form(value):
+    group = _group(value)
+    if group is None or not group.items or limit < len(group.opening) + 2 or short_form_of(value):
         return cut(text, limit)
     room = limit - len(group.opening) - len(group.closing)
     body = _fields_within(group, room) if group.is_record else _items_within(group, room)
     return f"{group.opening}{body}{group.closing}" if len(body) <= room else group.elided
+
+
+def text(value: Any, limit: int = SUMMARY_MAX) -> str:
+    """Like ``readable``, and exact if `limit` leaves room for more than a summary."""
+    return readable(value, limit, is_exact=limit > SUMMARY_MAX)
+
+
+def listed(items: Iterable[Any], limit: int) -> str:
+    """Format items with commas between them, and no brackets around them."""
+    return readable(list(items), limit + 2, is_exact=limit > SUMMARY_MAX)[1:-1]
+
+
+def fits(value: Any, limit: int) -> bool:
+    """Whether the whole value can be formatted in `limit` characters."""
+    return len(_prefix(value, limit)) <= limit
+
+
+def ordered(members: Iterable[Any]) -> list[Any]:
+    """Sort the members of a set, whose own order differs between processes."""
+    members = list(members)
+    return sorted(members, key=None if all(type(one) is int for one in members) else _sort_key)
+
+
+def _sort_key(member: Any) -> str:
+    return _prefix(member, DISPLAY_MAX, is_exact=True)
+
+
+def printable(line: str) -> str:
+    """Replace control characters, with which a node could disturb a terminal."""
+    return line if line.isprintable() else "".join(c if c.isprintable() else "\ufffd" for c in line)
 
 
 def short_form_of(message: Any) -> str:
@@ -71,15 +103,11 @@ def short_form_of(message: Any) -> str:
     return " ".join(text.split()) if isinstance(text, str) else ""
 
 
-def _short_form(value: Any) -> str:
-    return short_form_of(value) if is_message(value) else ""
-
-
-def _shown_fields(message: Any, is_named: bool) -> list[tuple[str, Any]]:
+def _shown_fields(message: Any, is_named: bool, has_defaults: bool) -> list[tuple[str, Any]]:
     """Return a (label, value) pair for each field that is displayed. A label is ``"term="``, or ""."""
     kind: type = type(message)
     given = [(name, getattr(message, name), default) for name, default in _defaults(kind)]
-    if len(given) > POSITIONAL_MAX:
+    if len(given) > POSITIONAL_MAX and not has_defaults:
         return [(f"{name}=", value) for name, value, default in given if not _is_same(value, default)]
     if is_named:
         return [(f"{name}=", value) for name, value, _ in given]
@@ -118,13 +146,12 @@ class _Group(NamedTuple):
         return self.labels[index] if self.is_record else f"{readable(self.labels[index], VALUE_MAX)}: "
 
 
-def _group(value: Any, *, is_named: bool = False) -> _Group | None:
+def _group(value: Any, *, is_named: bool = False, has_defaults: bool = False) -> _Group | None:
     """Split a value into its parts. Return None if it is displayed as a single word."""
     if is_message(value):
-        return _record(type(value).__name__, _shown_fields(value, is_named))
-    if isinstance(value, Record):
-        parts = value.parts.items()
-        return _record(value.name, [(f"{key[1:]}=" if key[:1] == "." else "", part) for key, part in parts])
+        return _record(type(value).__name__, _shown_fields(value, is_named, has_defaults))
+    if isinstance(value, Instance):
+        return _record(value.class_name, [(f"{name}=", part) for name, part in public(value).items()])
     if isinstance(value, tuple):
         return _Group("(", value, ",)" if len(value) == 1 else ")")
     if isinstance(value, list):
@@ -132,9 +159,7 @@ def _group(value: Any, *, is_named: bool = False) -> _Group | None:
     if isinstance(value, dict):
         return _Group("{", list(value.values()), "}", list(value))
     if isinstance(value, set | frozenset):
-        is_numbers = all(type(member) is int for member in value)
-        members = sorted(value) if is_numbers else sorted(value, key=words)
-        return _Group("{", members, "}") if value else _Group("set(", (), ")")
+        return _Group("{", ordered(value), "}") if value else _Group("set(", (), ")")
     return None
 
 
@@ -145,16 +170,17 @@ def _record(name: str, parts: Sequence[tuple[str, Any]]) -> _Group:
 def _prefix(value: Any, limit: int, *, is_exact: bool = False) -> str:
     """Format a value in full, but stop at the first item that ends beyond `limit` characters."""
     if value is None or type(value) in (int, bool):
-        return repr(value)
+        return hex(value) if value and value.bit_length() > 10_000 else repr(value)  # repr limits the digits
     if type(value) is str:
         return repr(value if is_exact else _abbreviated(value))
     if not is_exact and type(value) is bytes and len(value) > SHORT_MAX:
         return f"<{len(value)} bytes: {value[:3].hex()}…{value[-2:].hex()}>"
-    if (not is_exact or hasattr(type(value), UNNAMED)) and (text := _short_form(value)):
+    is_spelled_out = is_exact and is_message(value) and not hasattr(type(value), UNNAMED)
+    if not is_spelled_out and (text := short_form_of(value)):
         return text
-    group = _group(value, is_named=is_exact)
+    group = _group(value, is_named=is_exact, has_defaults=is_exact and limit > DISPLAY_MAX)
     if group is None:
-        return words(value)
+        return _word(value)
     parts, length = [], len(group.opening)
     for index, item in enumerate(group.items):
         parts.append(group.label(index) + _prefix(item, limit - length, is_exact=is_exact))
@@ -162,6 +188,12 @@ def _prefix(value: Any, limit: int, *, is_exact: bool = False) -> str:
         if length > limit + 2:
             break
     return f"{group.opening}{', '.join(parts)}{group.closing}"
+
+
+def _word(value: Any) -> str:
+    if isinstance(value, Enum):  # an empty flag has no name
+        return value._value_ if isinstance(value._value_, str) else value._name_ or str(value._value_)
+    return str(as_text(value))
 
 
 def _abbreviated(text: str) -> str:

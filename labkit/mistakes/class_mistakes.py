@@ -13,8 +13,8 @@ from collections.abc import Iterator, Mapping
 from types import FunctionType, MemberDescriptorType
 from typing import Any
 
+from labkit.mistakes.lint import syntax_tree
 from labkit.nodes.frozen_dataclass import functions_in
-from labkit.nodes.lint import syntax_tree
 from labkit.nodes.namespaces import is_learners, namespaces_of
 from labkit.nodes.node import Client, Node, why_it_never_runs
 from labkit.nodes.source_files import label_of

@@ -13,8 +13,8 @@ from functools import lru_cache, wraps
 from types import CodeType, FrameType
 from typing import Any
 
+from labkit.mistakes.lint import syntax_tree
 from labkit.nodes import running
-from labkit.nodes.lint import syntax_tree
 from labkit.nodes.namespaces import is_learners
 from labkit.nodes.source_files import label_of
 

@@ -1,0 +1,105 @@
+"""Find the values that violate an invariant, and the step at which each was set."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Any, NamedTuple
+
+from labkit.state.declaration import VALUE, Field, Snapshot
+from labkit.state.tables import Origin
+from labkit.state.text import brief, cut
+from labkit.state.values import MISSING, is_same
+
+CLAIM_MAX = 160
+
+
+class Mark(NamedTuple):
+    """Names a value that violates an invariant. Put it in the `about` of a ``Violation`` or of ``expect``.
+
+    The value is the declared `field` of `node`, or its entry at `key`, at index `row` of the trace. By
+    default, that is the end of the run. A report links to the step that set the value. If there is a `claim`,
+    such as "n1 committed entry 3", it links to the step at `row` instead. The mark of a violated `fact` has
+    no field: it applies to the field that declares that fact.
+    """
+
+    node: str
+    field: str = ""
+    key: Any = None
+    row: int | None = None
+    claim: str = ""
+    fact: str = ""
+
+
+class Moment(NamedTuple):
+    """The state of `node` after a `step`, which begins at index `row` of the trace."""
+
+    step: int | str
+    row: int
+    node: str
+    state: Snapshot
+
+
+class Conflict(NamedTuple):
+    """A cell to mark, as long as it holds `value`. The `key` is None for a field that has no entries."""
+
+    node: str
+    field: str
+    key: Any
+    value: Any
+
+
+class Evidence(NamedTuple):
+    """The conflicting values of one violation, and their origins in the order of their steps."""
+
+    conflicts: Sequence[Conflict] = ()
+    origins: Sequence[Origin] = ()
+
+
+def evidence_for(marks: Sequence[Mark], moments: Iterable[Moment]) -> Evidence:
+    """Resolve `marks` in a run. A mark on an undeclared field yields no conflict, but may yield an origin."""
+    nodes = {mark.node for mark in marks}
+    moments = [moment for moment in moments if moment.node in nodes] if marks else []
+    conflicts, origins = [], []
+    for mark in marks:
+        own = [one for one in moments if one.node == mark.node and (mark.row is None or one.row <= mark.row)]
+        if own and mark.claim:
+            origins.append((own[-1], cut(mark.claim, CLAIM_MAX)))
+        field = _marked_field(mark, own[-1].state) if own else None
+        if field is None:
+            continue
+        key = None if field.kind == VALUE else mark.key
+        value = own[-1].state.read(field, key)
+        conflicts.append(Conflict(mark.node, field.name, key, value))
+        if not mark.claim and value is not MISSING:
+            name = field.label if key is None else f"{field.label}[{brief(key)}]"
+            origins.append((_set_at(own, field, key, value), f"{mark.node} set {name} = {brief(value)}"))
+    if any(mark.fact for mark in marks) and _are_equal_entries(conflicts):
+        conflicts = []  # the fact is about something else, such as what the nodes have applied
+    origins.sort(key=lambda origin: origin[0].row)
+    return Evidence(conflicts, [Origin(moment.step, moment.node, text) for moment, text in origins])
+
+
+def _marked_field(mark: Mark, state: Snapshot) -> Field | None:
+    fields = state.display.fields
+    if mark.fact:
+        return next((field for field in fields.values() if mark.fact in field.facts), None)
+    return fields.get(mark.field)
+
+
+def _set_at(moments: Sequence[Moment], field: Field, key: Any, value: Any) -> Moment:
+    """Return the first of the final moments in which a node had `value`."""
+    first = moments[-1]
+    for moment in reversed(moments):
+        declared = moment.state.display.fields.get(field.name, field)
+        if not is_same(moment.state.read(declared, key), value):
+            break
+        first = moment
+    return first
+
+
+def _are_equal_entries(conflicts: Sequence[Conflict]) -> bool:
+    return (
+        len(conflicts) == 2
+        and conflicts[0].key is not None
+        and is_same(conflicts[0].value, conflicts[1].value)
+    )

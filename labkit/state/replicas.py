@@ -1,0 +1,189 @@
+"""Put the state of replicas side by side: logs by index, dicts by key, and other values in one table."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from labkit.state.cells import Row, strip, value_tables
+from labkit.state.conflicts import Conflict, Evidence
+from labkit.state.declaration import LOG, TABLE, VALUE, Display, Field, Snapshot
+from labkit.state.tables import Comparison, Table
+from labkit.state.text import SHORT_MAX, fits
+from labkit.state.values import MISSING, Instance, is_message, is_same, lookup, public
+
+TABLES_MAX, ROWS_MAX, FIELDS_MAX = 16, 9, 80
+SAVED = "saved "
+
+ProtocolView = Callable[[Any, Sequence[tuple[Any, ...]], str], Sequence[Table]]
+"""A lab's own tables, computed from a run's ``System``, the rows of its trace so far, and its failure."""
+
+
+class Replica(NamedTuple):
+    """A node's state. If it is down, `attributes` are its last ones, or empty.
+
+    `before` holds its attributes before the current step, if it took that step. `display` and
+    `display_before` are what it has declared.
+    """
+
+    attributes: Mapping[str, Any]
+    storage: Mapping[str, Any] = {}
+    status: str = "up"
+    before: Mapping[str, Any] | None = None
+    display: Display = Display()
+    display_before: Display | None = None
+
+    @classmethod
+    def of(
+        cls, now: Snapshot, storage: Mapping[str, Any], status: str = "up", before: Snapshot | None = None
+    ) -> Replica:
+        """Build a replica from the node's snapshots."""
+        attributes, display = before or (None, None)
+        return cls(now.attributes, storage, status, attributes, now.display, display)
+
+
+def comparison(
+    title: str,
+    replicas: Mapping[str, Replica],
+    about: str = "",
+    own: Callable[[], Sequence[Table]] = list,
+    evidence: Evidence | None = None,
+) -> Comparison | None:
+    """Compare replicas for display, after a lab's `own` tables. Return None if there is nothing to show."""
+    conflicts, origins = evidence or Evidence()
+    try:
+        tables = [*own(), *compare(replicas, about=about, conflicts=conflicts)]
+    except Exception:  # a value that cannot be compared must not change a verdict
+        return None
+    return Comparison(title, tables[:TABLES_MAX], origins) if tables or origins else None
+
+
+def compare(
+    replicas: Mapping[str, Replica],
+    *,
+    about: str = "",
+    around: Any = None,
+    names: Sequence[str] = (),
+    conflicts: Sequence[Conflict] = (),
+) -> list[Table]:
+    """Return tables of the declared fields, logs first, and then tables of all other state.
+
+    If not everything fits, the nodes, keys and indexes that the text `about` mentions are preferred, and the
+    entries near the index `around`. `names` selects fields, and `conflicts` lists the cells to mark.
+    """
+    mentioned = set(re.findall(r"[\w./-]*\w", about)) | {conflict.node for conflict in conflicts}
+    chosen = sorted(replicas, key=lambda id: id not in mentioned)[:ROWS_MAX]
+    shown = {id: replica for id, replica in replicas.items() if id in chosen}
+    declared = {name: field for one in shown.values() for name, field in one.display.fields.items()}
+    tables: list[Table] = []
+    for is_essential, fields in ((True, declared.values()), (False, _other_fields(shown, declared))):
+        columns = [(one, _rows(one, shown, conflicts)) for one in fields if _is_selected(one, names)]
+        columns = [(field, rows) for field, rows in columns[:FIELDS_MAX] if rows]
+        group = [
+            *(strip(field, rows, mentioned, around) for field, rows in columns if field.kind == LOG),
+            *value_tables([(field, rows) for field, rows in columns if field.kind == VALUE], list(shown)),
+            *(strip(field, rows, mentioned, around) for field, rows in columns if field.kind == TABLE),
+        ]
+        tables += [table._replace(is_essential=is_essential) for table in group]
+    if tables and len(shown) < len(replicas):
+        tables[0] = tables[0].with_note(f"{len(shown)} of {len(replicas)} nodes are shown")
+    return tables
+
+
+def _is_selected(field: Field, names: Sequence[str]) -> bool:
+    name = field.name.removeprefix(SAVED)
+    return not names or name in names or name.partition(".")[0] in names
+
+
+def _other_fields(replicas: Mapping[str, Replica], declared: Mapping[str, Field]) -> Iterator[Field]:
+    """Yield the undeclared attributes, and then the saved values that no attribute shows."""
+    values: dict[str, list[Any]] = {}
+    for replica in replicas.values():
+        for name, value in _flattened(replica.attributes or replica.storage):
+            values.setdefault(name, []).append(value)
+    for name in values:
+        if name not in declared and name.partition(".")[0] not in declared:
+            yield _undeclared(name, values[name], replicas)
+    with_attributes = [replica for replica in replicas.values() if replica.attributes]
+    for name in dict.fromkeys(name for replica in with_attributes for name in replica.storage):
+        having = [replica for replica in with_attributes if name in replica.storage]
+        is_shown = all(is_saved(one.attributes.get(name, MISSING), one.storage[name]) for one in having)
+        if not is_shown:
+            field = declared.get(name) or _undeclared(name, [one.storage[name] for one in having], replicas)
+            kind = VALUE if name in declared and field.is_dict else field.kind  # a dict is saved as pairs
+            yield field._replace(name=SAVED + name, label=SAVED + field.label, kind=kind)
+
+
+def _flattened(attributes: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
+    """Yield the attributes, with each object replaced by its fields."""
+    for name, value in public(attributes).items():
+        if isinstance(value, Instance):
+            yield from ((f"{name}.{field}", part) for field, part in public(value).items())
+        else:
+            yield name, value
+
+
+def _undeclared(name: str, values: Sequence[Any], replicas: Mapping[str, Replica]) -> Field:
+    """Choose the layout of an undeclared field. Without a first index, its positions count from 0."""
+    if any(_first_index(name, replica) is not None for replica in replicas.values()):
+        return Field(name, name, LOG, agrees=True, first_index=1, term="term")
+    if any(map(_needs_columns, values)):
+        return Field(name, name, TABLE, agrees=True)
+    return Field(name, name)
+
+
+def _needs_columns(value: Any) -> bool:
+    if isinstance(value, tuple):
+        return any(map(is_message, value)) or not fits(value, SHORT_MAX)
+    return type(value) in (dict, list) and bool(value)
+
+
+def _first_index(name: str, replica: Replica) -> int | None:
+    """Look up ``<name>_first_index`` beside a log, in the node's state, and on the messages in that state."""
+    *owner, attribute = name.split(".")
+    hook = f"{attribute.lstrip('_')}_first_index"
+    state = {**replica.storage, **replica.attributes}
+    found = [lookup(state, (*owner, hook)), state.get(f"{name}_first_index"), state.get(hook)]
+    found += [getattr(value, hook, None) for value in state.values() if is_message(value)]
+    return next((index for index in found if type(index) is int), None)
+
+
+def is_saved(value: Any, saved: Any) -> bool:
+    """Whether an attribute equals its saved form, in which lists are tuples and dicts are pairs."""
+    if isinstance(value, dict) and isinstance(saved, tuple):
+        return len(value) == len(saved) and all(pair in value.items() for pair in saved)
+    return is_same(tuple(value) if isinstance(value, list) else value, saved)
+
+
+def _rows(field: Field, replicas: Mapping[str, Replica], conflicts: Sequence[Conflict]) -> list[Row]:
+    """Return a row for each replica that has `field`."""
+    rows = []
+    for id, replica in replicas.items():
+        is_copy = field.name.startswith(SAVED)
+        name = field.name.removeprefix(SAVED)
+        value = MISSING if is_copy else lookup(replica.attributes, field.path)
+        if value is MISSING and (is_copy or not replica.attributes or name in replica.display.fields):
+            value = replica.storage.get(name, MISSING)
+        if value is MISSING:
+            continue
+        own = replica.display.fields.get(name) or _borrowed(field, _first_index(name, replica))
+        before = lookup(replica.before or {}, field.path)
+        own_before = (replica.display_before or replica.display).fields.get(name, own)
+        marked = {one.key: one.value for one in conflicts if (one.node, one.field) == (id, field.name)}
+        rows.append(Row(id, _label(id, replica), own, value, own_before, before, marked))
+    return rows
+
+
+def _borrowed(field: Field, first_index: int | None) -> Field:
+    """Adapt a field that the node itself has not declared."""
+    return field._replace(
+        first_index=field.first_index if first_index is None else first_index, commit_index=None
+    )
+
+
+def _label(id: str, replica: Replica) -> str:
+    if replica.status == "up":
+        return id
+    has_last_state = replica.status == "down" and replica.attributes
+    return f"{id} ({'before its crash' if has_last_state else replica.status})"
