@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import base64
+import re
 from functools import cache
 from pathlib import Path
 
-from labkit.figures.theme import clean
+from labkit.figures.theme import clean, on_dark
 
 _HERE = Path(__file__).parent
 
@@ -28,3 +29,15 @@ def image(svg: str, alt: str) -> str:
     """Return an ``<img>`` element that embeds `svg` as a data URL."""
     data = base64.b64encode(svg.encode()).decode()
     return f'<img alt="{clean(alt)}" src="data:image/svg+xml;base64,{data}">'
+
+
+def themed_image(svg: str, alt: str) -> str:
+    """Return an ``<img>`` element of `svg` that follows the theme of the ``.lk`` element around it."""
+    return image(themed(svg), alt).replace("<img", '<img class="lk-picture"', 1)
+
+
+def themed(svg: str) -> str:
+    """Add the dark theme's colours to `svg`. An image uses them if its ``color-scheme`` is dark."""
+    used = sorted(set(re.findall(r' (fill|stroke)="(#[0-9A-F]{6})"', svg)))
+    rules = "".join(f'[{name}="{colour}"]{{{name}:{on_dark(colour)}}}' for name, colour in used)
+    return f"{svg.removesuffix('</svg>')}<style>@media (prefers-color-scheme:dark){{{rules}}}</style></svg>"

@@ -102,8 +102,7 @@ class Bars:
             row, x = self.figure.row_name(op), start + width + 4
             starts = (self._x(self.figure.ends(o)[0]) for o in self.shown if self.figure.row_name(o) == row)
             return "" if any(start < other < x + 7 * len(gist) for other in starts) else text_at(x, y, gist)
-        label = clip(label if len(label) <= room else gist, room)
-        return text_at(start + 4, y, label) if room > 4 or label[-1:] != "…" else ""
+        return next((text_at(start + 4, y, text) for text in (label, gist) if len(text) <= room), "")
 
     def _point(self, op: Operation, y: float, width: float) -> str:
         if (point := self.figure.points.get(op.id)) is None:

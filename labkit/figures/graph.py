@@ -14,7 +14,7 @@ from labkit.nodes.formatting import cut
 WIDTH, RADIUS, DISC = 600, 120, 17
 NODES_MAX = 14
 """If a graph with a cycle has more nodes than this, only the cycle is drawn."""
-LOOKS = {"ww": (INK, DASHES[1]), "wr": (NODE_COLOURS[3], ""), "rw": (NODE_COLOURS[6], DASHES[2])}
+LOOKS = {"ww": (INK, DASHES[1]), "wr": (NODE_COLOURS[3], ""), "rw": (NODE_COLOURS[0], DASHES[2])}
 """The colour and dash pattern of each dependency type. All other types share one style."""
 
 

@@ -15,6 +15,7 @@ from labkit.figures.bars import Bars
 from labkit.figures.display import Figure, nothing_yet
 from labkit.figures.places import Places
 from labkit.figures.reading import scene_of
+from labkit.figures.theme import NODE_COLOURS
 from labkit.nodes.history import Annotation, History, Operation
 from labkit.nodes.plain import counted
 
@@ -150,6 +151,7 @@ class HistoryFigure(Figure):
             "summary": self.summary(),
             "rows": self.rows,
             "kinds": self.kinds,
+            "tints": NODE_COLOURS,
             "inOrder": self.places.in_order,
             "toScale": self.places.to_scale,
             "ends": [self.places.first, self.places.last],

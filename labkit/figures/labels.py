@@ -1,4 +1,4 @@
-"""Label placement for the static space-time diagram. The interactive diagram uses js/labels.js.
+"""The labels of a space-time diagram, and their placement in the static one (see also js/labels.js).
 
 Arrows, event markers and labels are all modelled as line segments with a thickness. A label takes the first
 candidate position that overlaps nothing else. If there is no such position, the label is omitted.
@@ -11,6 +11,8 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from labkit.figures.scene import Arrow, Change, Scene
+from labkit.nodes.formatting import as_words
 from labkit.nodes.value_text import POSITIONAL_MAX
 
 TEXT_RADIUS, ARROW_RADIUS, SIGN_RADIUS = 5.5, 3.0, 5.0
@@ -19,13 +21,8 @@ OFFSET = 9.0
 """The distance in pixels from an arrow to the centre line of its label."""
 POSITIONS = (0.5, 0.35, 0.65, 0.2, 0.8)
 """The candidate positions for a label's centre, as fractions of the arrow's length."""
-SHORTER_FORMS = (
-    (r" [^=+-][^→]*→", " = "),
-    (r"(?<=\w)\(.+\)", "(…)"),
-    (r" ([=+-]) .+", r" \1 …"),
-    (r"(?<=\w)\[.+\](?=\S* [=+-] …)", "[…]"),
-)
-"""The substitutions that shorten a label, in order. They omit the old value, fields, the value, and keys."""
+STEPS_MAX, LINES_MAX = 16, 3
+"""A diagram of more than STEPS_MAX steps has no labels at its steps. A step has at most LINES_MAX lines."""
 
 
 class Segment(NamedTuple):
@@ -92,38 +89,54 @@ def width_of(text: str) -> float:
     return sum(4.4 if c in " ,.:;'()[]ijltfr" else 10.6 if c in "mwMW=→…" else 7.4 for c in text)
 
 
-def abbreviated(text: str, limit: int) -> str:
-    """Shorten the label of a change to about `limit` characters. Omit whole values, and never cut a name.
+def step_labels(scene: Scene) -> list[tuple[int, list[list[str]]]]:
+    """Return (moment index, [long lines, short lines]) for each labelled step, the final step first.
 
-    >>> abbreviated("→ c1 Reply('a', 7, 'tea;')", 16), abbreviated("tabs[4] = 'tea;cake;'", 18)
-    ('→ c1 Reply(…)', 'tabs[4] = …')
-    >>> abbreviated("role candidate→leader", 16), abbreviated("log + LogEntry(1, c1#2 append)", 16)
-    ('role = leader', 'log + …')
+    A line that is much wider than a step, or that holds a truncated value, is left out.
     """
-    forms = [text]
-    for pattern, shorter in SHORTER_FORMS:
-        forms.append(re.sub(pattern, shorter, forms[-1], count=1))
-    return next((form for form in forms if len(form) <= limit), forms[-1])
+    if scene.unit != "step" or not 0 < len(scene.moments) <= STEPS_MAX:
+        return []
+    limit = max(28, 130 // len(scene.moments))
+    labels = []
+    for index, moment in enumerate(scene.moments):
+        lines = [[moment.label], *map(_forms, moment.changes)]
+        whole = [[form for form in forms if 0 < len(form) <= limit and "…" not in form] for forms in lines]
+        kept = [forms for forms in whole if forms][:LINES_MAX]
+        labels.append((index, [[forms[0] for forms in kept], [forms[-1] for forms in kept]]))
+    return [labels[-1], *labels[:-1]]
 
 
-def along_arrow(text: str, kind: str, ends: Sequence[float]) -> Iterator[Label]:
-    """Yield candidate labels beside an arrow: the whole message, then a short form, then its type."""
+def _forms(change: Change) -> list[str]:
+    """Return the label of a change, and a shorter one without the old value or a sent message's fields.
+
+    >>> _forms(("role", "candidate", "leader")), _forms(("→", "", "c1 Reply(7)"))
+    (['role candidate→leader', 'role = leader'], ['→ c1 Reply(7)', '→ c1 Reply'])
+    """
+    name, before, after = change
+    words = as_words(change)
+    if name == "→":
+        return [words, words.partition("(")[0]]
+    return [words, f"{name} = {after}"] if before else [words]
+
+
+def message_labels(arrow: Arrow) -> list[str]:
+    """Return an arrow's labels, longest first: the message, its values if it has few fields, and its type."""
+    has_few_fields = arrow.text.count("=") <= POSITIONAL_MAX
+    values = re.sub(r"\b\w+=", "", arrow.text) if has_few_fields else arrow.text
+    return [form for form in dict.fromkeys((arrow.text, values, arrow.type)) if "…" not in form]
+
+
+def along_arrow(forms: Iterable[str], ends: Sequence[float]) -> Iterator[Label]:
+    """Yield candidate labels beside an arrow, for each of the texts in `forms`."""
     x, y, dx, dy = ends[0], ends[1], ends[2] - ends[0], ends[3] - ends[1]
     length = max(math.hypot(dx, dy), 1)
-    for form in dict.fromkeys((text, _short_message(text), kind)):
+    for form in forms:
         half = width_of(form) / 2 / length
         for position in POSITIONS if half < 0.5 else ():
             middle = min(max(position, half), 1 - half)
             for side in (OFFSET / length, -OFFSET / length):
                 x1, y1 = x + dx * (middle - half) + dy * side, y + dy * (middle - half) - dx * side
                 yield Label(form, Segment(x1, y1, x1 + dx * 2 * half, y1 + dy * 2 * half, TEXT_RADIUS))
-
-
-def _short_message(text: str) -> str:
-    """Keep only the values of a message with one or two fields, and only the first field of a larger one."""
-    if text.count("=") <= POSITIONAL_MAX:
-        return re.sub(r"\b\w+=", "", text)
-    return re.sub(r"^(\w+\(\w+=[^,({]+), .+", r"\1, …)", text)
 
 
 def beside(text: str, x: float, y: float, side: int) -> Label:

@@ -16,19 +16,20 @@ import sys
 from collections.abc import Iterable
 from typing import Any
 
-from labkit.figures.presets import cuts_of_ring, groups_of
+from labkit.figures.client_form import ClientForm
+from labkit.figures.presets import cuts_of_ring, groups_of, preset_labels
 from labkit.figures.replicas import Element, elements
-from labkit.figures.ring import Snapshot
+from labkit.figures.ring import Snapshot, ring_layout
 from labkit.figures.theme import clip, node_colours
 from labkit.nodes.formatting import observed
 from labkit.nodes.replicas import Replica, comparison
 from labkit.nodes.reprs import Source
-from labkit.nodes.trace import ENDS, Event
+from labkit.nodes.trace import Event
 from labkit.nodes.value_text import readable
 
 ERAS = ("current_term", "term", "view", "ballot")
 LEADERS = ("leader", "primary", "captain")
-VALUES_MAX, LINES_MAX, ANSWERS_MAX, FLIGHTS_MAX, NEWS_MAX = 8, 30, 6, 12, 100
+LINES_MAX, FLIGHTS_MAX, NEWS_MAX = 30, 12, 100
 TEXT_MAX = 240
 STATUS = {"start": "up", "crash": "down", "pause": "paused", "resume": "up"}
 SILENCE_MAX, BUSY_TICKS = 40, 5
@@ -62,7 +63,8 @@ class Panel:
         self.status = dict.fromkeys(self.members, "up")
         self._read, self._silence, self._ticks_left = 0, 0, 0
         self._violation: Any = None
-        self._lines, self._answers, self._asked = list[str](), list[str](), dict[str, str]()
+        self._lines: list[str] = []
+        self._form = ClientForm({name: system.calls(name) for name in self.clients} if system else {})
         self._flights: list[tuple[str, str, str, bool]] = []
         self._widget: Any = None
         self._task: asyncio.Task[None] | None = None
@@ -73,20 +75,23 @@ class Panel:
         """Return the nodes' current state and the recent events, as JSON-serializable data."""
         self._read_trace()
         seen = self._seen()
+        nodes = [self._node(name, seen.get(name) or {}) for name in self.nodes]
+        size, places = ring_layout(len(nodes))
         flights, self._flights = self._flights[-FLIGHTS_MAX:], []
         # Cache the result: the first violation never changes, and finding it means scanning the whole run.
         violation = self._violation = self._violation or self.cluster.violation
         return {
             "now": self.cluster.now_ms, "isOver": self.is_over,
             "isSimulation": self.is_simulation, "playing": self.playing, "speed": self.speed,
-            "nodes": [self._node(name, seen.get(name) or {}) for name in self.nodes],
+            "nodes": nodes, "ring": {"size": size, "places": places},
+            "presets": preset_labels(self.nodes, has_leader=any(node["leads"] for node in nodes)),
             "replicas": self._replicas(seen),
-            "clients": list(self.clients),
+            "clients": list(self.clients), "prefilled": self._form.prefilled(),
             "colours": node_colours(self.nodes),
             "cuts": sorted(self.cuts), "link": self.link, "actions": self.actions,
             "flights": flights, "isBusy": not self.is_simulation and len(flights) == FLIGHTS_MAX,
             "lines": self._lines,
-            "answers": [*self._answers, *(f"{call} ..." for call in self._asked.values())],
+            "answers": self._form.lines(self.cluster.history.operations) if self.clients else [],
             "violation": violation.what if violation else "",
         }  # fmt: skip
 
@@ -121,13 +126,11 @@ class Panel:
 
     def _node(self, name: str, seen: dict[str, Any]) -> dict[str, Any]:
         role = next((_plain(seen[key]) for key in ("role", "state") if key in seen), "")
-        era = next((str(seen[key]) for key in ERAS if key in seen), "")
+        era = next((f"{key.removeprefix('current_')} {seen[key]}" for key in ERAS if key in seen), "")
         log = seen.get("log")
-        values = {key: _plain(value, TEXT_MAX) for key, value in seen.items() if key not in ("log", "role")}
         return {
             "name": name, "status": self.status[name], "role": role, "era": era,
             "leads": self.status[name] == "up" and role in LEADERS,
-            "values": dict(list(values.items())[:VALUES_MAX]),
             "log": [_plain(entry) for entry in log] if isinstance(log, tuple | list) else None,
             "committed": seen.get("commit_index"),
         }  # fmt: skip
@@ -137,7 +140,6 @@ class Panel:
             if event.kind in ("deliver", "drop") and event.peer:
                 lost = event.kind == "drop"
                 self._flights.append((event.peer, event.node, type(event.data).__name__, lost))
-            self._track_operation(event)
             if event.kind in STATUS:
                 self.status[event.node] = STATUS[event.kind]
             if event.kind not in ("send", "set_timer", "cancel_timer"):
@@ -151,15 +153,6 @@ class Panel:
         trace, first = self.cluster.trace, self._read
         self._read = len(trace)
         return [trace[index] for index in range(first, self._read)]
-
-    def _track_operation(self, event: Event) -> None:
-        if event.kind == "invoke":
-            f, *given = event.data
-            arguments = ", ".join(repr(part) for part in given if part is not None)
-            self._asked[event.node] = f"{event.node}: {f}({arguments})"
-        elif event.kind in ENDS and event.node in self._asked:
-            end = {"ok": f"-> {event.data!r}", "fail": "failed", "info": "(unknown)"}[event.kind]
-            self._answers = [*self._answers[1 - ANSWERS_MAX :], f"{self._asked.pop(event.node)} {end}"]
 
     # -- commands -----------------------------------------------------------------------------
 
@@ -213,7 +206,7 @@ class Panel:
             self._record(f"set_link({name}={given})")
 
     def _do_invoke(self, client: str, f: str, key: str, value: str) -> None:
-        given = [f, key or None, value or None]
+        given = self._form.request(client, (f, key, value), self.cluster.history.operations)
         self.cluster.invoke(client, *given)
         self._record(f"invoke({client!r}, " + ", ".join(map(repr, given)) + ")")
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from functools import partial
 
 from labkit.figures.axis import Axis
 from labkit.figures.labels import (
@@ -13,10 +12,12 @@ from labkit.figures.labels import (
     Label,
     Layout,
     Segment,
-    abbreviated,
     along_arrow,
     around,
     beside,
+    message_labels,
+    step_labels,
+    width_of,
 )
 from labkit.figures.scene import Arrow, Moment, Scene, Span
 from labkit.figures.signs import ON_LANE, ROUTINE, SIGN_NAMES, SIGNS
@@ -33,8 +34,8 @@ from labkit.figures.svg import (
     tag,
     text_at,
 )
-from labkit.figures.theme import BAND, DASHES, FAINT, INK, PAPER, clip, node_colours
-from labkit.nodes.formatting import as_words, cut
+from labkit.figures.theme import DASHES, FAINT, INK, PAPER, TINT, WASH, message_lines, node_colours
+from labkit.nodes.formatting import cut
 
 WIDTH, TOP = 760, 50
 LABELS_MAX, SIGNS_MAX = 44, 150
@@ -43,20 +44,26 @@ LABELS_MAX, SIGNS_MAX = 44, 150
 Above LABELS_MAX messages, labels are omitted. Above SIGNS_MAX messages, routine markers such as timers are
 also omitted.
 """
-STEPS_MAX = 16
-"""A counterexample with more than STEPS_MAX steps is drawn without its state changes."""
+LANES_MAX = 190
+"""In a compact picture, the distance in pixels from the first line to the last, unless there are many."""
 STUB = 22.0
 """The horizontal length, in pixels, of the arrow for a message that never arrives."""
 
 
 class Picture:
-    """Renders `scene` as SVG. `whole` is the full run, of which `scene` may be only an excerpt."""
+    """Renders `scene` as SVG. `whole` is the full run, of which `scene` may be only an excerpt.
 
-    def __init__(self, scene: Scene, whole: Scene) -> None:
+    A compact picture has no heading, and its lines are closer together.
+    """
+
+    def __init__(self, scene: Scene, whole: Scene, *, is_compact: bool = False) -> None:
         self.scene, self.whole, self.axis = scene, whole, Axis.of(scene)
-        self.colours, self.types = node_colours(scene.nodes), whole.types
+        self.colours, self.lines = node_colours(scene.nodes), message_lines(whole.types)
+        self.is_compact = is_compact
         self.left = 24.0 + 8 * max((len(cut(name, 12)) for name in scene.nodes), default=2)
         self.lane = min(96, 210 // max(1, len(scene.nodes)) + 16)
+        if is_compact:
+            self.lane = max(26, min(76, LANES_MAX // max(1, len(scene.nodes) - 1)))
         below = 56 if scene.unit == "step" else 52  # room for three markers
         self.bottom = TOP + self.lane * (len(scene.nodes) - 1) + below
         self.is_dense = len(scene.arrows) > SIGNS_MAX
@@ -65,9 +72,9 @@ class Picture:
     def svg(self) -> str:
         legend, height = self._legend()
         parts = [
-            heading(self.whole.title, WIDTH),
             *(self._band(span) for span in self.scene.spans if span.kind == "cut"),
             *self._axis(),
+            *map(self._tint, self.scene.leaders),
             *map(self._lane, range(len(self.scene.nodes))),
             *(self._gap(span) for span in self.scene.spans if span.kind != "cut"),
             *map(self._arrow, self.scene.arrows),
@@ -75,6 +82,11 @@ class Picture:
             *map(self._moment, self.scene.moments),
             *legend,
         ]
+        if self.is_compact:
+            cropped = TOP - 28
+            parts, height = [tag("g", parts, transform=f"translate(0 -{cropped})")], height - cropped
+        else:
+            parts.insert(0, heading(self.whole.title, WIDTH))
         return picture(parts, WIDTH, height, self.whole.title, self.whole.summary())
 
     def _x(self, at: float) -> float:
@@ -85,9 +97,14 @@ class Picture:
 
     def _band(self, span: Span) -> str:
         x, width = self._x(span.start), self._x(span.end) - self._x(span.start)
-        text = clip(span.text, max(8, int(width / 6)))
-        band = rect(x, TOP - 12, width, self.bottom - TOP + 12, BAND)
-        return band + text_at(x + 3, TOP - 2, text)
+        later = [self._x(one.start) for one in self.scene.spans if one.node < 0 and one.start > span.start]
+        fits = x + width_of(span.text) <= min(later, default=WIDTH)
+        band = rect(x, TOP - 12, width, self.bottom - TOP + 12, WASH)
+        return band + text_at(x + 3, TOP - 2, span.text) if fits else band
+
+    def _tint(self, span: Span) -> str:
+        x1, x2 = max(self._x(span.start), self.left), min(self._x(span.end), WIDTH - 12.0)
+        return _tint(x1, self._y(span.node), x2 - x1, self.colours[span.node])
 
     def _axis(self) -> list[str]:
         drawn = [text_at(WIDTH - 8, self.bottom + 27, self.axis.caption, "end")]
@@ -104,7 +121,7 @@ class Picture:
         return circle(12.0, y, 5, self.colours[node]) + label + lane
 
     def _gap(self, span: Span) -> str:
-        x1, x2, y = self._x(span.start), self._x(span.end), self._y(span.node)
+        x1, x2, y = max(self._x(span.start), self.left), self._x(span.end), self._y(span.node)
         latest = next((m for m in reversed(self.scene.moments) if m.node == span.node), None)
         if latest and latest.kind in ("crash", "pause") and latest.at <= span.start:  # the fault never ends
             x2 = max(x2, WIDTH - 12.0)
@@ -120,11 +137,18 @@ class Picture:
         return x1, y1, min(x1 + STUB, WIDTH - 8.0), y1 + (y2 - y1) * 0.44
 
     def _arrow(self, arrow: Arrow) -> str:
-        ends, colour = self._ends(arrow), self.colours[arrow.source]
-        dashes = DASHES[self.types.index(arrow.type) % len(DASHES)]
+        return self._message(self._ends(arrow), arrow.type, self.colours[arrow.source], arrow.fate)
+
+    def _message(self, ends: tuple[float, float, float, float], kind: str, colour: str, fate: str) -> str:
+        dashes, is_hollow = self.lines[kind]
+        has_arrived = fate in ("arrived", "again")
+        ends = _shortened(*ends) if has_arrived else ends
         shaft = line(*ends, colour, self.stroke, stroke_dasharray=dashes)
-        tips = {"open": "", "lost": cross(*ends[2:], 4)}
-        return shaft + tips.get(arrow.fate, path(arrow_head(*ends), 0, fill=colour))
+        if not has_arrived:
+            return shaft + cross(*ends[2:], 3, stroke=colour) if fate == "lost" else shaft
+        return shaft + path(
+            arrow_head(*ends), 1.2 * is_hollow, fill=PAPER if is_hollow else colour, stroke=colour
+        )
 
     def _labels(self) -> list[Label]:
         """Label state changes first, then messages. A label that would cover anything is left out."""
@@ -136,18 +160,12 @@ class Picture:
         occupied = [Segment(*self._ends(arrow), ARROW_RADIUS) for arrow in arrows]
         occupied += [Segment(x, y, x, y, SIGN_RADIUS) for x, y in points]
         layout = Layout(occupied, self.left - 6, WIDTH - 2)
-        if self.scene.unit == "step" and len(self.scene.moments) <= STEPS_MAX:
-            self._place_changes(layout)
+        for index, versions in step_labels(self.scene):
+            moment = self.scene.moments[index]
+            x, y = self._x(moment.at), self._y(moment.node)
+            layout.add_best(block for lines in versions for block in around(lines, x, y))
         self._place_messages(layout)
         return layout.labels
-
-    def _place_changes(self, layout: Layout) -> None:
-        for moment in self.scene.moments:
-            letters = (WIDTH - self.left) / len(self.scene.moments) / 6
-            lines, x, y = [*map(as_words, moment.changes[:3])], self._x(moment.at), self._y(moment.node)
-            limits = [max(16, int(share * letters)) for share in (1.4, 1, 0.7)]
-            shortened = ([abbreviated(text, limit) for text in lines] for limit in limits)
-            layout.add_best(block for texts in shortened for block in around(texts, x, y))
 
     def _place_messages(self, layout: Layout) -> None:
         """Label each arrow.
@@ -157,7 +175,7 @@ class Picture:
         named = set()
         # Label identical, overlapping arrows only once.
         for arrow in {(self._ends(a), a.text): a for a in self.scene.arrows}.values():
-            if layout.add_first(along_arrow(arrow.text, arrow.type, self._ends(arrow))):
+            if layout.add_first(along_arrow(message_labels(arrow), self._ends(arrow))):
                 named.add((arrow.source, arrow.sent, arrow.type))
         for source, sent, kind in dict.fromkeys((a.source, a.sent, a.type) for a in self.scene.arrows):
             if (source, sent, kind) not in named and source in (0, len(self.scene.nodes) - 1):
@@ -180,9 +198,11 @@ class Picture:
         yield from ((mark, x, y + outward * row) for row, mark in enumerate(outside))
 
     def _moment(self, moment: Moment) -> str:
-        dot = partial(circle, radius=1.6 if self.is_dense else 2.6)
-        signs = self._signs(moment) if moment.node >= 0 else ()
-        return "".join(SIGNS.get(mark, dot)(x, y) for mark, x, y in signs)
+        if moment.node < 0:
+            return ""
+        radius = 1.6 if self.is_dense else 3
+        dot = circle(self._x(moment.at), self._y(moment.node), radius, self.colours[moment.node])
+        return dot + "".join(SIGNS[mark](x, y) for mark, x, y in self._signs(moment) if mark)
 
     def _legend(self) -> tuple[list[str], float]:
         """Return the legend's elements, wrapped into rows, and the total height of the image."""
@@ -199,14 +219,27 @@ class Picture:
 
     def _meanings(self) -> Iterator[tuple[float, list[str]]]:
         """Yield each legend entry's width and its SVG elements, positioned at (0, 0)."""
-        for name, dashes in zip(self.types, DASHES[:6], strict=False):
-            sign = line(0, -4, 26, -4, INK, 1.6, stroke_dasharray=dashes)
-            yield 48 + 6.2 * min(18, len(name)), [sign, text_at(31, 0, clip(name, 18))]
+        for name in list(self.lines)[: len(DASHES)]:
+            sign = self._message((0, -4, 40, -4), name, INK, "arrived")
+            yield 56 + 6.2 * len(name), [sign, text_at(42, 0, name)]
+        if self.scene.leaders:
+            sign = _tint(0, -4, 24, self.colours[self.scene.leaders[-1].node]) + line(0, -4, 24, -4)
+            yield 74, [sign, text_at(29, 0, "leads")]
         if any(arrow.fate == "lost" for arrow in self.scene.arrows):
-            yield 58, [line(0, -4, 14, -4), cross(16, -4, 4), text_at(25, 0, "lost")]
+            yield 58, [line(0, -4, 14, -4), cross(16, -4, 3), text_at(25, 0, "lost")]
         shown = {mark for moment in self.scene.moments for mark in moment.marks}
         for mark in filter(self._is_drawn, (mark for mark in SIGNS if mark in shown)):
             yield 36 + 6.2 * len(SIGN_NAMES[mark]), [SIGNS[mark](9, -4), text_at(22, 0, SIGN_NAMES[mark])]
+
+
+def _shortened(x1: float, y1: float, x2: float, y2: float) -> tuple[float, float, float, float]:
+    """Stop an arrow just short of its event, whose marker would hide the arrowhead."""
+    share = 4 / max(math.hypot(x2 - x1, y2 - y1), 4)
+    return x1, y1, x2 - (x2 - x1) * share, y2 - (y2 - y1) * share
+
+
+def _tint(x: float, y: float, width: float, colour: str) -> str:
+    return rect(x, y - 7, width, 14, colour, fill_opacity=str(TINT), rx=4)
 
 
 def _label(label: Label) -> str:

@@ -22,6 +22,19 @@ def groups_of(preset: str, nodes: Sequence[str], leader: str) -> Groups:
     return nodes[:half], nodes[half:] if preset == "split" else nodes[len(nodes) - half :]
 
 
+def preset_labels(nodes: Sequence[str], *, has_leader: bool) -> dict[str, str]:
+    """Return the button text of each preset that differs from the others in a cluster of this size."""
+    count, half = len(nodes), len(nodes) // 2
+    labels = {"isolate": "Isolate the leader" if has_leader else f"Isolate {nodes[0]}"}
+    if count >= 2:
+        labels["split"] = f"Split into {half} and {count - half}"
+    if count >= 3 and count % 2:
+        labels["bridge"] = f"Link only through {nodes[half]}"
+    if count >= 4:
+        labels["ring"] = "Link only neighbours"
+    return labels
+
+
 def cuts_of_ring(nodes: Sequence[str]) -> set[tuple[str, str]]:
     """Return the directed links to cut so that each node can reach only its two neighbours."""
     count = len(nodes)

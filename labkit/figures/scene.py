@@ -25,6 +25,8 @@ class Moment:
     - Failures: C crash, R restart, E error, V invariant violation.
     - Client operations: i invoked, o succeeded, x failed, u unknown outcome.
     - Others: s disk write, d state change, t timer, f fact recorded for invariants, p printed output, n note.
+
+    ``label`` names the event in a diagram of steps, unless an arrow already does.
     """
 
     at: float
@@ -34,6 +36,7 @@ class Moment:
     marks: str = ""
     changes: list[Change] = field(default_factory=list)
     effects: list[str] = field(default_factory=list)
+    label: str = ""
 
 
 class Arrow(NamedTuple):
@@ -57,7 +60,7 @@ class Arrow(NamedTuple):
 
 
 class Span(NamedTuple):
-    """A fault interval: "down" or "paused" for one node, or "cut" for the network (node -1)."""
+    """An interval in which a node is "down" or "paused" or "leads", or links are "cut" (node -1)."""
 
     kind: str
     node: int
@@ -68,7 +71,7 @@ class Span(NamedTuple):
 
 @dataclass(slots=True)
 class Scene:
-    """The contents of a space-time diagram, in chronological order."""
+    """The contents of a space-time diagram, in chronological order. ``spans`` holds only the faults."""
 
     title: str
     unit: str
@@ -76,6 +79,7 @@ class Scene:
     moments: list[Moment] = field(default_factory=list)
     arrows: list[Arrow] = field(default_factory=list)
     spans: list[Span] = field(default_factory=list)
+    leaders: list[Span] = field(default_factory=list)
 
     @property
     def ends(self) -> tuple[float, float]:
@@ -110,4 +114,5 @@ class Scene:
             if first <= arrow.start < last
         ]
         part.spans = [span for span in self.spans if span.end >= opens and span.start <= closes]
+        part.leaders = [span for span in self.leaders if span.end >= opens and span.start <= closes]
         return part

@@ -2,20 +2,23 @@
 
 The layout is based on figure 1 of Lamport, "Time, clocks, and the ordering of events" (1978). A lost message
 ends in a cross, a crash is a gap in the node's line, a pause is dotted, and a partition is a grey band. An
-arrow's colour identifies the sender, and its dash pattern identifies the message type.
+arrow's colour identifies the sender, and its dash pattern identifies the message type. A node's line is
+tinted while it leads.
 """
 
 from __future__ import annotations
 
 from typing import Any
 
+from labkit.figures.assets import themed_image
 from labkit.figures.axis import Axis
 from labkit.figures.display import Figure, nothing_yet
+from labkit.figures.labels import step_labels
 from labkit.figures.lanes import as_text
 from labkit.figures.picture import Picture
 from labkit.figures.reading import scene_of
 from labkit.figures.scene import Scene
-from labkit.figures.theme import node_colours
+from labkit.figures.theme import message_lines, node_colours
 
 ARROWS_MAX = 400
 """If a run contains more than ARROWS_MAX messages, the static image shows only part of the run."""
@@ -48,6 +51,8 @@ class SpaceTime(Figure):
             "nodes": list(scene.nodes),
             "colours": node_colours(scene.nodes),
             "types": types,
+            "lines": list(message_lines(types).values()),
+            "stepLabels": step_labels(scene),
             "ends": [round(end, 3) for end in scene.ends],
             "even": Axis.of(scene).knots if is_small else None,
             "moments": [
@@ -58,6 +63,7 @@ class SpaceTime(Figure):
                 for a in scene.arrows
             ],
             "spans": [[s.kind, s.node, round(s.start, 3), round(s.end, 3), s.text] for s in scene.spans],
+            "leaders": [[s.node, round(s.start, 3), round(s.end, 3)] for s in scene.leaders],
         }
 
 
@@ -68,6 +74,22 @@ def spacetime(source: Any, *, title: str | None = None, last: int | None = None)
     the diagram to the final `last` steps. Raises TypeError if `source` is of an unsupported type.
     """
     return SpaceTime(scene_of(source, title, last), nothing_yet(source))
+
+
+def counterexample_picture(source: Any, last: int = 12) -> str:
+    """Return an ``<img>`` of the `last` steps of a counterexample, for a report. It has no title or script.
+
+    For a run or a trace, it shows the `last` events up to the violation. Returns "" if there are no steps.
+    """
+    scene = scene_of(source, "Counterexample", last)
+    if not scene.moments or nothing_yet(source):
+        return ""
+    end = next((i + 1 for i, moment in enumerate(scene.moments) if "V" in moment.marks), len(scene.moments))
+    part = scene if len(scene.moments) <= last else scene.between(max(0, end - last), end)
+    final = part.moments[-1]
+    ending = "The violating step" if "V" in final.marks else "The last step"
+    alt = f"Space-time diagram of {part.summary()}. {ending}: {final.text}."
+    return themed_image(Picture(part, scene, is_compact=True).svg(), alt)
 
 
 def _part_that_fits(scene: Scene) -> Scene:

@@ -67,11 +67,11 @@ def arrow_head(x1: float, y1: float, x2: float, y2: float) -> str:
     return f"M{x2:.1f} {y2:.1f}" + "".join(f"L{x:.1f} {y:.1f}" for x, y in sides) + "Z"
 
 
-def cross(x: float, y: float, half: float, width: float = 1.8) -> str:
+def cross(x: float, y: float, half: float, width: float = 1.8, *, stroke: str = INK) -> str:
     """Draw an X centred on (x, y), which marks a lost message or a cut link."""
     size = 2 * half
     strokes = f"l{size} {size}m0 -{size}l-{size} {size}"
-    return path(f"M{x - half:.1f} {y - half:.1f}{strokes}", width)
+    return path(f"M{x - half:.1f} {y - half:.1f}{strokes}", width, stroke=stroke)
 
 
 def rect(x: float, y: float, width: float, height: float, fill: str, **look: Any) -> str:

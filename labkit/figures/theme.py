@@ -1,18 +1,19 @@
 """The theme that all figures share: colours, dash patterns and text helpers.
 
-Colour identifies the node. The palette is based on Okabe-Ito. It omits yellow (hard to see on white) and
-vermilion (too close to the red reserved for violations). It adds three colours that colour-blind readers can
-distinguish. Message types and commit status are shown by dashes, shapes and text, so readers can recognize
-them without colour.
+Colour identifies the node, and depends only on its name. The hues are based on Okabe-Ito, darkened so that a
+line has a contrast of 3:1 on paper and on a fault band. Red is reserved for violations. Message types and
+commit status are shown by dashes, shapes and text, so readers can recognize them without colour.
 """
 
 from __future__ import annotations
 
+import hashlib
 import html
 import re
 from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
-NODE_COLOURS = ("#E69F00", "#56B4E9", "#009E73", "#0072B2", "#CC79A7", "#A0C060", "#C06000", "#A080FF")
+NODE_COLOURS = ("#CF7301", "#348BCE", "#079F65", "#2549B8", "#862F73", "#3F5F01", "#9A54FF", "#B87E3F")
 """Eight colours for nodes that colour-blind readers can distinguish."""
 CLIENT_COLOUR = "#6B6B6B"
 """The grey of all clients."""
@@ -20,24 +21,86 @@ VIOLATION = "#C8102E"
 """The red that is reserved for invariant violations."""
 INK, FAINT, PAPER, BAND = "#222222", "#8A8A8A", "#FFFFFF", "#E4E4E4"
 """The colours of text and lines, of grey details, of the background, and of fault bands."""
+WASH, HIGHLIGHT = "#EEF2F6", "#CFE6F7"
+"""The backgrounds of a partition and of the current step in a space-time diagram."""
+TINT = 0.22
+"""The opacity of a node's colour behind its line while it leads."""
 DIM = 0.45
 """The opacity of de-emphasized elements."""
-DASHES = ("", "7 3", "2 3", "9 3 2 3", "12 4", "2 2 6 2", "4 4", "1 4")
-"""Dash patterns, assigned to message types in order of first use. Patterns repeat if they run out."""
+DASHES = ("", "7 3", "2 3", "9 3 2 3", "14 4", "2 2 2 2 8 2", "4 4", "5 2 5 6")
+"""The dash patterns of message types."""
 
 _UNPRINTABLE = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f\ud800-\udfff\ufffe\uffff]")
+_PALETTE = (*NODE_COLOURS, "#007C89", "#C2569B", "#50688C", "#7A4A21")
+_UNNUMBERED = _PALETTE[7:]
+# With these salts, few of the names that occur together in a lab have the same hash.
+_NODE_SALT, _MESSAGE_SALT = 182, 3634
+_ON_DARK = {
+    PAPER: "#14171B",
+    INK: "#E9EDF1",
+    VIOLATION: "#FF8D85",
+    WASH: "#252C34",
+    HIGHLIGHT: "#16304A",
+}
+"""The dark theme's colours, as in base.css."""
+
+
+def node_colour(name: str) -> str:
+    """Return a node's colour, which depends only on its name.
+
+    n1 to n8 have the NODE_COLOURS, and clients (c1, c2, ...) are grey. Other numbered nodes, such as s1 and
+    s2, have consecutive colours. A name without a number never has the colour of n1 to n7.
+    """
+    prefix = name.rstrip("0123456789")
+    if prefix == name:
+        return _UNNUMBERED[_hash(name, _NODE_SALT) % len(_UNNUMBERED)]
+    if prefix == "c":
+        return CLIENT_COLOUR
+    first = 0 if prefix == "n" else _hash(prefix, _NODE_SALT)
+    number = int(name.removeprefix(prefix)[-9:])
+    return _PALETTE[(first + number - 1) % len(_PALETTE)]
 
 
 def node_colours(nodes: Sequence[str]) -> list[str]:
-    """Return each node's colour. Clients (names that start with "c" and a digit) are grey.
+    """Return each node's colour, which depends only on its name. Clients (c1, c2, ...) are grey."""
+    return [node_colour(name) for name in nodes]
 
-    If there are more servers than colours, all get the same colour, because reusing colours would be
-    misleading.
+
+def node_style(name: str) -> str:
+    """Return a CSS declaration that sets ``--lk-node`` to a node's colour, in either theme."""
+    colour = node_colour(name)
+    return f"--lk-node: light-dark({colour}, {on_dark(colour)})"
+
+
+def on_dark(colour: str) -> str:
+    """Return the dark theme's version of a colour. Like js/core.js, it mixes a node's colour with white."""
+    lighter = (round(0.75 * channel + 0.25 * 255) for channel in bytes.fromhex(colour[1:]))
+    return _ON_DARK.get(colour) or f"#{bytes(lighter).hex().upper()}"
+
+
+class MessageLine(NamedTuple):
+    """How a message type is drawn: its dash pattern, and whether its arrowhead is hollow."""
+
+    dashes: str
+    is_hollow: bool
+
+
+def message_lines(types: Iterable[str]) -> dict[str, MessageLine]:
+    """Derive each message type's line from its name. "XReply" has the dashes of "X", and a hollow head.
+
+    If two requests in one figure would get the same dashes, the later name takes the next free pattern.
     """
-    servers = [name for name in nodes if not re.match(r"c\d", name)]
-    colours = NODE_COLOURS if len(servers) <= len(NODE_COLOURS) else NODE_COLOURS[3:4] * len(servers)
-    known = dict(zip(servers, colours, strict=False))
-    return [known.get(name, CLIENT_COLOUR) for name in nodes]
+    requests = {name: name.removesuffix("Reply") or "Request" for name in types}
+    patterns: dict[str, str] = {}
+    for request in sorted(set(requests.values())):
+        first = _hash(request, _MESSAGE_SALT) % len(DASHES)
+        free = [dashes for dashes in DASHES[first:] + DASHES[:first] if dashes not in patterns.values()]
+        patterns[request] = free[0] if free else DASHES[first]
+    return {name: MessageLine(patterns[request], name != request) for name, request in requests.items()}
+
+
+def _hash(name: str, salt: int) -> int:
+    return hashlib.sha256(f"{salt}{name}".encode(errors="replace")).digest()[0]
 
 
 def stacked(labels: Iterable[tuple[float, str]]) -> list[int]:

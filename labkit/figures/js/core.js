@@ -23,9 +23,12 @@ function setUpElement(made, attributes, parent, text) {
   return made;
 }
 
-/** Create a button with the text `face`. `label` is its tooltip and accessible name. */
+/** Create a button with the text `face`. `label` is its tooltip, and the rest of its accessible name. */
 function button(parent, face, label, action) {
-  const made = element("button", { type: "button", "aria-label": label, title: label }, parent, face);
+  // For voice control, a name must begin with the words on the button.
+  const words = face.replace(/^[◀▶|−+ ]+|[◀▶| ]+$/g, "");
+  const name = label.toLowerCase().startsWith(words.toLowerCase()) ? label : `${words}: ${label}`;
+  const made = element("button", { type: "button", "aria-label": name, title: label }, parent, face);
   made.addEventListener("click", action);
   return made;
 }
@@ -116,21 +119,22 @@ function milliseconds(value) {
   return Math.abs(value) >= 1000 ? value.toFixed(0) : value.toFixed(1).replace(/\.0$/, "");
 }
 
-const ON_DARK = { "#0072B2": "#2F8FD6", "#6B6B6B": "#A6A6A6", "#C8102E": "#FF5468" };
+/** Return the dark theme's version of a node's colour, like `on_dark` in theme.py. */
+function onDark(colour) {
+  return `color-mix(in srgb, ${colour} 75%, white)`;
+}
 
-/** Return the colours for the page's light or dark theme. `of(colour)` adapts a colour to that theme. */
+/** Return a style that sets --lk-node to a node's colour, in either theme. */
+function nodeStyle(colour) {
+  return `--lk-node: light-dark(${colour}, ${onDark(colour)})`;
+}
+
+/** Return the colours of base.css for a canvas. `of(colour)` adapts a node's colour to the page's theme. */
 function themeOf(root) {
   const style = getComputedStyle(root);
-  const [r, g, b] = (style.backgroundColor.match(/\d+/g) || [255, 255, 255]).map(Number);
-  const isDark = r * 0.299 + g * 0.587 + b * 0.114 < 128;
-  return {
-    paper: style.backgroundColor,
-    ink: style.color,
-    faint: isDark ? "#8f8f8f" : "#757575",
-    band: isDark ? "#3a3a3a" : "#e4e4e4",
-    violation: isDark ? ON_DARK["#C8102E"] : "#C8102E",
-    of: (colour) => (isDark && ON_DARK[colour]) || colour,
-  };
+  const [paper, ink, faint, band, violation] = ["paper", "ink", "wire", "band", "bad"]
+    .map((name) => style.getPropertyValue(`--lk-${name}`));
+  return { paper, ink, faint, band, violation, of: (colour) => (style.colorScheme === "dark" ? onDark(colour) : colour) };
 }
 
 /**
@@ -168,9 +172,9 @@ function offlineModel(state) {
 
 /** Replace each static image of the figure `name` with its interactive view, if not already replaced. */
 function mount(name, data, css, draw) {
-  if (!document.getElementById("lk-style")) {
-    element("style", { id: "lk-style" }, document.head, css);
-  }
+  // A notebook may hold outputs of several releases, each with its own stylesheet.
+  const id = `lk-style-${css.length}`;
+  if (!document.getElementById(id)) element("style", { id }, document.head, css);
   for (const place of document.querySelectorAll(`.lk-figure[data-lk="${name}"]:not([data-live])`)) {
     place.dataset.live = "";
     place.replaceChildren();

@@ -1,7 +1,6 @@
 // The interactive history figure: one bar per operation, and one row per process.
 
 const BAR = { row: 40, height: 24, besideMax: 5 };
-const TINTS = ["#E69F00", "#56B4E9", "#009E73", "#0072B2", "#CC79A7", "#A0C060", "#C06000", "#A080FF"];
 const STRIPES = [[], [2, 3], [6, 3], [6, 3, 2, 3], [1, 5], [12, 4], [2, 2, 6, 2], [4, 4]]; // dash patterns
 
 /** The interactive view of one history. */
@@ -45,15 +44,20 @@ class HistoryView {
   }
 
   buildChip(bar, name, kind) {
-    const chip = toggle(bar, "", `Show ${name} operations`, true, (on) => {
+    const chip = toggle(bar, "", `${name} operations`, true, (on) => {
       this.hidden[on ? "delete" : "add"](kind);
       this.refresh();
     });
     chip.classList.add("lk-chip");
-    const sample = shape("svg", { width: 26, height: 8, "aria-hidden": "true" }, chip);
-    shape("line", { x1: 0, x2: 26, y1: 4, y2: 4, stroke: TINTS[kind % TINTS.length], "stroke-width": 5,
+    const sample = shape("svg", { width: 26, height: 8, "aria-hidden": "true",
+      style: `${nodeStyle(this.tint(kind))}; stroke: var(--lk-node)` }, chip);
+    shape("line", { x1: 0, x2: 26, y1: 4, y2: 4, "stroke-width": 5,
       "stroke-dasharray": STRIPES[kind % STRIPES.length].join(" ") }, sample);
     element("span", {}, chip, name);
+  }
+
+  tint(kind) {
+    return this.data.tints[kind % this.data.tints.length];
   }
 
   listen() {
@@ -212,11 +216,10 @@ class HistoryView {
 
   paintBands(labels) {
     const { ink, theme } = this;
-    Object.assign(ink, { globalAlpha: 0.75, fillStyle: theme.band });
+    ink.fillStyle = theme.band;
     for (const [start, end] of this.data.bands) {
       ink.fillRect(this.x(start), 10, Math.max(2, this.x(end) - this.x(start)), this.bottom - 32);
     }
-    ink.globalAlpha = 1;
     labels.forEach(([x, text, row]) => this.write(text, x, 21 + 12 * row));
   }
 
@@ -243,7 +246,7 @@ class HistoryView {
     const isLit = operation.index === this.chosen || this.hits.has(operation.index);
     const isMarked = operation.role || operation.note;
     ink.globalAlpha = this.isJudged && !isMarked && !isLit ? 0.45 : 1;
-    ink.fillStyle = `${theme.of(TINTS[operation.kind % TINTS.length])}48`;
+    ink.fillStyle = `${this.tint(operation.kind)}48`;
     ink.fillRect(x, y, width, BAR.height);
     this.paintStripe(operation.kind, x, y + BAR.height - 2.5, width);
     Object.assign(ink, { strokeStyle: isMarked ? theme.violation : theme.ink, lineWidth: isMarked ? 2.4 : 1 });
@@ -258,10 +261,10 @@ class HistoryView {
     ink.setLineDash([]);
     if (operation.point) this.paintPoint(operation.point, y, width > 11 * String(operation.point[0]).length);
     const room = Math.floor((width - 4) / 6.4);
-    const text = brief(operation.label.length <= room ? operation.label : operation.gist, room);
+    const text = [operation.label, operation.gist].find((form) => form.length <= room);
     const isBeside = this.data.toScale && room < operation.gist.length && operation.gist.length <= BAR.besideMax;
     if (isBeside && x + width + 4 + 7 * operation.gist.length <= nextX) this.write(operation.gist, x + width + 4, y + 16);
-    if (!isBeside && (room > 4 || !text.endsWith("…"))) this.write(text, Math.max(x, this.left) + 4, y + 16);
+    if (!isBeside && text) this.write(text, Math.max(x, this.left) + 4, y + 16);
     const words = x > this.right - 110 ? [x + width, y - 4, "right"] : [x + 2, y - 4, "left"];
     const note = operation.role === "stuck" ? "cannot be ordered" : operation.note;
     if (note) this.write(note, ...words, theme.violation);
@@ -270,7 +273,7 @@ class HistoryView {
 
   paintStripe(kind, x, y, width) {
     const { ink, theme } = this;
-    Object.assign(ink, { strokeStyle: theme.of(TINTS[kind % TINTS.length]), lineWidth: 3 });
+    Object.assign(ink, { strokeStyle: theme.of(this.tint(kind)), lineWidth: 3 });
     ink.setLineDash(STRIPES[kind % STRIPES.length]);
     ink.beginPath();
     ink.moveTo(x, y);

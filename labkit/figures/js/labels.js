@@ -5,13 +5,6 @@ const RADIUS = { text: 5.5, arrow: 3, sign: 5 };
 const LABEL_OFFSET = 9; // from an arrow to the centre line of its label
 const LABEL_POSITIONS = [0.5, 0.35, 0.65, 0.2, 0.8];
 const LABELLED_ARROWS_MAX = 60;
-const LABELLED_STEPS_MAX = 16;
-const SHORTER_FORMS = [
-  [/ [^=+-][^→]*→/, " = "],
-  [/(?<=\w)\(.+\)/, "(…)"],
-  [/ ([=+-]) .+/, " $1 …"],
-  [/(?<=\w)\[.+\](?=\S* [=+-] …)/, "[…]"],
-];
 
 /** Places labels without overlaps. A label is {text, at, opacity}, where `at` is the segment it covers. */
 class Layout {
@@ -47,7 +40,7 @@ class Layout {
   alongArrow(message, type, [x, y, x2, y2]) {
     const [dx, dy] = [x2 - x, y2 - y];
     const length = Math.max(Math.hypot(dx, dy), 1);
-    return [...new Set([message, shortMessage(message), type])].flatMap((text) => {
+    return messageLabels(message, type).flatMap((text) => {
       const half = this.widthOf(text) / 2 / length;
       return (half < 0.5 ? LABEL_POSITIONS : []).flatMap((position) => [1, -1].map((sign) => {
         const [start, side] = [Math.min(Math.max(position, half), 1 - half) - half, (sign * LABEL_OFFSET) / length];
@@ -71,17 +64,11 @@ class Layout {
   }
 }
 
-/** Shorten the label of a change, like `abbreviated` in labels.py. Omit whole values, and never cut a name. */
-function abbreviated(text, limit) {
-  const forms = [text];
-  for (const [pattern, shorter] of SHORTER_FORMS) forms.push(forms.at(-1).replace(pattern, shorter));
-  return forms.find((form) => form.length <= limit) ?? forms.at(-1);
-}
-
-/** Keep only the values of a message with one or two fields, and only the first field of a larger one. */
-function shortMessage(text) {
-  if ((text.match(/=/g) ?? []).length <= 2) return text.replace(/\b\w+=/g, "");
-  return text.replace(/^(\w+\(\w+=[^,({]+), .+/, "$1, …)");
+/** Return an arrow's labels, longest first, like `message_labels` in labels.py. */
+function messageLabels(text, type) {
+  const hasFewFields = (text.match(/=/g) ?? []).length <= 2;
+  const forms = new Set([text, hasFewFields ? text.replace(/\b\w+=/g, "") : text, type]);
+  return [...forms].filter((form) => !form.includes("…"));
 }
 
 function touch(a, b) {
@@ -108,18 +95,16 @@ Object.assign(Painter.prototype, {
       ...this.shown.filter(({ arrow }) => arrow.fate === "lost").map(({ ends }) => dot(ends[2], ends[3])),
     ];
     const layout = new Layout(occupied, this.left - 6, this.width - 2, (text) => this.ink.measureText(text).width);
-    if (this.scene.isSteps && this.visible.length <= LABELLED_STEPS_MAX) this.placeChanges(layout);
+    this.placeChanges(layout);
     this.placeMessages(layout);
     layout.labels.forEach((label) => this.paintLabel(label));
   },
 
   placeChanges(layout) {
-    const letters = (this.right - this.left) / this.visible.length / 6;
-    for (const moment of this.visible) {
-      const lines = moment.changes.slice(0, 3).map(asWords);
-      const limits = [1.4, 1, 0.7].map((share) => Math.max(16, Math.floor(share * letters)));
-      const blocks = limits.flatMap((limit) =>
-        layout.around(lines.map((line) => abbreviated(line, limit)), this.x(moment.at), this.y(moment.node)));
+    for (const [index, versions] of this.scene.stepLabels) {
+      const moment = this.scene.moments[index];
+      if (!this.isMomentVisible(moment)) continue;
+      const blocks = versions.flatMap((lines) => layout.around(lines, this.x(moment.at), this.y(moment.node)));
       layout.addBest(blocks, moment.index <= this.view.now ? 1 : 0);
     }
   },

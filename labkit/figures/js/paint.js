@@ -1,8 +1,8 @@
 // Canvas rendering of a space-time diagram: node lines (lanes), fault bands and message arrows.
 // Arrows with the same style ("look") are batched into one path, so thousands take only a few draw calls.
 
-const DASHES = [[], [7, 3], [2, 3], [9, 3, 2, 3], [12, 4], [2, 2, 6, 2], [4, 4], [1, 4]];
 const LANE_TOP = 54;
+const TINT = 0.22; // the opacity of a node's colour behind its line while it leads
 // The event markers, by letter (SIGN_WORDS in signs.js names them): [SVG path, stroke width or 0 to fill].
 const SIGN_PATHS = {
   C: ["m-5 -5l10 10m0 -10l-10 10", 2.8], R: ["m-4 5l9 -5l-9 -5z", 0], d: ["m0 -4.5l4.5 4.5l-4.5 4.5l-4.5 -4.5z", 0],
@@ -13,6 +13,7 @@ const SIGN_LETTERS = { E: "!", u: "?" };
 const ON_LANE = "CRdV"; // these markers are drawn on the node's line, and the others beside it
 
 const NAME_MAX = 14;
+const SIGNS_MAX = 150; // with more messages in view, arrows are thinner and routine markers are left out
 
 /** Return the width of the column of node names, in pixels, for names of up to NAME_MAX characters. */
 function namesWidth(scene) {
@@ -56,6 +57,7 @@ class Painter {
     this.visible = this.scene.moments.filter((moment) => this.isMomentVisible(moment));
     this.paintBands();
     this.paintTicks();
+    this.paintLeaders();
     this.paintLanes();
     this.paintArrows();
     this.paintLabels();
@@ -79,20 +81,35 @@ class Painter {
     this.ink.fillText(text, x, y);
   }
 
-  /** Return the [left, right] of a fault interval in pixels, or null if it is outside the visible range. */
+  /** Return the [left, right] of an interval in pixels, or null if it is outside the visible range. */
   reach(span) {
     const [from, to] = [Math.max(this.left, this.x(span.start)), Math.min(this.right, this.x(span.end))];
     return to < this.left || from > this.right ? null : [from, Math.max(to, from + 2)];
   }
 
   paintBands() {
-    for (const span of this.scene.spans) {
-      const reach = span.kind === "cut" && this.reach(span);
-      if (!reach) continue;
+    const bands = this.scene.spans.filter((span) => span.kind === "cut" && this.reach(span));
+    for (const band of bands) {
+      const [from, to] = this.reach(band);
       this.ink.fillStyle = this.theme.band;
-      this.ink.fillRect(reach[0], 4, reach[1] - reach[0], this.height - 36);
-      this.write(brief(span.text, Math.max(6, (reach[1] - reach[0]) / 6)), reach[0] + 3, 16);
+      this.ink.fillRect(from, 4, to - from, this.height - 36);
+      const later = bands.filter(({ start }) => start > band.start).map(({ start }) => this.x(start));
+      const fits = from + 6 + this.ink.measureText(band.text).width <= Math.min(this.width, ...later);
+      if (fits) this.write(band.text, from + 3, 16);
     }
+  }
+
+  paintLeaders() {
+    this.ink.globalAlpha = TINT;
+    for (const span of this.scene.leaders) {
+      const reach = this.view.isNodeShown(span.node) && this.reach(span);
+      if (!reach) continue;
+      this.ink.fillStyle = this.theme.of(this.scene.colours[span.node]);
+      this.ink.beginPath();
+      this.ink.roundRect(reach[0], this.y(span.node) - 7, reach[1] - reach[0], 14, 4);
+      this.ink.fill();
+    }
+    this.ink.globalAlpha = 1;
   }
 
   paintTicks() {
@@ -179,8 +196,8 @@ class Painter {
       looks.get(key).items.push(item);
     }
     const ordered = [...looks.values()].sort((a, b) => a.strength - b.strength);
-    this.clip(() => ordered.forEach((look) => this.paintLook(look, isDense)));
     this.shown = shown;
+    this.clip(() => ordered.forEach((look) => this.paintLook(look, isDense)));
   }
 
   /** Call `paint` with the canvas clipped, so that it cannot draw over the node names. */
@@ -211,16 +228,19 @@ class Painter {
     for (const { arrow: { fate }, ends: [x1, y1, x2, y2] } of items) {
       lines.moveTo(x1, y1);
       lines.lineTo(x2, y2);
-      if (fate === "lost") crosses.addPath(new Path2D(`M${x2 - 4} ${y2 - 4}l8 8m0 -8l-8 8`));
+      if (fate === "lost") crosses.addPath(new Path2D(`M${x2 - 3} ${y2 - 3}l6 6m0 -6l-6 6`));
       else if (fate !== "open" && !isDense) addHead(heads, x1, y1, x2, y2);
     }
     Object.assign(ink, { globalAlpha: strength, strokeStyle: colour, fillStyle: colour });
-    ink.lineWidth = isDense ? 0.7 : 1.6;
-    ink.setLineDash(isDense ? [] : DASHES[arrow.type % DASHES.length]);
+    ink.lineWidth = isDense ? 0.7 : this.shown.length > SIGNS_MAX ? 1 : 1.6;
+    const [dashes, isHollow] = this.scene.lines[arrow.type];
+    ink.setLineDash(isDense || !dashes ? [] : dashes.split(" ").map(Number));
     ink.stroke(lines);
     ink.setLineDash([]);
+    if (isHollow) Object.assign(ink, { fillStyle: this.theme.paper, lineWidth: 1.2 });
     ink.fill(heads);
-    Object.assign(ink, { strokeStyle: this.theme.ink, lineWidth: 1.6 });
+    if (isHollow) ink.stroke(heads);
+    ink.lineWidth = 1.8;
     ink.stroke(crosses);
     ink.globalAlpha = 1;
   }
@@ -228,8 +248,7 @@ class Painter {
 
 function addHead(path, x1, y1, x2, y2) {
   const angle = Math.atan2(y2 - y1, x2 - x1);
-  path.moveTo(x2, y2);
-  path.lineTo(x2 - 8 * Math.cos(angle - 0.4), y2 - 8 * Math.sin(angle - 0.4));
-  path.lineTo(x2 - 8 * Math.cos(angle + 0.4), y2 - 8 * Math.sin(angle + 0.4));
-  path.closePath();
+  const [x, y] = [x2 - 4 * Math.cos(angle), y2 - 4 * Math.sin(angle)]; // the event's marker would hide the tip
+  const corners = [angle - 0.4, angle + 0.4].map((turn) => `L${x - 8 * Math.cos(turn)} ${y - 8 * Math.sin(turn)}`);
+  path.addPath(new Path2D(`M${x} ${y}${corners.join("")}Z`));
 }

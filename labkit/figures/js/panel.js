@@ -1,21 +1,15 @@
-// The cluster panel's front end: a ring of nodes with clickable links, a state table and an event log.
+// The cluster panel's front end: a ring of nodes with clickable links, their state beside it, and controls.
 
-const RING = { width: 420, height: 330, radius: 115, node: 30 };
-const SVG_TEXT = { "text-anchor": "middle", "font-size": 11 };
-const PRESET_TIPS = { isolate: "Cut the leader off from the other nodes", split: "Partition the nodes into two groups",
-  bridge: "Two groups that can both reach the middle node", ring: "Each node can reach only its two neighbours" };
+const NODE_RADIUS = 34;
+const BUTTONS_PER_ROW = 6;
 
 /** The view of one panel. It draws `state` and sends commands; the logic is in panel.py. */
 class PanelView {
   constructor(model, el) {
     Object.assign(this, { model, state: model.get("state"), drawn: {} });
     this.names = this.state.nodes.map((node) => node.name);
-    this.places = this.names.map((_, place) => {
-      const turn = (2 * Math.PI * place) / this.names.length;
-      return [RING.width / 2 + RING.radius * Math.sin(turn), RING.height / 2 - RING.radius * Math.cos(turn)];
-    });
+    this.places = this.state.ring.places;
     this.build(el);
-    this.stopFollowing = follow(this.root, () => this.draw());
     this.alive = setInterval(() => this.isInSight() && this.send("alive"), 2000);
     this.draw();
   }
@@ -36,30 +30,34 @@ class PanelView {
     this.root = element("div", { class: "lk lk-panel", role: "group",
       "aria-label": `Cluster of ${this.names.join(", ")}` }, el);
     keepKeys(this.root);
-    this.buildPlayer();
-    this.alert = element("div", { class: "lk-alert", role: "alert" }, this.root);
+    this.buildHeader();
+    this.alert = element("div", { class: "lk-alert lk-callout lk-fail", role: "alert" }, this.root);
     const body = element("div", { class: "lk-body" }, this.root);
-    this.ring = shape("svg", { viewBox: `0 0 ${RING.width} ${RING.height}`, class: "lk-ring" }, body);
+    const figure = element("div", { class: "lk-ring" }, body);
+    this.ring = shape("svg", { viewBox: `0 0 ${this.state.ring.size.join(" ")}` }, figure);
+    element("div", { class: "lk-caption" }, figure, "Click a link to cut it, or a node to crash it.");
     this.buildLinks();
     this.air = shape("g", { "aria-hidden": "true", "pointer-events": "none" }, this.ring);
     this.buildNodes();
-    const side = element("div", { class: "lk-side" }, body);
-    this.buildFaults(side);
-    this.buildTable(side);
-    if (this.state.clients.length > 0) this.buildClient(side);
-    this.replicas = element("div", {}, this.root);
+    this.replicas = element("div", { class: "lk-side" }, body);
+    this.controls = element("fieldset", { class: "lk-controls", "aria-label": "Controls" }, this.root);
+    this.buildNodeButtons();
+    this.buildFaults();
+    if (this.state.clients.length > 0) this.buildClient();
     this.buildLog();
   }
 
-  buildPlayer() {
-    const bar = element("div", { class: "lk-bar" }, this.root);
-    this.clock = element("output", { class: "lk-place" }, bar);
+  buildHeader() {
+    const bar = element("div", { class: "lk-bar lk-callout" }, this.root);
     this.announcement = element("div", { class: "lk-leader", "aria-live": "polite" }, bar);
+    this.clock = element("span", { class: "lk-clock lk-hint", role: "timer" }, bar);
     if (!this.state.isSimulation) return;
-    this.playButton = toggle(bar, "Running", "Running: click to pause or resume", this.state.playing, (on) => this.send("play", on));
+    this.playButton = textButton(bar, () => this.send("play", !this.state.playing));
+    this.playButton.classList.add("lk-primary");
     const speed = element("select", { "aria-label": "Simulation speed" }, bar);
-    for (const rate of [0.01, 0.03, 0.1, 0.3, 1]) {
-      element("option", { value: rate }, speed, rate === 1 ? "real time" : `${Math.round(1 / rate)}× slower`);
+    for (const rate of new Set([0.01, 0.03, 0.1, 0.3, 1, this.state.speed].sort((a, b) => a - b))) {
+      const pace = rate < 1 ? `${Math.round(1 / rate)}× slower` : `${rate}× faster`;
+      element("option", { value: rate }, speed, rate === 1 ? "real time" : pace);
     }
     speed.value = this.state.speed;
     speed.addEventListener("change", () => this.send("speed", Number(speed.value)));
@@ -82,10 +80,10 @@ class PanelView {
     this.circles = this.names.map((name, place) => {
       const [x, y] = this.places[place];
       const group = shape("g", { class: "lk-circle", role: "button", tabindex: 0 }, this.ring);
-      const circle = shape("circle", { cx: x, cy: y, r: RING.node }, group);
-      const rows = [-8, 5, 18].map((dy) => shape("text", { x, y: y + dy, ...SVG_TEXT }, group));
+      shape("circle", { cx: x, cy: y, r: NODE_RADIUS, style: nodeStyle(this.state.colours[place]) }, group);
+      const rows = [0, 1, 2].map(() => shape("text", { x }, group));
       activate(group, () => this.send("node", this.node(name).status === "down" ? "restart" : "crash", name));
-      return { group, circle, rows };
+      return { group, rows };
     });
   }
 
@@ -93,63 +91,71 @@ class PanelView {
     return this.state.nodes.find((node) => node.name === name);
   }
 
-  buildFaults(side) {
-    const presets = element("div", { class: "lk-bar" }, side);
-    const half = this.names.length >> 1;
-    const names = { isolate: "Isolate the leader", split: `Split ${half}-${this.names.length - half}`, bridge: "Bridge", ring: "Ring" };
-    for (const [name, label] of Object.entries(names)) {
-      button(presets, label, label, () => this.send("preset", name)).title = PRESET_TIPS[name];
-    }
-    button(presets, "Heal", "Heal every link", () => this.send("heal"));
-    this.slider(side, "Delay", "delay_ms", 0, 500, 5, (value) => `${value} ms`);
-    this.slider(side, "Loss", "loss", 0, 0.9, 0.05, (value) => `${Math.round(value * 100)} %`);
+  /** Add a labelled row of controls, with `count` columns. More than fit are spread evenly over several lines. */
+  row(name, count, tag = "div") {
+    element("span", { class: "lk-hint" }, this.controls, name);
+    const columns = Math.ceil(count / Math.ceil(count / BUTTONS_PER_ROW));
+    return element(tag, { class: "lk-control-row", style: `--lk-columns: ${columns}` }, this.controls);
   }
 
-  slider(side, label, name, min, max, step, show) {
-    const row = element("label", { class: "lk-slider" }, side);
-    element("span", {}, row, label);
-    const input = element("input", { type: "range", min, max, step, value: this.state.link[name] }, row);
-    const output = element("output", {}, row, show(this.state.link[name]));
-    input.addEventListener("input", () => { output.value = show(Number(input.value)); });
-    input.addEventListener("change", () => this.send("tune", name, Number(input.value)));
-  }
-
-  buildTable(side) {
-    const table = element("table", { class: "lk-table" }, side);
-    this.head = element("tr", {}, element("thead", {}, table));
-    const body = element("tbody", {}, table);
-    this.rows = this.names.map((name) => {
-      const row = element("tr", {}, body);
-      element("th", { scope: "row" }, row, name);
-      const actions = element("td", { class: "lk-acts" }, row);
-      const crash = button(actions, "", "", () => this.send("node", crash.dataset.act, name));
-      const pause = button(actions, "", "", () => this.send("node", pause.dataset.act, name));
-      return { row, crash, pause };
+  buildNodeButtons() {
+    const row = this.row("Nodes", this.names.length);
+    this.nodeButtons = this.names.map((name) => {
+      const pair = element("div", { class: "lk-pair" }, row);
+      const act = (event) => this.send("node", event.target.dataset.act, name);
+      return { crash: textButton(pair, act), pause: textButton(pair, act) };
     });
   }
 
-  buildClient(side) {
-    const form = element("form", { class: "lk-bar" }, side);
-    this.answers = element("ul", { class: "lk-answers", "aria-label": "Client operations" }, side);
+  buildFaults() {
+    const { presets } = this.state;
+    const row = this.row("Network", Object.keys(presets).length + 1);
+    this.presets = Object.keys(presets).map((name) => [name, textButton(row, () => this.send("preset", name))]);
+    textButton(row, () => this.send("heal")).textContent = "Heal every link";
+    const sliders = this.row("Links", 2);
+    this.slider(sliders, "Delay", "delay_ms", 500, 5, (value) => `${value} ms`);
+    this.slider(sliders, "Loss", "loss", 0.9, 0.05, (value) => `${Math.round(value * 100)}%`);
+  }
+
+  slider(parent, label, name, max, step, show) {
+    const row = element("label", { class: "lk-slider" }, parent, label);
+    const input = element("input", { type: "range", min: 0, max, step, value: this.state.link[name] }, row);
+    const output = element("span", { "aria-hidden": "true" }, row);
+    const update = () => {
+      output.textContent = show(Number(input.value));
+      input.setAttribute("aria-valuetext", output.textContent);
+    };
+    input.addEventListener("input", update);
+    input.addEventListener("change", () => this.send("tune", name, Number(input.value)));
+    update();
+  }
+
+  buildClient() {
+    const form = this.row("Client", 1, "form");
     const client = element("select", { "aria-label": "Client" }, form);
     this.state.clients.forEach((name) => element("option", {}, client, name));
-    const field = (label, value, size) =>
-      element("input", { type: "text", "aria-label": label, placeholder: label, value, size }, form);
-    const [f, key, value] = [field("operation", "put", 6), field("key", "x", 4), field("value", "1", 4)];
-    element("button", { type: "submit" }, form, "Send");
+    const fields = ["operation", "key", "value"].map((name) =>
+      element("input", { type: "text" }, element("label", {}, form, name)));
+    fields[0].required = true;
+    const prefill = () => this.state.prefilled[client.value].forEach((text, place) => { fields[place].value = text; });
+    client.addEventListener("change", prefill);
+    prefill();
+    element("button", { type: "submit", class: "lk-primary" }, form, "Send");
     form.addEventListener("submit", (event) => {
       event.preventDefault();
-      this.send("invoke", client.value, f.value, key.value, value.value);
+      this.send("invoke", client.value, ...fields.map((field) => field.value));
     });
+    this.answers = element("ul", { class: "lk-answers", "aria-label": "Client operations" }, this.row("Requests", 1));
   }
 
   buildLog() {
-    const details = element("details", { open: "" }, this.root);
-    element("summary", {}, details, "Event log");
-    this.log = element("pre", { class: "lk-log", tabindex: 0 }, details);
-    const code = element("details", {}, this.root);
-    element("summary", {}, code, "Your actions as code");
-    this.code = element("pre", { class: "lk-code", tabindex: 0 }, code);
+    const folded = (name, kind) => {
+      const details = element("details", {}, this.root);
+      element("summary", { class: "lk-hint" }, details, name);
+      return element("pre", { class: kind, tabindex: 0, role: "region", "aria-label": name }, details);
+    };
+    this.log = folded("Event log", "lk-log");
+    this.code = folded("Your actions as code", "lk-code");
   }
 
   // -- drawing -------------------------------------------------------------------------------
@@ -157,18 +163,16 @@ class PanelView {
   draw() {
     this.state = this.model.get("state");
     const { state } = this;
-    const theme = themeOf(this.root);
-    this.clock.value = state.isOver ? "cluster closed" : `${milliseconds(state.now)} ms`;
-    this.alert.textContent = state.violation;
+    this.clock.textContent = state.isOver ? "The cluster is closed." : `${(state.now / 1000).toFixed(2)} s`;
+    this.controls.disabled = state.isOver;
+    setText(this.alert, state.violation);
+    if (this.playButton) setText(this.playButton, state.playing ? "Stop time" : "Run");
+    for (const [name, made] of this.presets) setText(made, state.presets[name]);
     if (isNew(this.drawn, "links", state.cuts)) this.drawLinks();
-    state.nodes.forEach((node, place) => {
-      const { name, status, role, era, leads } = node;
-      if (isNew(this.drawn, name, [status, role, era, leads, theme.paper])) this.drawNode(node, place, theme);
-    });
-    this.drawTable();
+    state.nodes.forEach((node, place) => isNew(this.drawn, `node ${place}`, node) && this.drawNode(node, place));
     drawReplicas(this.replicas, state.replicas);
     this.drawText();
-    this.fly(theme);
+    this.fly();
     this.announce();
     this.root.dataset.tick = Number(this.root.dataset.tick || 0) + 1;
   }
@@ -188,39 +192,18 @@ class PanelView {
     }
   }
 
-  drawNode(node, place, theme) {
-    const { group, circle, rows } = this.circles[place];
-    const status = node.status === "up" ? node.role : node.status;
-    const share = { down: 0, paused: 35 }[status] ?? 100;
-    circle.setAttribute("fill", `color-mix(in srgb, ${this.state.colours[place]} ${share}%, ${theme.paper})`);
-    circle.setAttribute("stroke", theme.ink);
-    circle.setAttribute("stroke-width", node.leads ? 5 : 1.5);
-    circle.setAttribute("stroke-dasharray", { candidate: "5 3", down: "2 4", paused: "1 4" }[status] || "");
-    const lines = [node.name, status, node.era && `t${node.era}`].filter(Boolean);
-    rows.forEach((row, index) => { row.textContent = brief(lines[index] || "", 10); });
-    group.classList.toggle("lk-down", node.status !== "up");
-    group.classList.toggle("lk-deep", node.status === "up" && this.state.colours[place] === "#0072B2");
-    const act = node.status === "down" ? "restart" : "crash";
-    group.setAttribute("aria-label", `${lines.join(" ")}: ${act} it`);
-  }
-
-  drawTable() {
-    const { nodes } = this.state;
-    const names = [...new Set(nodes.flatMap((node) => Object.keys(node.values)))].slice(0, 5);
-    this.head.replaceChildren();
-    ["node", "", ...names].forEach((name) =>
-      element(name ? "th" : "td", name ? { scope: "col" } : {}, this.head, name));
-    nodes.forEach((node, place) => {
-      const { row, crash, pause } = this.rows[place];
-      const isDown = node.status === "down";
-      label(crash, isDown ? "restart" : "crash", node.name);
-      label(pause, node.status === "paused" ? "resume" : "pause", node.name);
-      pause.disabled = isDown;
-      const values = names.map((name) => node.values[name] ?? "");
-      if (!isNew(this.drawn, `values of ${node.name}`, values)) return; // a new cell would close its tooltip
-      while (row.children.length > 2) row.lastChild.remove();
-      values.forEach((value) => element("td", { title: value }, row, brief(value, 24)));
-    });
+  drawNode(node, place) {
+    const { group, rows } = this.circles[place];
+    const isDown = node.status === "down";
+    const lines = [node.name, node.status === "up" ? node.role : node.status, node.era].filter(Boolean);
+    const top = this.places[place][1] + 5 - 7 * (lines.length - 1);
+    rows.forEach((row, index) => setUpElement(row, { y: top + 14 * index }, null, lines[index] ?? ""));
+    Object.assign(group.dataset, { status: node.status, leads: node.leads });
+    group.setAttribute("aria-label", `${lines.join(" ")}: ${isDown ? "restart" : "crash"} it`);
+    const { crash, pause } = this.nodeButtons[place];
+    offer(crash, isDown ? "Restart" : "Crash", node.name);
+    offer(pause, node.status === "paused" ? "Resume" : "Pause", node.name);
+    pause.disabled = isDown;
   }
 
   drawText() {
@@ -229,14 +212,13 @@ class PanelView {
     this.log.textContent = state.lines.join("\n");
     if (atEnd) this.log.scrollTop = this.log.scrollHeight;
     this.code.textContent = state.actions.join("\n") || "nothing yet";
-    if (this.answers) {
-      this.answers.replaceChildren();
-      state.answers.forEach((answer) => element("li", {}, this.answers, answer));
+    if (this.answers && isNew(this.drawn, "answers", state.answers)) {
+      this.answers.replaceChildren(...state.answers.map((answer) => element("li", {}, null, answer)));
     }
   }
 
   /** Animate recent messages as dots along their links. For a busy cluster, draw static dots. */
-  fly(theme) {
+  fly() {
     this.air.replaceChildren();
     if (window.matchMedia("(prefers-reduced-motion: reduce)").matches) return;
     this.state.flights.forEach(([source, destination, type, lost], place) => {
@@ -245,7 +227,7 @@ class PanelView {
       const [[x1, y1], [x2, y2]] = [this.places[from], this.places[to]];
       const done = this.state.isBusy ? 0.3 + place / 30 : 0; // animation is too costly for a busy cluster
       const [cx, cy] = [x1 + (x2 - x1) * done, y1 + (y2 - y1) * done];
-      const dot = shape("circle", { r: 5, cx, cy, stroke: theme.ink, fill: this.state.colours[from] }, this.air);
+      const dot = shape("circle", { r: 5, cx, cy, class: "lk-flight", style: nodeStyle(this.state.colours[from]) }, this.air);
       shape("title", {}, dot, type);
       if (this.state.isBusy) return;
       const part = lost ? 0.5 : 1;
@@ -255,26 +237,34 @@ class PanelView {
     });
   }
 
-  /** Show the current leader. Update only on a change, so that screen readers do not repeat it. */
   announce() {
     const leaders = this.state.nodes.filter((node) => node.leads);
-    const words = leaders.map((node) => `${node.name}${node.era && ` (term ${node.era})`}`).join(" and ");
-    const said = words ? `${leaders[0].role}: ${words}` : "";
-    if (said !== this.announcement.textContent) this.announcement.textContent = said;
+    const words = leaders.map((node) => `${node.name}${node.era && ` (${node.era})`}`).join(" and ");
+    const up = this.state.nodes.filter((node) => node.status === "up").length;
+    const leading = words && `${words} ${leaders.length > 1 ? "lead" : "leads"}. `;
+    setText(this.announcement, `${leading}${up} of ${this.names.length} nodes are running.`);
   }
 
   stop() {
     clearInterval(this.alive);
-    this.stopFollowing();
   }
 }
 
-function label(made, act, name) {
-  if (made.dataset.act === act) return;
-  made.dataset.act = act;
-  made.textContent = act;
-  made.setAttribute("aria-label", `${act} ${name}`);
-  made.title = `${act} ${name}`;
+/** Create a button whose text is also its accessible name. */
+function textButton(parent, action) {
+  const made = element("button", { type: "button" }, parent);
+  made.addEventListener("click", action);
+  return made;
+}
+
+/** Set an element's text only if it differs, so that a screen reader does not repeat it. */
+function setText(made, text) {
+  if (made.textContent !== text) made.textContent = text;
+}
+
+function offer(made, verb, name) {
+  made.dataset.act = verb.toLowerCase();
+  setText(made, `${verb} ${name}`);
 }
 
 /** Render `model.get("state")` into `el`. Returns a cleanup function. */

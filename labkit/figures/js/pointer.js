@@ -2,8 +2,8 @@
 
 /** The diagram's keyboard shortcuts. */
 const KEYS = {
-  ArrowRight: (d) => d.step(1),
-  ArrowLeft: (d) => d.step(-1),
+  ArrowRight: (d, event) => (event.shiftKey ? d.stepOther(1) : d.step(1)),
+  ArrowLeft: (d, event) => (event.shiftKey ? d.stepOther(-1) : d.step(-1)),
   ArrowDown: (d) => d.stepOnNode(1),
   ArrowUp: (d) => d.stepOnNode(-1),
   "+": (d) => d.zoom(1 / 1.5),
@@ -27,7 +27,7 @@ const pointing = {
       const act = !event.ctrlKey && !event.metaKey && !event.altKey && KEYS[event.key];
       if (!act) return;
       event.preventDefault();
-      act(this);
+      act(this, event);
     });
     canvas.addEventListener("wheel", (event) => this.onWheel(event), { passive: false });
     canvas.addEventListener("pointerdown", (event) => this.onDown(event));
@@ -116,8 +116,8 @@ Object.assign(SpaceTime.prototype, pointing);
 
 /** Draw the overview: a histogram of sends over time, search hits, violations and the visible range. */
 function paintOverview(canvas, scene, axis, view, theme) {
-  const width = Math.max(0, canvas.parentNode.clientWidth - 16); // a detached parent has no width
-  const height = 22;
+  const width = Math.max(0, canvas.parentNode.clientWidth - 24); // a detached parent has no width
+  const height = 14;
   Object.assign(canvas, { width, height });
   const ink = canvas.getContext("2d");
   const bars = new Array(Math.ceil(width / 3)).fill(0);
@@ -125,6 +125,8 @@ function paintOverview(canvas, scene, axis, view, theme) {
     if (view.isTypeShown(arrow.type)) bars[Math.floor(axis.share(arrow.sent) * (bars.length - 1))]++;
   }
   const most = Math.max(1, ...bars);
+  ink.fillStyle = theme.band;
+  ink.fillRect(axis.from * width, 0, (axis.to - axis.from) * width, height);
   ink.fillStyle = theme.faint;
   bars.forEach((count, place) => ink.fillRect(place * 3, height - (count / most) * height, 2, height));
   ink.fillStyle = theme.ink;
@@ -133,6 +135,6 @@ function paintOverview(canvas, scene, axis, view, theme) {
   for (const moment of scene.moments) {
     if (moment.marks.includes("V")) ink.fillRect(axis.share(moment.at) * width - 1, 0, 3, height);
   }
-  Object.assign(ink, { strokeStyle: theme.ink, lineWidth: 1.5 });
+  Object.assign(ink, { strokeStyle: theme.faint, lineWidth: 1.5 });
   ink.strokeRect(axis.from * width + 0.75, 0.75, (axis.to - axis.from) * width - 1.5, height - 1.5);
 }

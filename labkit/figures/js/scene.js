@@ -10,6 +10,9 @@ class Scene {
     this.nodes = data.nodes;
     this.colours = data.colours;
     this.types = data.types;
+    this.lines = data.lines;
+    this.stepLabels = data.stepLabels;
+    this.leaders = data.leaders.map(([node, start, end]) => ({ node, start, end }));
     this.ends = data.ends;
     this.even = data.even;
     this.moments = data.moments.map(([at, node, kind, text, marks, changes, effects], index) =>

@@ -18,7 +18,7 @@ function drawSign(parent, mark) {
 
 Object.assign(Painter.prototype, {
   paintMoments() {
-    const isDense = this.visible.length > 500;
+    const isDense = this.visible.length > 500 || this.shown.length > SIGNS_MAX;
     this.clip(() => this.visible.forEach((moment) => this.paintMoment(moment, isDense)));
     if (this.view.hits.length <= HITS_RINGED) for (const index of this.view.hits) this.ring(index, this.theme.ink, 6, [2, 2]);
     this.ring(this.view.other, this.theme.ink, 8, [4, 3]);
@@ -36,9 +36,9 @@ Object.assign(Painter.prototype, {
     const [x, y] = [this.x(moment.at), this.y(moment.node)];
     const isFar = view.side && !view.side[moment.index];
     ink.globalAlpha = moment.index > view.now ? 0.12 : isFar ? 0.25 : 1;
-    ink.fillStyle = theme.ink;
+    ink.fillStyle = theme.of(this.scene.colours[moment.node]);
     ink.beginPath();
-    ink.arc(x, y, isDense ? 1.6 : 2.6, 0, 7);
+    ink.arc(x, y, isDense ? 1.6 : 3, 0, 7);
     ink.fill();
     for (const [mark, signX, signY] of this.signsOf(moment, isDense)) this.sign(mark, signX, signY);
     if (moment.marks.includes("V")) this.ring(moment.index, theme.violation, 9, [], 3);

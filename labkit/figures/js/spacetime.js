@@ -35,19 +35,22 @@ class SpaceTime {
     this.buildPlayer(element("div", { class: "lk-bar" }, this.root));
     const bar = element("div", { class: "lk-bar" }, this.root);
     this.buildFilters(bar);
-    this.buildZoom(element("div", { class: "lk-zoom" }, bar));
+    const tools = element("div", { class: "lk-zoom" }, bar);
+    this.buildSearch(tools);
+    this.buildZoom(tools);
     this.stage = element("div", { class: "lk-stage" }, this.root);
     this.canvas = element("canvas", {
       tabindex: 0, role: "application",
       "aria-label": `Space-time diagram of ${scene.summary}. `
         + "Left and right arrow keys step through all events, up and down through the events of one node. "
+        + "Shift with left or right compares the selected event with another. "
         + "Plus and minus zoom, Home shows everything, Space plays, and Escape clears the selection.",
     }, this.stage);
     this.buildNodes();
     this.overview = element("canvas", { class: "lk-overview", "aria-hidden": "true" }, this.root);
     this.tip = element("div", { class: "lk-tip", hidden: "" }, this.stage);
     const below = element("div", { class: "lk-below" }, this.root);
-    below.classList.toggle("lk-few", scene.moments.length <= LABELLED_STEPS_MAX);
+    below.classList.toggle("lk-few", scene.moments.length <= LOG_LINES_FEW);
     this.log = new Log(below, scene, (index, isSecond) => this.choose(index, isSecond));
     this.detail = new Detail(below, scene);
   }
@@ -57,11 +60,12 @@ class SpaceTime {
     button(bar, "|◀", "First event", () => this.stepFrom(-1, 1));
     button(bar, "◀", "Previous event", () => this.step(-1));
     this.playButton = button(bar, "Play", "Play", () => this.play());
+    this.playButton.classList.add("lk-primary");
     button(bar, "▶", "Next event", () => this.step(1));
     button(bar, "▶|", "Last event", () => this.stepFrom(this.scene.moments.length, -1));
     this.slider = element("input", { type: "range", min: 0, max: last, value: last, "aria-label": "Event" }, bar);
     this.slider.addEventListener("input", () => this.scrub(Number(this.slider.value)));
-    this.place = element("output", { class: "lk-place" }, bar);
+    this.place = element("output", { class: "lk-place", "aria-live": "off" }, bar);
     this.speed = element("select", { "aria-label": "Speed in events per second" }, bar);
     for (const rate of [1, 3, 10, 50, 200]) element("option", { value: rate }, this.speed, `${rate}/s`);
     this.speed.value = last > 400 ? 50 : last > 60 ? 10 : 1;
@@ -79,16 +83,20 @@ class SpaceTime {
 
   buildFilters(bar) {
     this.scene.types.forEach((name, type) => {
-      const chip = toggle(bar, "", `Messages of type ${name}`, true, (on) => {
+      const chip = toggle(bar, "", `${name} messages`, true, (on) => {
         this.hiddenTypes[on ? "delete" : "add"](type);
         this.refresh();
       });
       chip.classList.add("lk-chip");
-      const sample = shape("svg", { width: 26, height: 8, "aria-hidden": "true" }, chip);
-      shape("line", { x1: 0, x2: 26, y1: 4, y2: 4, stroke: "currentColor", "stroke-width": 2,
-        "stroke-dasharray": DASHES[type % DASHES.length].join(" ") }, sample);
+      const [dashes, isHollow] = this.scene.lines[type];
+      const sample = shape("svg", { width: 38, height: 10, stroke: "currentColor", "aria-hidden": "true" }, chip);
+      shape("path", { d: "M0 5h29", "stroke-width": 1.6, "stroke-dasharray": dashes }, sample);
+      shape("path", { d: "M29 2l8 3l-8 3z", fill: isHollow ? "none" : "currentColor" }, sample);
       element("span", {}, chip, name);
     });
+  }
+
+  buildSearch(bar) {
     this.query = element("input", { type: "search", placeholder: "find: text or name=value",
       "aria-label": "Find events" }, bar);
     this.query.addEventListener("input", () => this.find());
@@ -100,7 +108,7 @@ class SpaceTime {
   buildNodes() {
     const lane = laneOf(this.scene);
     this.scene.nodes.forEach((name, node) => {
-      const made = toggle(this.stage, "", `Node ${name}`, true, (on) => {
+      const made = toggle(this.stage, "", `${cut(name, NAME_MAX)} events`, true, (on) => {
         this.hiddenNodes[on ? "delete" : "add"](node);
         this.refresh();
         this.redrawText();
@@ -108,8 +116,7 @@ class SpaceTime {
       made.classList.add("lk-node");
       made.style.top = `${LANE_TOP + lane * node - 12}px`;
       made.style.width = `${namesWidth(this.scene)}px`;
-      const dot = element("span", { class: "lk-dot" }, made);
-      dot.style.background = this.scene.colours[node];
+      element("span", { class: "lk-dot", style: nodeStyle(this.scene.colours[node]) }, made);
       element("span", {}, made, cut(name, NAME_MAX));
     });
   }
@@ -132,6 +139,7 @@ class SpaceTime {
     this.slider.value = view.now;
     this.place.value = scene.moments.length
       ? `${view.now + 1} of ${scene.moments.length}, ${scene.when(scene.moments[view.now].at)}` : "no events";
+    this.slider.setAttribute("aria-valuetext", this.place.value);
     const isWhole = view.now === scene.moments.length - 1;
     this.log.draw(view, view.chosen >= 0 ? view.chosen : isWhole ? 0 : view.now);
     this.detail.draw(view);
@@ -174,6 +182,16 @@ class SpaceTime {
     if (index < 0) return;
     this.view.now = index;
     this.choose(index);
+  }
+
+  /** Move the second event of a comparison. Playback moves too, so that both events are visible. */
+  stepOther(direction) {
+    const { view } = this;
+    if (view.chosen < 0) return this.step(direction);
+    const from = view.other < 0 ? view.chosen : view.other;
+    const other = this.scene.neighbour(from, direction, (moment) => this.isShown(moment) && moment.index !== view.chosen);
+    view.now = Math.max(view.now, other);
+    return this.choose(other, true);
   }
 
   stepOnNode(direction) {

@@ -1,6 +1,7 @@
 // The two panes below a space-time diagram: the event log, and the details of the selected event.
 
 const LOG_LINES = 61;
+const LOG_LINES_FEW = 16; // a log of at most this many lines is shown whole
 
 /** The event log, with one line per event. A click calls `choose` with the event's index. */
 class Log {
@@ -22,8 +23,7 @@ class Log {
       line.classList.toggle("lk-hit", hit.has(moment.index));
       if (moment.index === chosen) line.setAttribute("aria-current", "true");
       element("span", { class: "lk-when" }, line, this.scene.isSteps ? moment.at : milliseconds(moment.at));
-      const dot = element("span", { class: "lk-dot" }, line);
-      dot.style.background = this.scene.colours[moment.node] || "transparent";
+      element("span", { class: "lk-dot", style: nodeStyle(this.scene.colours[moment.node] ?? "transparent") }, line);
       element("span", { class: "lk-said" }, line, moment.text);
       line.addEventListener("click", (event) => this.choose(moment.index, event.shiftKey));
       return line;
@@ -69,7 +69,12 @@ class Detail {
       drawSign(sample, mark);
       element("span", {}, item, meaning);
     });
-    element("span", {}, list, "Arrows are coloured by sender.");
+    const leader = this.scene.leaders.at(-1);
+    if (leader) {
+      const item = element("span", {}, list, "leads");
+      item.prepend(element("i", { class: "lk-leads", style: nodeStyle(this.scene.colours[leader.node]) }));
+    }
+    element("p", { class: "lk-hint" }, this.words, "Each node has a colour, for its events and the arrows that it sends.");
   }
 
   describe(moment) {
@@ -102,7 +107,7 @@ class Detail {
     side.forEach((which) => counts[which]++);
     const events = counts[1] === 1 ? "1 event" : `${counts[1]} events`;
     element("p", { class: "lk-hint" }, this.words, `${events} before it, ${counts[2]} after it, `
-      + `${counts[0]} concurrent. Shift-click a second event to compare.`);
+      + `${counts[0]} concurrent. To compare it with a second event, Shift-click that event, or press Shift with ← or →.`);
   }
 
   /** List what each node has saved so far. A report has the replica comparison instead. */

@@ -18,13 +18,23 @@ function morph(current, wanted) {
   while (current.childNodes.length > children.length) current.lastChild.remove();
 }
 
+/** If the control that had the focus is now disabled or gone, focus the first button that can be used. */
+function keepFocus(root, command) {
+  const usable = [...root.querySelectorAll("[data-command]:not(:disabled)")];
+  if (usable.includes(document.activeElement) && document.activeElement.dataset.command === command) return;
+  const same = usable.find((control) => control.dataset.command === command);
+  (same ?? root.querySelector(".cx-controls button:enabled"))?.focus({ preventScroll: true });
+}
+
 /** Show the kernel's HTML, and send back the command of each control that is used. */
 function showHtml(model, root) {
   const prefix = `cx-${Math.random().toString(36).slice(2)}-`; // pattern ids are global to the page
   const draw = () => {
     const template = document.createElement("template");
     template.innerHTML = model.get("html").replace(/(id="|"url\(#)cx-fill-/g, `$1${prefix}`);
+    const focused = root.contains(document.activeElement) && document.activeElement.dataset.command;
     morph(root, template.content);
+    if (focused) keepFocus(root, focused);
   };
   const send = (event) => {
     const control = event.target.closest("[data-command]");
@@ -54,6 +64,9 @@ async function showChild(model, root) {
   const view = await manager.create_view(await manager.get_model(model.get("child")));
   root.append(view.el);
   await announce(view);
+  for (const slider of root.querySelectorAll(".widget-slider")) { // ipywidgets gives a slider's handle no name
+    slider.querySelector("[role=slider]")?.setAttribute("aria-label", slider.querySelector("label").textContent);
+  }
   return () => view.remove();
 }
 

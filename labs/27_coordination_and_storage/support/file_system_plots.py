@@ -33,7 +33,7 @@ def replica_figure(replicas: Mapping[str, ChunkReplica], title: str) -> Any:
         "scale": alt.Scale(domain=[0, CHUNK_SIZE], nice=False),
         "axis": alt.Axis(values=list(range(0, CHUNK_SIZE, size))),
     }
-    colours = alt.Scale(domain=["zeros", *"ABC"], range=[BAND, *NODE_COLOURS[:2], NODE_COLOURS[5]])
+    colours = alt.Scale(domain=["zeros", *"ABC"], range=[BAND, *NODE_COLOURS[:3]])
     base = alt.Chart(alt.Data(values=rows)).encode(y=alt.Y("replica:N", title=None))
     bars = base.mark_bar(stroke=INK).encode(
         x=alt.X("start:Q", **axis), x2="end:Q", color=alt.Color("record:N", scale=colours, legend=None)
