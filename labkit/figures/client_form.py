@@ -11,7 +11,7 @@ from typing import Any
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import plain
 from labkit.nodes.system import Call
-from labkit.nodes.value_text import readable
+from labkit.state.text import readable
 
 LINES_MAX, OWN_MAX, TEXT_MAX = 4, 3, 80
 """The list has LINES_MAX lines, of which up to OWN_MAX stay reserved for the user's latest requests."""

@@ -64,7 +64,7 @@ def as_table(state: dict[str, Any]) -> str:
     """Format the state as text: one line per node, then the cut links and any invariant violation."""
     lines = []
     for node in state["nodes"]:
-        log = "" if node["log"] is None else f"log {len(node['log'])}, committed {node['committed']}"
+        log = "" if node.get("entries") is None else f"log {node['entries']}, committed {node['committed']}"
         lines.append(f"{node['name']:<6} {_status(node) or 'up':<10} {node['era']:<8} {log}".rstrip())
     cuts = ", ".join(f"{a} ✗ {b}" for a, b in state["cuts"])
     lines.append(f"links cut: {cuts}" if cuts else "all links are up")

@@ -88,7 +88,8 @@ def counterexample_picture(source: Any, last: int = 12) -> str:
     part = scene if len(scene.moments) <= last else scene.between(max(0, end - last), end)
     final = part.moments[-1]
     ending = "The violating step" if "V" in final.marks else "The last step"
-    alt = f"Space-time diagram of {part.summary()}. {ending}: {final.text}."
+    leading = "".join(f" {span.text}." for span in part.leaders if span.end >= final.at)
+    alt = f"Space-time diagram of {part.summary()}. {ending}: {final.text}.{leading}"
     return themed_image(Picture(part, scene, is_compact=True).svg(), alt)
 
 

@@ -10,6 +10,7 @@ class PanelView {
     this.names = this.state.nodes.map((node) => node.name);
     this.places = this.state.ring.places;
     this.build(el);
+    this.stopFollowing = follow(this.root, () => this.fitStrips());
     this.alive = setInterval(() => this.isInSight() && this.send("alive"), 2000);
     this.draw();
   }
@@ -31,7 +32,7 @@ class PanelView {
       "aria-label": `Cluster of ${this.names.join(", ")}` }, el);
     keepKeys(this.root);
     this.buildHeader();
-    this.alert = element("div", { class: "lk-alert lk-callout lk-fail", role: "alert" }, this.root);
+    this.alert = element("div", { role: "alert" }, this.root);
     const body = element("div", { class: "lk-body" }, this.root);
     const figure = element("div", { class: "lk-ring" }, body);
     this.ring = shape("svg", { viewBox: `0 0 ${this.state.ring.size.join(" ")}` }, figure);
@@ -40,6 +41,7 @@ class PanelView {
     this.air = shape("g", { "aria-hidden": "true", "pointer-events": "none" }, this.ring);
     this.buildNodes();
     this.replicas = element("div", { class: "lk-side" }, body);
+    this.replicas.addEventListener("toggle", () => this.fitStrips(), true);
     this.controls = element("fieldset", { class: "lk-controls", "aria-label": "Controls" }, this.root);
     this.buildNodeButtons();
     this.buildFaults();
@@ -166,15 +168,33 @@ class PanelView {
     this.clock.textContent = state.isOver ? "The cluster is closed." : `${(state.now / 1000).toFixed(2)} s`;
     this.controls.disabled = state.isOver;
     setText(this.alert, state.violation);
+    this.alert.className = `lk-alert lk-callout ${state.isUnwritten ? "lk-warning" : "lk-fail"}`;
     if (this.playButton) setText(this.playButton, state.playing ? "Stop time" : "Run");
     for (const [name, made] of this.presets) setText(made, state.presets[name]);
     if (isNew(this.drawn, "links", state.cuts)) this.drawLinks();
     state.nodes.forEach((node, place) => isNew(this.drawn, `node ${place}`, node) && this.drawNode(node, place));
     drawReplicas(this.replicas, state.replicas);
+    this.fitStrips();
     this.drawText();
     this.fly();
     this.announce();
     this.root.dataset.tick = Number(this.root.dataset.tick || 0) + 1;
+  }
+
+  /** Hide columns of a log or a table until it fits: the oldest first, and those that differ last. */
+  fitStrips() {
+    for (const strip of this.replicas.querySelectorAll(".lk-strip")) {
+      const rows = [...strip.querySelectorAll("tr")];
+      const heads = [...rows[0].cells].slice(1, -1);
+      const differs = (head) => head.classList.contains("lk-differs");
+      const spare = [...heads.filter((head) => !differs(head)), ...heads.filter(differs).reverse()];
+      strip.querySelectorAll("[hidden]").forEach((cell) => { cell.hidden = false; });
+      let hidden = 0;
+      for (; hidden < spare.length && strip.scrollWidth > strip.clientWidth; hidden++) {
+        rows.forEach((row) => { row.cells[spare[hidden].cellIndex].hidden = true; });
+      }
+      strip.firstChild.toggleAttribute("data-partial", hidden > 0);
+    }
   }
 
   drawLinks() {
@@ -247,6 +267,7 @@ class PanelView {
 
   stop() {
     clearInterval(this.alive);
+    this.stopFollowing();
   }
 }
 
