@@ -111,18 +111,24 @@ reveal("leaders_in_partition", ["none", "one", "two"][min(count, 2)],
 #
 # Below is the end of that run as a **space-time diagram**.
 # Each node has a horizontal line, time runs from left to right, and each arrow is a heartbeat, called `Hello` in the code.
-# An arrow that ends in a cross was lost, and the grey band at the end marks the partition.
-# If you ran the cells in quick succession, you can also see n1's restart before it.
+# An arrow that ends in a cross was lost, and the grey band marks the partition.
+# A node's line is tinted while its heartbeats say that it is the leader.
 #
 # When did n3 declare itself the leader?
 # Type `captain='n3'` into the diagram's search field to highlight the heartbeats that name it.
 
 # %% claim
 assert (following["n1"], following["n3"]) == ("n1", "n3")
-assert "n3" in [e.data.captain for e in cluster.trace.last(600).of_kind("send") if e.node == "n3"]
+from diagrams import around_partition
+drawn = spacetime(around_partition(cluster.trace)).scene
+assert {"n1 leads", "n3 leads"} <= {span.text for span in drawn.leaders}
+assert any(span.kind == "cut" for span in drawn.spans)
 
 # %% run
-spacetime(cluster.trace.last(600), title="A partition causes split brain")
+from diagrams import around_partition
+
+spacetime(around_partition(cluster.trace),
+          title="A partition causes split brain")
 
 # %% [markdown]
 # From n3's point of view, a crash of n1 and a broken link to n1 look exactly the same: the heartbeats stop.

@@ -700,7 +700,7 @@ assert check_linearizable(cluster.history, KeyValueModel())
 #
 # ### Logs that diverge and converge
 # The next cell cuts off the leader together with one client, waits until the other two servers have committed new entries, and kills the leader.
-# The lower part of the panel compares what your servers have saved. Look for the old leader's uncommitted entry.
+# Beside the cluster, the panel compares your servers' state. Look for the old leader's uncommitted entry.
 
 # %% cluster recorded=leader_killed
 from labkit import compare_replicas, panel

@@ -364,7 +364,7 @@ assert all(set(acknowledged.values()) <= set(book(id)) for id in nodes)
 # ### Logs that diverge and converge
 # A node's disk can also hold entries that were never committed.
 # The next cell cuts off the leader together with the client tea, waits until the other nodes have committed jam's commands, and then kills the leader.
-# The lower part of the panel compares what the nodes have saved.
+# Beside the cluster, the panel compares the nodes' logs.
 
 # %% cluster recorded=diverged
 work = {client: [("submit", None, f"{client} 1")] for client in ("tea", "jam")}
