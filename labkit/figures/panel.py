@@ -2,9 +2,9 @@
 
 It works with any object that has the interface of ``Simulation`` and ``Cluster``: ``observe``, ``crash``,
 ``restart``, ``pause``, ``resume``, ``cut``, ``heal``, ``set_link``, ``network.cuts``, ``trace`` and
-``history``. If the object also has ``invoke``, the user can act as a client, and with ``storage``
-the panel compares what the nodes have saved. A simulation runs in slow
-motion. Each action is appended to ``actions`` as a line of Python that the user can run in the notebook.
+``history``. If the object also has ``invoke``, the user can act as a client, and with ``storage`` the
+panel also compares what the nodes have saved. A simulation runs in slow motion. Each action is appended to
+``actions`` as a line of Python that the user can run in the notebook.
 
 The panel runs on the notebook's event loop, without threads, so a cell that waits must use ``await``.
 """
@@ -16,20 +16,22 @@ import sys
 from collections.abc import Iterable
 from typing import Any
 
-from labkit.figures.presets import cuts_of_ring, groups_of
-from labkit.figures.replicas import Element, elements
-from labkit.figures.ring import Snapshot
+from labkit.figures.client_form import ClientForm
+from labkit.figures.presets import cuts_of_ring, groups_of, preset_labels
+from labkit.figures.replicas import elements, replica_of
+from labkit.figures.ring import Snapshot, ring_layout
 from labkit.figures.theme import clip, node_colours
-from labkit.nodes.formatting import observed
-from labkit.nodes.replicas import Replica, comparison
-from labkit.nodes.reprs import Source
-from labkit.nodes.trace import ENDS, Event
-from labkit.nodes.value_text import readable
+from labkit.nodes.trace import Event
+from labkit.state.replicas import Replica, comparison
+from labkit.state.text import brief, readable
+from labkit.state.values import Text
 
 ERAS = ("current_term", "term", "view", "ballot")
+"""The attributes whose number is shown in a node's circle."""
 LEADERS = ("leader", "primary", "captain")
-VALUES_MAX, LINES_MAX, ANSWERS_MAX, FLIGHTS_MAX, NEWS_MAX = 8, 30, 6, 12, 100
-TEXT_MAX = 240
+"""The roles that count as leading, for a node without a ``__display__``."""
+LINES_MAX, FLIGHTS_MAX, NEWS_MAX = 30, 12, 100
+TEXT_MAX, ROLE_MAX = 240, 10
 STATUS = {"start": "up", "crash": "down", "pause": "paused", "resume": "up"}
 SILENCE_MAX, BUSY_TICKS = 40, 5
 """Refreshing stops after SILENCE_MAX ticks without a heartbeat from a visible panel widget.
@@ -62,7 +64,8 @@ class Panel:
         self.status = dict.fromkeys(self.members, "up")
         self._read, self._silence, self._ticks_left = 0, 0, 0
         self._violation: Any = None
-        self._lines, self._answers, self._asked = list[str](), list[str](), dict[str, str]()
+        self._lines: list[str] = []
+        self._form = ClientForm({name: system.calls(name) for name in self.clients} if system else {})
         self._flights: list[tuple[str, str, str, bool]] = []
         self._widget: Any = None
         self._task: asyncio.Task[None] | None = None
@@ -72,22 +75,27 @@ class Panel:
     def look(self) -> dict[str, Any]:
         """Return the nodes' current state and the recent events, as JSON-serializable data."""
         self._read_trace()
-        seen = self._seen()
+        replicas = self._replicas()
+        nodes = [_node(name, replica) for name, replica in replicas.items()]
+        tables = comparison("Replicas", replicas)
+        size, places = ring_layout(len(nodes))
         flights, self._flights = self._flights[-FLIGHTS_MAX:], []
         # Cache the result: the first violation never changes, and finding it means scanning the whole run.
         violation = self._violation = self._violation or self.cluster.violation
         return {
             "now": self.cluster.now_ms, "isOver": self.is_over,
             "isSimulation": self.is_simulation, "playing": self.playing, "speed": self.speed,
-            "nodes": [self._node(name, seen.get(name) or {}) for name in self.nodes],
-            "replicas": self._replicas(seen),
-            "clients": list(self.clients),
+            "nodes": nodes, "ring": {"size": size, "places": places},
+            "presets": preset_labels(self.nodes, has_leader=any(node["leads"] for node in nodes)),
+            "replicas": tables and elements(tables),
+            "clients": list(self.clients), "prefilled": self._form.prefilled(),
             "colours": node_colours(self.nodes),
             "cuts": sorted(self.cuts), "link": self.link, "actions": self.actions,
             "flights": flights, "isBusy": not self.is_simulation and len(flights) == FLIGHTS_MAX,
             "lines": self._lines,
-            "answers": [*self._answers, *(f"{call} ..." for call in self._asked.values())],
+            "answers": self._form.lines(self.cluster.history.operations) if self.clients else [],
             "violation": violation.what if violation else "",
+            "isUnwritten": bool(violation and violation.is_unwritten),
         }  # fmt: skip
 
     @property
@@ -106,38 +114,15 @@ class Panel:
             return dict(self.cluster.observations(*up))
         return {name: self.cluster.observe(name) for name in up}
 
-    def _replicas(self, seen: dict[str, dict[str, Any]]) -> Element | None:
-        """Compare what the nodes have saved, and any log that they keep only in memory."""
-        replicas = {}
-        for name in self.nodes:
-            storage = self.cluster.storage(name) if hasattr(self.cluster, "storage") else {}
-            state = seen.get(name) or {}
-            # The storage is read later than the attributes, so a saved log takes precedence.
-            shown = {key: state[key] for key in ("log", "commit_index") if key in state} | storage
-            status = self.status[name]
-            replicas[name] = Replica({} if status == "down" else shown, storage, status)
-        found = comparison("Saved state and logs", replicas)
-        return found and elements(found)
-
-    def _node(self, name: str, seen: dict[str, Any]) -> dict[str, Any]:
-        role = next((_plain(seen[key]) for key in ("role", "state") if key in seen), "")
-        era = next((str(seen[key]) for key in ERAS if key in seen), "")
-        log = seen.get("log")
-        values = {key: _plain(value, TEXT_MAX) for key, value in seen.items() if key not in ("log", "role")}
-        return {
-            "name": name, "status": self.status[name], "role": role, "era": era,
-            "leads": self.status[name] == "up" and role in LEADERS,
-            "values": dict(list(values.items())[:VALUES_MAX]),
-            "log": [_plain(entry) for entry in log] if isinstance(log, tuple | list) else None,
-            "committed": seen.get("commit_index"),
-        }  # fmt: skip
+    def _replicas(self) -> dict[str, Replica]:
+        seen = self._seen()
+        return {id: replica_of(self.cluster, id, seen.get(id) or {}, self.status[id]) for id in self.nodes}
 
     def _read_trace(self) -> None:
         for event in self._new_events():
             if event.kind in ("deliver", "drop") and event.peer:
                 lost = event.kind == "drop"
                 self._flights.append((event.peer, event.node, type(event.data).__name__, lost))
-            self._track_operation(event)
             if event.kind in STATUS:
                 self.status[event.node] = STATUS[event.kind]
             if event.kind not in ("send", "set_timer", "cancel_timer"):
@@ -151,15 +136,6 @@ class Panel:
         trace, first = self.cluster.trace, self._read
         self._read = len(trace)
         return [trace[index] for index in range(first, self._read)]
-
-    def _track_operation(self, event: Event) -> None:
-        if event.kind == "invoke":
-            f, *given = event.data
-            arguments = ", ".join(repr(part) for part in given if part is not None)
-            self._asked[event.node] = f"{event.node}: {f}({arguments})"
-        elif event.kind in ENDS and event.node in self._asked:
-            end = {"ok": f"-> {event.data!r}", "fail": "failed", "info": "(unknown)"}[event.kind]
-            self._answers = [*self._answers[1 - ANSWERS_MAX :], f"{self._asked.pop(event.node)} {end}"]
 
     # -- commands -----------------------------------------------------------------------------
 
@@ -213,7 +189,7 @@ class Panel:
             self._record(f"set_link({name}={given})")
 
     def _do_invoke(self, client: str, f: str, key: str, value: str) -> None:
-        given = [f, key or None, value or None]
+        given = self._form.request(client, (f, key, value), self.cluster.history.operations)
         self.cluster.invoke(client, *given)
         self._record(f"invoke({client!r}, " + ", ".join(map(repr, given)) + ")")
 
@@ -229,7 +205,7 @@ class Panel:
             self._record(f"cut({source!r}, {destination!r})")
 
     def _leader(self) -> str:
-        leaders = [name for name, seen in self._seen().items() if self._node(name, seen)["leads"]]
+        leaders = [name for name, replica in self._replicas().items() if _node(name, replica)["leads"]]
         return leaders[-1] if leaders else self.nodes[0]
 
     def _record(self, call: str) -> None:
@@ -292,12 +268,28 @@ class Panel:
 def _line(event: Event) -> str:
     """Describe an event for the log, with its message formatted as in a report."""
     if event.kind in ("deliver", "drop"):
-        event = event._replace(data=Source(readable(event.data, TEXT_MAX)))
+        event = event._replace(data=Text(readable(event.data, TEXT_MAX)))
     return clip(str(event), 2 * TEXT_MAX)
 
 
-def _plain(value: Any, limit: int = 60) -> str:
+def _node(name: str, replica: Replica) -> dict[str, Any]:
+    """Return what a node's circle and its line in the text form show."""
+    seen, display = replica.attributes, replica.display
+    role = next((_word(seen[key]) for key in ("role", "state") if key in seen), "")
+    eras = (f"{key.removeprefix('current_')} {seen[key]}" for key in ERAS if isinstance(seen.get(key), int))
+    leads = display.leads or (not display.fields and role in LEADERS)
+    log = seen.get("log")
+    return {
+        "name": name,
+        "status": replica.status,
+        "role": role if len(role) <= ROLE_MAX else "",
+        "era": next(eras, ""),
+        "leads": leads and replica.status == "up",
+        "entries": len(log) if isinstance(log, tuple | list) else None,
+        "committed": seen.get("commit_index"),
+    }
+
+
+def _word(value: Any) -> str:
     name = getattr(value, "name", None)  # an Enum member
-    if isinstance(name, str):
-        return name.lower()
-    return clip(value, limit) if isinstance(value, str) else observed(value, limit)
+    return name.lower() if isinstance(name, str) else brief(value)
