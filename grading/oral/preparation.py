@@ -140,7 +140,7 @@ def _shortfall(search: Search) -> str:
 
 
 def _question(finding: Finding) -> ChangeQuestion:
-    candidate, check = finding.failure.candidate, finding.verdict.check
+    candidate, check = finding.failure.candidate, finding.failure.outcome.scenario.check
     example = finding.counterexample
     file = f"{example.name}.json"
     result: CheckResult = {

@@ -15,7 +15,7 @@ from labkit.nodes.counterexample import FINAL_STATE, MINIMIZED, Counterexample
 from labkit.nodes.plain import counted
 from labkit.state.tables import Comparison, Origin
 
-INPUTS_SHOWN = 4
+INPUTS_SHOWN = 3
 """A test of one node shows this many of its last inputs. The earlier ones are folded."""
 
 
@@ -33,7 +33,7 @@ def folded(summary: str, html: str, *, is_open: bool = False) -> str:
 def _of_one_node(example: Counterexample, show_steps: bool) -> Iterator[str]:
     rows = _step_rows(example)
     shown = len(rows) if show_steps else INPUTS_SHOWN
-    headings = "Input", "What your code did"
+    headings = "Input", "What the node did"
     if earlier := rows[:-shown]:
         yield folded(counted(len(earlier), "earlier input"), _table(earlier, headings))
     yield _table(rows[-shown:], headings)
@@ -48,7 +48,9 @@ def _of_run(example: Counterexample, last: int | None, show_steps: bool) -> Iter
     diagram = counterexample_picture(example, last=last)
     is_state_first = essentials is not None and (_has_conflict(essentials) or not diagram)
     yield state if is_state_first else diagram
-    yield from (_fact(label, text) for label, text in example.summary if label not in (MINIMIZED, FINAL_STATE))
+    yield from (
+        _fact(label, text) for label, text in example.summary if label not in (MINIMIZED, FINAL_STATE)
+    )
     if is_state_first and diagram:
         yield folded("Space-time diagram", diagram)
     elif state and diagram:
@@ -97,4 +99,6 @@ def _step_rows(example: Counterexample) -> list[str]:
 
 def _table(rows: list[str], headings: tuple[str, str]) -> str:
     head = "".join(f'<th scope="col">{heading}</th>' for heading in ("Step", *headings))
-    return f'<table class="lk-step-table"><thead><tr>{head}</tr></thead><tbody>{"".join(rows)}</tbody></table>'
+    return (
+        f'<table class="lk-step-table"><thead><tr>{head}</tr></thead><tbody>{"".join(rows)}</tbody></table>'
+    )

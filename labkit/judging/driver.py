@@ -27,8 +27,8 @@ from weakref import WeakKeyDictionary
 from labkit.judging.goals import reach
 from labkit.judging.own_scenarios import OwnScenario, require_own_classes, violation_from
 from labkit.judging.randomized_testing import scenarios
-from labkit.judging.verdict import expect, trial
-from labkit.nodes.facts import Violation
+from labkit.judging.verdict import CheckViolation, Requirement, expect, trial
+from labkit.nodes.facts import RAISED, STORM, Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.program import Program
@@ -342,6 +342,14 @@ def _require_text(goal: object) -> None:
 D = TypeVar("D", bound=Driver)
 
 
+def _violated_invariant(failure: CheckViolation) -> Requirement | None:
+    """Return the invariant as the broken rule, since the title of a scripted check describes its scenario."""
+    check, example = trial().check, failure.counterexample
+    if example is None or example.rule in (check.title, RAISED, STORM):
+        return None
+    return Requirement(example.rule, look_at=check.look_at)
+
+
 def drive(
     program: Program,
     system: System,
@@ -391,8 +399,12 @@ def drive(
         found = None if watching is None else violation_from("a monitor's scan()", watching.scan())
         return found or (violation_from("the judge", judge(run)) if judge else None)
 
-    scenarios(
-        program, system, play, runs=runs, link=link, judge=JudgeWithView(verdict, view) if view else verdict
-    )
+    full_judge = JudgeWithView(verdict, view) if view else verdict
+    try:
+        scenarios(program, system, play, runs=runs, link=link, judge=full_judge)
+    except CheckViolation as failure:
+        if own is None and failure.rule is None:
+            failure.rule = _violated_invariant(failure)
+        raise
     if own and trial().replaying is None:
         own.report_unused_steps()

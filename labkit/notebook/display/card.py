@@ -98,7 +98,9 @@ def _further(verdict: Verdict) -> str:
 
 def _passes(report: Outline) -> str:
     def item(verdict: Verdict) -> str:
-        return f"<li>{_mark('✓')} {escape(verdict.check.title)}{''.join(map(_note, evidence_of(verdict)))}</li>"
+        return (
+            f"<li>{_mark('✓')} {escape(verdict.check.title)}{''.join(map(_note, evidence_of(verdict)))}</li>"
+        )
 
     return f"<ul>{''.join(map(item, report.passes))}</ul>"
 
