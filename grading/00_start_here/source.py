@@ -181,7 +181,8 @@ assert list(again.trace) == list(run.trace)
 check("0.C", should="fail")
 
 # %% [markdown]
-# The counterexample has a single step: n2's timer for n1 expires before n1's first heartbeat arrives.
+# The report names the broken rule, and marks the two values that violate it in red.
+# Unfold the counterexample, which has a single step: n2's timer for n1 expires before n1's first heartbeat arrives.
 # It needs no crash and no partition, only a slow message.
 #
 # The report includes a `replay(...)` command, which you can paste into a new cell.

@@ -16,8 +16,8 @@ from docs.website.demos.failover import Animation, failover_run
 from docs.website.demos.layout import ROOT
 from docs.website.demos.raft import faulty_program
 from labkit import load_lab
-from labkit.notebook.checking.suite import Job, Suite
-from labkit.notebook.display.report import Report
+from labkit.notebook.checking.runner import in_process, run_job
+from labkit.notebook.checking.suite import Job
 
 FOLDER = ROOT / "docs" / "pictures"
 SCALE = 1.5
@@ -25,8 +25,7 @@ SCALE = 1.5
 
 def counterexample_html() -> str:
     """Return the report that a student gets for a commit rule that ignores the entry's term."""
-    suite = Suite(Job(load_lab("09"), faulty_program(), "9.R", names=("figure_8",)))
-    report = Report("9.R", tuple(map(suite.run, suite.checks)))
+    report = run_job(Job(load_lab("09"), faulty_program(), "9.R"), in_process)
     return f'<body style="margin: 16px; font: 14px system-ui">{report._repr_mimebundle_()["text/html"]}'
 
 
@@ -38,16 +37,15 @@ def feedback_html() -> str:
 
 
 def screenshot(browser: Browser, html: str, width: int, path: Path) -> None:
-    """Save the top of a page, down to the end of its first diagram."""
-    # Without scripts, a diagram appears as its static picture.
+    """Save the top of a page, down to the end of its first report."""
     tab = browser.new_page(
         viewport={"width": width, "height": 2000}, device_scale_factor=SCALE, java_script_enabled=False
     )
     tab.set_content(html)
-    diagram = tab.locator("img").first.bounding_box()
-    assert diagram is not None
+    report = tab.locator(".lk-report").first.bounding_box()
+    assert report is not None
     tab.screenshot(
-        path=path, clip={"x": 0, "y": 0, "width": width, "height": diagram["y"] + diagram["height"]}
+        path=path, clip={"x": 0, "y": 0, "width": width, "height": report["y"] + report["height"] + 16}
     )
 
 
@@ -56,7 +54,7 @@ def main() -> None:
     (FOLDER / "failover.svg").write_text(Animation(failover_run()).svg() + "\n", encoding="utf-8")
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
-        screenshot(browser, counterexample_html(), 1040, FOLDER / "counterexample.png")
+        screenshot(browser, counterexample_html(), 880, FOLDER / "counterexample.png")
         screenshot(browser, feedback_html(), 840, FOLDER / "feedback.png")
 
 

@@ -65,7 +65,9 @@ def test_a_page_shows_the_failure_and_its_file_replays(instructor):
     ):
         assert text in page.text
     assert "bob" not in page.text
-    assert "n1 answered 4 and not 5" in content(page.all("img")[0]["src"])
+    order = ["check failed", "Broken rule", "What happened", "Look at", "To replay it", "What the node did"]
+    places = [page.text.index(text) for text in order]
+    assert places == sorted(places)
     link = next(link for link in page.all("a") if "download" in link)
     assert f'replay("90.1", file="{link["download"]}")' in page.text
     Path(link["download"]).write_text(content(link["href"]))

@@ -228,7 +228,7 @@ def test_a_script_that_is_named_like_the_labs_files_is_not_run(copy, run):
     assert run(folder, "check", "91.1")[0] == 0
     for name in ("checks_mine.py", "checks2.py"):
         (folder / name).write_text(failing)
-        assert "✗ Exercise 91.1: my own rule" in run(folder, "check", "91.1")[1]
+        assert "broken rule     my own rule" in run(folder, "check", "91.1")[1]
         (folder / name).unlink()
 
 

@@ -37,8 +37,8 @@ def test_a_report_shows_coverage_by_outcome_and_not_by_wording():
         verdict = verdict_of(lambda program: trial().evidence.extend([evidence, "x" * 200]))
         return str(Report("1.1", (verdict,))).splitlines()[0]
 
-    assert title(Evidence("reworded", Outcome.SEARCH_INCOMPLETE)).endswith("title · search incomplete")
-    assert title("search incomplete").endswith("title")
+    assert title(Evidence("reworded", Outcome.SEARCH_INCOMPLETE)).endswith("passed · search incomplete")
+    assert title("search incomplete").endswith("passed")
 
 
 def test_an_unwritten_exercise_shows_only_warnings_about_omissions():

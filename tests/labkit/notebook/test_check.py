@@ -80,10 +80,10 @@ def test_a_correct_answer_passes_and_reports_its_evidence_and_limits(notebook):
         notebook(f"ex-01-{id[2:]}", cell)
     report = check("1.A")
     assert report.passed
-    assert "random schedules" in str(report)
-    assert (
-        "This check does not show: that an order survives a crash" in report._repr_mimebundle_()["text/html"]
-    )
+    assert str(report) == "✓ Part 1.A: all 2 checks passed"
+    html = report._repr_mimebundle_()["text/html"]
+    assert "random schedules" in html
+    assert "This check does not show: that an order survives a crash" in html
 
 
 def test_an_unwritten_exercise_says_so_in_one_line(notebook):
@@ -103,7 +103,8 @@ def test_a_failure_shows_the_invariant_counterexample_and_replay_command(course)
     ).verdicts[0]
     text = say(verdict)
     for line in (
-        "✗ Part 1.A: at-most-once execution under reordering and duplication",
+        "✗ Part 1.A: the check failed",
+        "broken rule",
         "what happened",
         "reference",
         "shrunk from",
@@ -167,8 +168,8 @@ def test_a_report_renders_as_text_and_as_escaped_html(course):
     report = check_bundle(load_lab("01"), bundle_with("the message itself can go back", "EchoServer"), "1.1")
     shown = report._repr_mimebundle_()
     assert shown["text/plain"] == str(report)
-    assert "<pre " in shown["text/html"]
-    assert "svg" in shown["text/html"]
+    assert "Echo(" in shown["text/html"]
+    assert "&#x27;" in shown["text/html"]
 
 
 def test_an_undefined_helper_gives_a_warning(notebook):

@@ -63,11 +63,11 @@ def test_a_large_message_is_shown_as_a_difference_from_an_earlier_one():
     assert "Snapshot as in 1\n" in str(report)
 
 
-def test_a_passing_check_takes_one_line_and_folds_the_rest():
+def test_a_pass_takes_one_line_and_folds_the_rest():
     check = Check("1.1", "title", print, not_shown="<liveness>")
     short, long = (Verdict(check, "passed", evidence=text) for text in ("3 runs", "3 runs; " * 30))
     report = Report("1.1", (short, long))
-    assert str(report).splitlines() == ["✓ Exercise 1.1: title · 3 runs", "✓ Exercise 1.1: title"]
+    assert str(report) == "✓ Exercise 1.1: all 2 checks passed"
     html = report._repr_mimebundle_()["text/html"]
     assert "&lt;liveness&gt;" in html
     assert long.evidence in html
@@ -78,7 +78,9 @@ def test_a_passing_line_says_whether_the_search_was_complete():
         evidence = searched(Found(None, (), 1, 1, is_complete), "3 runs; " * 30)
         check = Check("1.1", "title", lambda program, evidence=evidence: trial().evidence.append(evidence))
         verdict = run_check(check, LocalProgram({}))
-        assert str(Report("1.1", (verdict,))) == f"✓ Exercise 1.1: title · {outcome}"
+        assert str(Report("1.1", (verdict,))) == f"✓ Exercise 1.1: the check passed · {outcome}"
+        both = Report("1.1", (verdict, Verdict(check, "passed")))
+        assert str(both) == f"✓ Exercise 1.1: all 2 checks passed · {outcome} in 1 check"
 
 
 def test_only_waits_is_true_only_without_failed_or_unwritten_checks():
