@@ -52,9 +52,11 @@ def test_lab_09_shows_two_entries_committed_at_one_index():
     log = tables(verdict)["log"]
     column = [cells[log.differing[0]] for _, cells in log.rows]
     assert len({cell.tag for cell in column if cell.is_committed}) == 2
+    assert len({cell.tag for cell in column if cell.is_conflict}) == 2
+    assert [one.step for one in verdict.counterexample.replicas.origins][-1] == len(verdict.counterexample.steps)
     report = Report("9.R", (verdict,))
-    assert "log: first disagreement at index 1" in str(report)
-    assert "lk-first" in report._repr_mimebundle_()["text/html"]
+    assert "log: first difference at index 1" in str(report)
+    assert "lk-conflict" in report._repr_mimebundle_()["text/html"]
 
 
 @pytest.mark.slow
@@ -73,12 +75,13 @@ def test_the_comparison_is_stored_with_a_counterexample_but_does_not_change_its_
 @pytest.mark.lab("25")
 def test_lab_25_shows_the_logs_and_commit_points_that_its_monitor_knows():
     verdict = failure(*FIGURE_8)[2]
-    known, own = verdict.counterexample.replicas.tables[0], tables(verdict)["log"]
+    (known,) = verdict.counterexample.replicas.essentials().tables
     assert known.title == "logs as last seen in messages"
     assert known.differing
-    assert all(own.tags.get(place, tag) == tag for place, tag in known.tags.items())
+    assert "log" in verdict.counterexample.replicas.others().field_names
     leader = next(cells for label, cells in known.rows if "leads" in label)
     assert leader[known.differing[0]].is_committed
+    assert leader[known.differing[0]].is_conflict
     text = str(Report("25.2", (verdict,)))
     assert known.title in text
     assert len(text.splitlines()) <= LINES_MAX
@@ -92,10 +95,10 @@ def test_the_debugger_compares_the_replicas_at_its_current_step(tmp_path):
     view.apply({"name": "open"})
     shown = json.dumps(view.look()["replicas"])
     assert "logs as last seen in messages" in shown
-    assert "first disagreement" in shown
+    assert "first difference" in shown
     view.apply({"name": "goto", "value": 30})
     assert "Replicas after step 30" in json.dumps(view.look()["replicas"])
-    assert "first disagreement" not in json.dumps(view.look()["replicas"])
+    assert "first difference" not in json.dumps(view.look()["replicas"])
     assert "current_term" in repr(compare_replicas(view.debugger))
 
 
@@ -167,7 +170,7 @@ def test_lab_09s_recording_has_logs_that_diverge_and_then_converge():
 
 class Saver(Node):
     def on_start(self) -> None:
-        self.storage.save(log=("first",), term=1)
+        self.storage.save(log=("first",), log_first_index=1)
         self.storage.save(log=("first", self.id))
 
 
@@ -182,11 +185,11 @@ def test_a_real_cluster_shows_what_a_killed_node_had_saved():
 
         asyncio.run(saves())
         cluster.crash("n1")
-        assert cluster.storage("n1") == {"log": ("first", "n1"), "term": 1}
+        assert cluster.storage("n1") == {"log": ("first", "n1"), "log_first_index": 1}
         shown = json.dumps(panel(cluster).look()["replicas"])
     assert "n1 (down)" in shown
-    assert "first disagreement at index 2" in shown
-    assert "first disagreement at index 2" in repr(compare_replicas(cluster))
+    assert "first difference at index 2" in shown
+    assert "first difference at index 2" in repr(compare_replicas(cluster))
 
 
 @pytest.mark.slow

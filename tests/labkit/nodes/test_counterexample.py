@@ -6,6 +6,7 @@ import pytest
 
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
 from labkit.nodes.formatting import as_words, brief, changes, sendings
+from labkit.state.declaration import Snapshot
 from labkit.nodes.message import message
 
 
@@ -66,7 +67,7 @@ def test_the_text_shows_one_step_per_line():
 
 
 def test_only_the_changed_keys_of_a_map_are_listed():
-    before, after = {"log": (("a", 1), ("b", 2))}, {"log": (("a", 1), ("b", 3), ("c", 4))}
+    before, after = Snapshot({"log": {"a": 1, "b": 2}}), Snapshot({"log": {"a": 1, "b": 3, "c": 4}})
     assert changes(before, after) == (("log['b']", "2", "3"), ("log['c']", "None", "4"))
 
 
@@ -81,14 +82,14 @@ def test_a_long_value_is_truncated_in_the_middle():
 
 def test_only_the_changed_entries_of_a_long_log_are_shown():
     log = tuple(Vote(term, f"n{term}") for term in range(9))
-    (grown,) = changes({"log": log}, {"log": (*log, Vote(9, "n9"))})
-    (cut_off,) = changes({"log": log}, {"log": log[:7]})
+    (grown,) = changes(Snapshot({"log": log}), Snapshot({"log": (*log, Vote(9, "n9"))}))
+    (cut_off,) = changes(Snapshot({"log": log}), Snapshot({"log": log[:7]}))
     assert as_words(grown) == "log + Vote(9, 'n9')"
     assert as_words(cut_off) == "log - Vote(7, 'n7'), Vote(8, 'n8')"
 
 
 def test_a_sent_message_is_not_repeated_as_a_state_change():
     vote = Vote(1, "n1")
-    new = changes({}, {"last": vote, "term": 1})
+    new = changes(Snapshot(), Snapshot({"last": vote, "term": 1}))
     formatted = FormattedStep(Step("timer", "n1", None, "t"), new, sendings([("n2", vote)]))
     assert formatted.details == ["term = 1", "sends n2 Vote(1, 'n1')"]

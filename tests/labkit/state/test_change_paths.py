@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import random
 from collections import defaultdict, deque
 from dataclasses import dataclass, field
 from enum import Enum
@@ -12,7 +11,9 @@ import pytest
 
 from labkit import message
 from labkit.nodes.formatting import as_words, attribute_of, changes
-from labkit.nodes.handle import view
+from labkit.state.declaration import Show, Snapshot
+from labkit.state.diff import differences
+from labkit.state.values import snapshot
 
 LONG = "a value that is too long to be shown beside any other one"
 MANY = {f"k{number}": LONG for number in range(20)}
@@ -59,7 +60,7 @@ class Shard:
 
 def shown(before, after, **options):
     """Describe how the attribute ``s`` changed, from the snapshots that a handle would take."""
-    old, new = ({"s": view(value, set())} for value in (before, after))
+    old, new = (Snapshot({"s": snapshot(value)}) for value in (before, after))
     return "; ".join(map(as_words, changes(old, new, **options)))
 
 
@@ -74,9 +75,7 @@ def shown(before, after, **options):
         (lambda locks: Book(defaultdict(int, locks)), "s.locks"),
         (lambda locks: deque([MANY, locks, MANY]), "s[1]"),
         (lambda locks: WithoutRepr({6: locks}), "s.locks[6]"),
-        (lambda locks: Store({5: MANY, 6: locks}), "s[6]"),
-        (lambda locks: Shard(6, tuple(locks.items())), "s.items"),
-        (lambda locks: Book(Shard(6, tuple(locks.items()))), "s.locks.items"),
+        (lambda locks: Store({5: MANY, 6: locks}), "s._data[6]"),
     ],
 )
 def test_an_entry_that_is_added_changed_or_removed_is_shown_by_its_path(wrap, path):
@@ -96,9 +95,9 @@ def test_an_entry_that_is_added_changed_or_removed_is_shown_by_its_path(wrap, pa
         (Entry(1), Entry(2), "s Entry(1)→Entry(2)"),
         (Shard(1), Shard(2, (1,)), "s shard 1→shard 2"),
         ({3: ((1, "a"), ("b", 2))}, {3: ((1, "c"), ("b", 2))}, "s[3] = ((1, 'c'), ('b', 2))"),
-        (dict.fromkeys("abcd", 0), dict.fromkeys("abcd", 1), "s = (('a', 1), ('b', 1), ('c', 1), ('d', 1))"),
-        (None, Book(), "s = Book(locks={}, role=<Role.BACKUP: 'backup'>)"),
-        (Book(), Store({}), "s = Store({})"),
+        (dict.fromkeys("abcd", 0), dict.fromkeys("abcd", 1), "s = {'a': 1, 'b': 1, 'c': 1, 'd': 1}"),
+        (None, Book(), "s = Book(locks={}, role=backup)"),
+        (Book(), Store({}), "s = Store(_data={})"),
     ],
 )
 def test_a_short_value_is_shown_whole(before, after, text):
@@ -108,15 +107,16 @@ def test_a_short_value_is_shown_whole(before, after, text):
 @pytest.mark.parametrize(
     ("before", "after", "text"),
     [
-        (Book(), Book(role=Role.LEADER), "s.role = <Role.LEADER: 'leader'>"),
+        (Book(), Book(role=Role.LEADER), "s.role backup→leader"),
         ([Entry(1, LONG)] * 3, [Entry(1, LONG), Entry(2, LONG), Entry(1, LONG)], "s[1].term 1→2"),
-        ([Entry(1, LONG)], [Entry(2, LONG), Entry(3)], "s[0].term 1→2; s + Entry(3)"),
+        (Shard(6, (LONG, 1)), Shard(6, (LONG, 2)), "s.items[1] 1→2"),
+        ([Entry(1, LONG)], [Entry(2, LONG), Entry(3)], f"s - Entry(1, {LONG!r}); s + Entry(2, {LONG!r}), Entry(3)"),
         (Book([LONG]), Book([LONG, 7]), "s.locks + 7"),
         (Book(set(range(30))), Book(set(range(1, 31))), "s.locks - 0; s.locks + 30"),
         (Book(frozenset(range(30))), Book(frozenset(range(31))), "s.locks + 30"),
         ({"x": None}, {}, "s['x'] = (removed)"),
         ({}, {"x": None}, "s['x'] = None"),
-        (Store({"a', (": '}:"\\', "b": 1}), Store({"a', (": '}:"\\', "b": 2}), "s['b'] 1→2"),
+        (Store({"a', (": '}:"\\', "b": 1}), Store({"a', (": '}:"\\', "b": 2}), "s._data['b'] 1→2"),
         (Store({"a": 1, "b": 2}), Store({"b": 2, "a": 1}), ""),
     ],
 )
@@ -127,15 +127,44 @@ def test_only_the_changed_part_is_shown(before, after, text):
 def test_of_many_changes_those_about_the_failure_come_first():
     before, after = Store(dict.fromkeys(MANY, 0)), Store(dict.fromkeys(MANY, 1))
     assert shown(before, after, about=["k17"]) == (
-        "s['k17'] 0→1; s['k0'] 0→1; s['k1'] 0→1; s has 17 more changes"
+        "s._data['k17'] 0→1; s._data['k0'] 0→1; s._data['k1'] 0→1; s has 17 more changes"
     )
 
 
-def test_a_repr_is_never_evaluated_and_may_be_malformed_or_deep():
-    assert shown("A(x=1 / 0)", "A(x=2 / 0)") == "s.x 1 / 0→2 / 0"
-    assert shown("A(x=[1)", "A(x=[2)") == "s A(x=[1)→A(x=[2)"
-    assert len(shown(*(f"{'A(x=' * 2_000}{value}{')' * 2_000}" for value in (1, 2)))) < 120
-    generator, pieces = random.Random(0), [*"()[]{}<>,:'\"\\ 1", "x=", "B("]
-    for _ in range(1_000):
-        old, new = (f"A({''.join(generator.choices(pieces, k=generator.randrange(6)))})" for _ in range(2))
-        assert all(attribute_of(path) == "s" for path, _, _ in changes({"s": old}, {"s": new}))
+def test_a_string_that_looks_like_an_object_is_only_a_string():
+    assert shown("A(x=1)", "A(x=2)") == "s 'A(x=1)'→'A(x=2)'"
+
+
+def log_state(first_index, *terms):
+    show = Show()
+    show.log("log", first_index=first_index)
+    return Snapshot({"log": tuple(map(Entry, terms))}, show.display())
+
+
+@pytest.mark.parametrize(
+    ("after", "lines"),
+    [
+        (log_state(1, 1, 1, 2, 3), ["log[4] = Entry(3)"]),
+        (log_state(1, 1, 3), ["log[2]: Entry(1) → Entry(3)", "log[3]: removed (was Entry(2))"]),
+        (log_state(3, 2, 2), ["log[1..2]: removed Entry(1), Entry(1)", "log[4] = Entry(2)"]),
+    ],
+)
+def test_the_changes_of_a_declared_log_use_its_indexes(after, lines):
+    assert list(map(str, differences(log_state(1, 1, 1, 2), after))) == lines
+
+
+def test_a_graph_in_which_all_objects_refer_to_each_other_is_copied_once():
+    books = [Book() for _ in range(25)]
+    for book in books:
+        book.locks = list(books)
+    assert len(snapshot(books)) == 25
+
+
+def test_an_object_that_raises_does_not_hide_the_other_attributes():
+    class Broken(dict):
+        def __iter__(self):
+            raise RuntimeError
+
+        keys = __iter__
+
+    assert snapshot({"bad": Broken(a=1), "good": [1]}) == {"bad": "<Broken that cannot be shown>", "good": [1]}

@@ -10,9 +10,8 @@ from labkit.figures import spacetime
 from labkit.figures.labels import abbreviated
 from labkit.judging.verdict import Check, run_check
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
-from labkit.nodes.formatting import Sending, observed, sendings
+from labkit.nodes.formatting import Sending, sendings
 from labkit.nodes.program import LocalProgram
-from labkit.nodes.state_layout import StateLayout, layout_of
 from labkit.runs.simulation import Simulation
 from labkit.state.text import brief, readable
 
@@ -111,8 +110,8 @@ def test_a_report_tells_a_dict_from_pairs_and_hides_only_given_private_fields(pr
         "_mine": "7",
         "log.length": "1",
         "match": "{'n1': 0, 'n2': 0}",
-        "nested": "({1: {}},)",
-        "pairs": "(('n1', 0), ('n2', 0))",
+        "nested": "[{1: {}}]",
+        "pairs": "[('n1', 0), ('n2', 0)]",
         "votes": "set()",
     }
 
@@ -126,20 +125,6 @@ def test_the_debugger_shows_private_fields_when_asked(program):
     view.apply({"name": "private", "value": True})
     assert {"_ticks: 0 → 1", "log._stalls: 0 → 1"} <= set(view.look()["step"]["changes"])
     assert debugger.state("n1")["_ticks"] == 1
-
-
-@pytest.mark.parametrize("paths", [None, 7, ".match", (7, "." * 10_000)])
-def test_an_invalid_layout_from_a_sandbox_is_ignored(paths):
-    class Remote:
-        def layout(self):
-            return {"dicts": paths}
-
-    assert layout_of(Remote()) == StateLayout()
-
-
-def test_the_panel_shows_named_pairs_as_a_dict():
-    assert observed((("n1", 0), ("n2", 3)), 60) == "{'n1': 0, 'n2': 3}"
-    assert observed(((1, "a"), (2, "b")), 60) == "((1, 'a'), (2, 'b'))"
 
 
 @pytest.mark.parametrize(

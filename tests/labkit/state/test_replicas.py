@@ -1,4 +1,4 @@
-"""The replica comparison: alignment, disagreements, compaction, large logs and untrusted text."""
+"""The replica comparison: alignment, differences, compaction, large logs and untrusted text."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from dataclasses import dataclass
 import pytest
 
 from labkit import compare_replicas, message
-from labkit.debugger.values import snapshot
+from labkit.state.declaration import Show
+from labkit.state.values import snapshot
 from labkit.figures.replicas import html
-from labkit.nodes.handle import view
-from labkit.state.replicas import UNALIGNED, Replica, compare, comparison
+from labkit.state.replicas import Replica, compare, comparison
 from labkit.state.tables import GAP, TEXT_COLUMNS, Comparison, Table
 
 
@@ -25,11 +25,6 @@ class Entry:
 class Vote:
     slot: int
     ballot: tuple[int, str]
-
-
-@message
-class Snapshot:
-    index: int
 
 
 @message
@@ -50,8 +45,16 @@ def log(*terms: int) -> tuple[Entry, ...]:
     return tuple(map(Entry, terms))
 
 
+def declared(state: dict, **parts) -> Replica:
+    """Return a replica that declares its ``log``, if it has one."""
+    show = Show()
+    if "log" in state:
+        show.log("log", commit_index=state.get("commit_index"))
+    return Replica(state, display=show.display(), **parts)
+
+
 def table(name: str, *states: dict | Replica, **options) -> Table:
-    replicas = {f"n{n}": one if isinstance(one, Replica) else Replica(one) for n, one in enumerate(states, 1)}
+    replicas = {f"n{n}": one if isinstance(one, Replica) else declared(one) for n, one in enumerate(states, 1)}
     return next(one for one in compare(replicas, **options) if one.title == name)
 
 
@@ -62,7 +65,7 @@ def grid(found: Table, part: str = "text") -> list[list]:
 def test_logs_are_aligned_with_their_terms_commit_points_and_first_disagreement():
     found = table("log", {"log": log(1, 2, 4), "commit_index": 2}, {"log": log(1, 3), "commit_index": 1})
     assert found.headings == ["index", "1", "≠ 2", "3"]
-    assert found.note == "first disagreement at index 2"
+    assert found.note == "first difference at index 2"
     assert grid(found, "tag") == [["term 1", "term 2", "term 4"], ["term 1", "term 3", ""]]
     assert grid(found, "is_committed") == [[True, True, False], [True, False, False]]
 
@@ -71,45 +74,38 @@ def test_a_log_that_lags_does_not_disagree():
     assert not table("log", {"log": log(1, 1, 2)}, {"log": log(1)}, {"log": ()}).differing
 
 
-@pytest.mark.parametrize("form", [lambda value: value, view, snapshot], ids=["live", "sandbox", "debugger"])
-def test_dicts_are_aligned_by_key_in_every_form_of_state(form):
-    one, other = ({"data": form(d), "store": form(Store(d))} for d in ({"x": 1, "y": 2}, {"y": 3}))
-    if form(Store({})) == Store({}):  # a live object is compared as a whole
-        one["store.data"], other["store.data"] = one["data"], other["data"]
+def test_dicts_are_aligned_by_key_also_inside_an_object():
+    one, other = (snapshot({"data": d, "store": Store(d)}) for d in ({"x": 1, "y": 2}, {"y": 3}))
     for name in ("data", "store.data"):
         assert table(name, one, other).headings == ["key", "x", "≠ y"]
         assert grid(table(name, one, other)) == [["1", "2"], ["", "3"]]
 
 
-def test_a_log_of_term_and_command_pairs_is_not_taken_for_a_dict():
-    states = ({"term": 3, "log": ((1, "a"), (term, "b"))} for term in (2, 3))
-    assert table("log", *states).headings == ["index", "1", "≠ 2"]
-
-
-def test_entries_that_state_their_index_are_aligned_by_it():
-    found = table(
-        "votes", {"votes": (Vote(5, (1, "n1")), Vote(6, (1, "n1")))}, {"votes": (Vote(6, (2, "n2")),)}
-    )
+def test_a_log_may_be_a_dict_with_ballots():
+    show = Show()
+    show.log("votes", "accepted", first_index=None, term="ballot")
+    votes = {5: Vote(5, (1, "n1")), 6: Vote(6, (1, "n1"))}, {6: Vote(6, (2, "n2"))}
+    found = table("accepted", *(Replica({"votes": one}, display=show.display()) for one in votes))
     assert found.headings == ["index", "5", "≠ 6"]
     assert grid(found, "tag")[1] == ["", "ballot 2.n2"]
 
 
 @pytest.mark.parametrize("hook", [lambda n: {"log_first_index": n + 1}, lambda n: {"s": HookedSnapshot(n)}])
-def test_the_hook_aligns_compacted_logs(hook):
-    found = table("log", {"log": log(1, 1, 2, 2), **hook(0)}, {"log": log(2, 3), **hook(2)})
+def test_log_first_index_aligns_compacted_logs_without_a_declaration(hook):
+    found = table("log", Replica({"log": log(1, 1, 2, 2), **hook(0)}), Replica({"log": log(2, 3), **hook(2)}))
     assert found.headings == ["index", "1", "2", "3", "≠ 4"]
 
 
-@pytest.mark.parametrize("sign", [{"snapshot": Snapshot(2)}, {"offset": 2}, {"commit_index": 4}])
-def test_without_the_hook_a_compacted_log_has_no_indexes_and_no_disagreement(sign):
-    found = table("log", {"log": log(1, 1, 2, 2), "commit_index": 2}, {"log": log(2, 2), **sign})
-    assert (found.columns[0], found.note, found.differing) == ("position", UNALIGNED, [])
-    assert not any(cell.is_committed for cell in found.cells)
+def test_a_log_that_is_shorter_than_its_commit_index_keeps_its_indexes():
+    found = table("log", {"log": log(1, 1, 2), "commit_index": 2}, {"log": log(2), "commit_index": 3})
+    assert found.headings == ["index", "≠ 1", "2", "3"]
+    assert grid(found, "is_committed") == [[True, True, False], [True, False, False]]
 
 
-def test_an_empty_snapshot_is_no_sign_of_compaction():
-    states = ({"log": log(term), "snapshot": Snapshot(0), "snapshot_threshold": 9} for term in (1, 2))
-    assert table("log", *states).differing == [0]
+def test_no_name_makes_an_undeclared_list_a_log():
+    found = table("log", *(Replica({"log": log(term), "commit_index": 1}) for term in (1, 2)))
+    assert (found.headings, found.is_essential) == (["position", "≠ 0"], False)
+    assert not any(cell.tag or cell.is_committed for cell in found.cells)
 
 
 def test_seven_logs_of_2000_entries_show_the_disagreement_and_the_ends():
@@ -122,27 +118,32 @@ def test_seven_logs_of_2000_entries_show_the_disagreement_and_the_ends():
     assert "77" in table("log", *states.values(), about="n1 applied index 77").columns
 
 
-def test_only_replicas_of_one_group_can_disagree():
-    logs = {"g1a": log(1, 1), "g1b": log(1, 2), "g2a": log(3, 3)}
-    (found,) = compare({id: Replica({"log": entries}) for id, entries in logs.items()})
-    assert found.headings == ["index", "1", "≠ 2"]
+def test_only_a_field_that_should_agree_is_marked_where_it_differs():
+    show = Show()
+    show.field("role")
+    show.field("captain", "leader", agrees=True)
+    show.table("heard")
+    states = ({"role": id, "captain": id, "heard": {"x": id}, "count": 1} for id in ("n1", "n2"))
+    found = comparison("", {one["role"]: Replica(one, display=show.display()) for one in states})
+    assert [one.headings for one in found.essentials().tables] == [["node", "role", "≠ leader"], ["key", "x"]]
+    assert found.others().field_names == ["count"]
+    assert "lk-conflict" not in html(found)
 
 
 def test_a_saved_value_is_listed_only_if_it_differs_or_its_node_is_down():
-    up = Replica({"log": log(1, 1), "term": 2}, {"log": log(1), "term": 2})
+    up = declared({"log": log(1, 1), "term": 2}, storage={"log": log(1), "term": 2})
     down = Replica({}, {"log": log(1), "term": 1}, "down")
-    scalars, *logs = compare({"n1": up, "n2": down})
+    own, saved, scalars = compare({"n1": up, "n2": down})
     assert (scalars.columns, grid(scalars)) == (["node", "term"], [["2"], ["1"]])
-    assert [one.title for one in logs] == ["log", "saved log"]
-    assert [label for label, _ in logs[0].rows] == ["n1", "n2 (down)"]
+    assert (own.title, saved.title) == ("log", "saved log")
+    assert [label for label, _ in own.rows] == ["n1", "n2 (down)"]
 
 
 def test_the_changes_of_the_current_step_are_marked():
-    changed = Replica({"log": log(2), "term": 2}, before={"log": log(1, 1), "term": 1})
-    assert grid(table("", changed)) == [["1 → 2"]]
+    changed = declared({"log": log(2), "term": 2}, before={"log": log(1, 1), "term": 1})
+    assert [(cell.detail, cell.is_changed) for cell in table("", changed).cells] == [("2; was 1", True)]
     assert grid(table("log", changed)) == [["x", "(removed)"]]
     assert grid(table("log", changed), "is_changed") == [[True, True]]
-    assert grid(table("data", Replica({"data": {"x": 2}}, before={"data": {"x": 1}}))) == [["1 → 2"]]
 
 
 def test_long_values_show_where_they_differ():
@@ -157,12 +158,10 @@ def test_long_entries_get_fewer_columns_instead_of_illegible_cells():
     assert not any("…" in cell.text for cell in found.cells)
 
 
-def test_a_key_that_the_failure_mentions_is_marked_where_it_is_missing():
-    one, other = {"sessions": {"c1": 1}, "data": {"a": 1, "k": 2}}, {"sessions": {"c1": 2}, "data": {"a": 3}}
-    first, _ = compare({"n1": Replica(one), "n2": Replica(other)}, about="key 'k': get() = None")
-    assert (first.title, first.note, first.differing) == ("data", "disagreement at key k", [1, 0])
-    assert grid(first) == [["1", "2"], ["3", "(missing)"]]
-    assert table("data", one, other).differing == [0]
+def test_a_key_that_the_failure_mentions_gets_a_column():
+    state = {"data": {f"k{number}": number for number in range(50)}}
+    assert "k37" not in table("data", state).columns
+    assert "k37" in table("data", state, about="key 'k37': get() = None").columns
 
 
 def test_a_node_cannot_inject_markup_or_terminal_codes():
@@ -177,16 +176,22 @@ def test_a_comparison_survives_json():
     assert html(Comparison.from_encoded(json.loads(json.dumps(found.encoded())))) == html(found)
 
 
+def test_a_comparison_that_was_stored_without_origins_loads():
+    cell = ["x", "term 1", "Entry(1)", True, False]
+    found = Comparison.from_encoded(["Replicas", [["log", ["index", "1"], [["n1", [cell]]], [], ""]]])
+    assert "[t1 x]" in found.essentials().text()
+
+
 def test_compare_replicas_selects_fields_and_explains_bad_input():
-    states = {"n1": {"log": log(1), "term": 1}, "n2": {"log": log(2), "term": 2}}
+    states = {f"n{n}": {"log": log(n), "log_first_index": 1} for n in (1, 2)}
     assert repr(compare_replicas(states, "log")).splitlines() == [
         "Replicas",
-        "  log: first disagreement at index 1",
+        "  log: first difference at index 1",
         "    index  ≠ 1",
         "    n1     t1 x",
         "    n2     t2 x",
     ]
-    with pytest.raises(ValueError, match="no node has 'lag'; they have log, term"):
+    with pytest.raises(ValueError, match="no node has 'lag'; they have log, log_first_index"):
         compare_replicas(states, "lag")
     with pytest.raises(TypeError, match="cannot compare the replicas of a list"):
         compare_replicas([1])

@@ -9,7 +9,8 @@ from typing import NamedTuple
 import pytest
 
 from labkit import Node, Simulation, System, compare_replicas, debug, message, panel
-from labkit.state.replicas import UNALIGNED, Replica, compare
+from labkit.state.replicas import Replica, compare
+from labkit.state.declaration import Show
 from labkit.state.tables import Table
 
 
@@ -59,47 +60,43 @@ def grid(table: Table, part: str = "text") -> list[list]:
 
 @pytest.mark.parametrize("container", [list, tuple, deque])
 @pytest.mark.parametrize(
-    "entry", [Entry, Named, Data, Plain, lambda *parts: parts, lambda term, c: {"term": term, "command": c}]
+    ("entry", "term"),
+    [
+        *((kind, "term") for kind in (Entry, Named, Data, Plain)),
+        (lambda *parts: parts, 0),
+        (lambda term, command: {"term": term, "command": command}, "term"),
+    ],
 )
-def test_every_form_of_log_shows_its_terms_and_the_right_disagreement(container, entry):
-    one, other = ({"log": container([entry(1, "a"), entry(term, "b")])} for term in (2, 3))
-    found = two(one, other, current_term=3)["log"]
+def test_every_form_of_declared_log_shows_its_terms_and_the_right_difference(container, entry, term):
+    class Server(Node):
+        def on_start(self):
+            self.journal = Log(container([entry(1, "a"), entry(1 + int(self.id[1]), "b")]))
+
+        def __display__(self, show):
+            show.log("journal.entries", "log", term=term)
+
+    found = tables(Simulation(Server, System.of(2, "Server")).run(1))["log"]
     assert found.headings == ["index", "1", "≠ 2"]
     assert grid(found, "tag") == [["term 1", "term 2"], ["term 1", "term 3"]]
     assert grid(found) == [["a", "b"]] * 2
 
 
-def test_a_sentinel_tuple_is_at_index_0():
-    found = two({"log": [(0, None), (1, "a")]}, {"log": [(0, None), (2, "a")]}, term=2)["log"]
-    assert found.headings == ["index", "0", "≠ 1"]
+def test_a_mistake_in_the_declaration_is_reported_and_hides_nothing():
+    class Server(Node):
+        def on_start(self):
+            self.log = log(1)
 
+        def __display__(self, show):
+            show.log("log", first_index="1")
 
-def test_pairs_are_a_sequence_on_every_node_if_they_are_on_one():
-    applied = (("put", "a"), ("get", "b"), ("put", "c"))
-    assert two({"applied": applied[:2]}, {"applied": applied})["applied"].headings == ["position", *"123"]
-
-
-@pytest.mark.parametrize(
-    ("title", "state"),
-    [
-        ("journal", lambda entries, base: {"journal": entries, "snapshot_index": base}),
-        ("log", lambda entries, base: {"log": entries, "lastIncludedIndex": base}),
-        ("log.entries", lambda entries, base: {"log": Log(entries, base=base)}),
-        ("log.entries", lambda entries, base: {"log": (base, tuple(entries))}),
-    ],
-)
-def test_a_compacted_log_has_no_false_disagreement(title, state):
-    found = two(state(log(1, 1, 2), 0), state(log(2), 2))[title]
-    assert (found.note, found.differing) == (UNALIGNED, [])
+    shown = repr(compare_replicas(Simulation(Server, System.of(1, "Server")).run(1)))
+    assert "n1's __display__ raised ValueError: the first_index and commit_index of 'log' must be" in shown
+    assert "position" in shown
 
 
 def test_the_hook_works_inside_a_log_object():
     one, other = Log(log(1, 1, 2), entries_first_index=1), Log(log(3), entries_first_index=3)
     assert two({"log": one}, {"log": other})["log.entries"].headings == ["index", "1", "2", "≠ 3"]
-
-
-def test_a_database_is_no_sign_of_compaction():
-    assert two({"log": log(1)}, {"log": log(2)}, database={"x": 1})["log"].differing == [0]
 
 
 def test_values_and_keys_that_differ_never_look_the_same():
@@ -120,7 +117,7 @@ def test_nan_is_neither_a_change_nor_a_disagreement():
         return {"data": {"x": float("nan")}, "mean": float("nan")}
 
     found = compare({id: Replica(state(), before=state()) for id in ("n1", "n2")})
-    assert [table.differing for table in found] == [(), []]
+    assert [table.differing for table in found] == [[], []]
     assert not any(cell.is_changed for table in found for cell in table.cells)
 
 
@@ -137,7 +134,7 @@ def test_keys_are_in_natural_order():
 
 
 def test_around_an_index_that_no_node_has_shows_the_nearest_entries():
-    states = {id: {"log": log(*[1] * 50)} for id in ("n1", "n2")}
+    states = {id: {"log": log(*[1] * 50), "log_first_index": 1} for id in ("n1", "n2")}
     assert tables(states, around=0)["log"].columns[1] == "1"
 
 
@@ -148,6 +145,9 @@ class Tidy(Node):
         self._log = Log(log(1, int(self.id[1])))
         self._commit = 1
         self.data = {None: 0, 1.5: self.id}
+
+    def __display__(self, show):
+        show.log("_log.entries", commit_index=self._commit)
 
 
 @pytest.mark.parametrize("opened", [lambda run: run, debug], ids=["run", "debugger"])
@@ -163,8 +163,12 @@ def test_a_students_own_private_state_is_compared(opened):
 
 def test_many_commit_points_leave_room_for_the_ends_of_the_logs():
     entries = [Entry(1, f"a long command, number {n}") for n in range(2_000)]
-    states = {f"n{n}": {"log": entries[: 2_000 - 9 * n], "commit_index": 1_400 + 9 * n} for n in range(7)}
-    assert {"1400", "1454", "1946", "2000"} <= set(tables(states)["log"].columns)
+    replicas = {}
+    for n in range(7):
+        show = Show()
+        show.log("log", commit_index=1_400 + 9 * n)
+        replicas[f"n{n}"] = Replica({"log": entries[: 2_000 - 9 * n]}, display=show.display())
+    assert {"1400", "1454", "1946", "2000"} <= set(compare(replicas)[0].columns)
 
 
 @message
