@@ -723,8 +723,15 @@ if diverged:  # the run is not recorded
     assert [op.outcome for op in diverged.history] == ["ok"] * 5
 
 # %% [markdown]
-# Once a server has taken a snapshot, the comparison cannot know the index of its first entry.
-# To line up a compacted `self.log`, give your snapshot message a property `log_first_index` that returns this index.
+# Reports, the debugger and the panel do not guess what your attributes mean.
+# To see your log by index, with its terms and its commit point, declare it in a method of `Raft`. Adapt the names to yours:
+#
+# ```python
+# def __display__(self, show):
+#     show.log("log", first_index=self.snapshot.index + 1, commit_index=self.commit_index)
+#     show.field("current_term", "term")
+#     show.leads(self.role == "leader")
+# ```
 #
 # ### Your store in the CAP explorer
 # The **CAP theorem** says that during a network partition, a store cannot be both linearizable and available on every side.

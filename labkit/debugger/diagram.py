@@ -54,6 +54,7 @@ def _scene(timeline: Timeline, window: range) -> Scene:
         scene.moments.append(Moment(index, lane, step.event.kind, "", marks))
     scene.arrows += _arrows(timeline, window, lanes)
     scene.spans += _spans(timeline, window, lanes)
+    scene.leaders += _leaders(timeline, window, lanes)
     return scene
 
 
@@ -82,18 +83,24 @@ def _arrows(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterato
 
 
 def _spans(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterator[Span]:
-    def stretches(values: list[str]) -> Iterator[tuple[str, float, float]]:
-        start = window.start
-        for value, group in groupby(values):
-            end = start + len(list(group))
-            yield value, start - 0.5 * (start == window.start), min(end, window.stop - 0.6)
-            start = end
-
     for id, lane in lanes.items():
-        statuses = stretches([timeline.state(id, index).status for index in window])
+        statuses = _stretches(window, [timeline.state(id, index).status for index in window])
         yield from (Span(kind, lane, a, b, "") for kind, a, b in statuses if kind in ("down", "paused"))
-        roles = stretches(["leader" if timeline.state(id, index).leads else "" for index in window])
-        yield from (Span("leads", lane, a, b, role) for role, a, b in roles if role)
-    for label, start, end in stretches(["links are cut" * bool(timeline.cuts(index)) for index in window]):
+    for label, start, end in _stretches(window, ["links are cut" * bool(timeline.cuts(index)) for index in window]):
         if label:
             yield Span("cut", -1, start, end, label)
+
+
+def _leaders(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterator[Span]:
+    for id, lane in lanes.items():
+        labels = [f"{id} leads" if timeline.state(id, index).leads else "" for index in window]
+        yield from (Span("leads", lane, a, b, label) for label, a, b in _stretches(window, labels) if label)
+
+
+def _stretches(window: range, values: list[str]) -> Iterator[tuple[str, float, float]]:
+    """Yield (value, start, end) for each run of equal values. `values` has one for each step in `window`."""
+    start = window.start
+    for value, group in groupby(values):
+        end = start + len(list(group))
+        yield value, start - 0.5 * (start == window.start), min(end, window.stop - 0.6)
+        start = end

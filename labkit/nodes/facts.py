@@ -13,6 +13,7 @@ from labkit.nodes.legacy_text import read_exception, read_stub
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import words
 from labkit.state.conflicts import Mark
+from labkit.state.text import brief
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +99,7 @@ class FactBook:
 
 def _mark(key: Any, value: Any, node: NodeId, at: int) -> Mark:
     parts = key if isinstance(key, tuple) and key else (key,)
-    claim = f"{_words(key)[1]} is {_show(value)} according to {node}"
+    claim = f"{_words(key)[1]} is {brief(value)} according to {node}"
     return Mark(node, key=parts[-1], row=at, claim=claim, fact=str(parts[0]))
 
 

@@ -10,6 +10,8 @@ from labkit.state.text import cut, printable
 GAP = "⋯"
 """The heading of a column that stands for the entries that are left out."""
 TEXT_COLUMNS = 92
+LEGIBLE_WIDTH = 8
+"""In a terminal, a log entry that would be cut below this width shows only its term."""
 SUMMARY_LINES, ESSENTIAL_MAX = 3, 3
 
 
@@ -97,7 +99,7 @@ class Table(NamedTuple):
 
 
 def _text(cell: Cell, limit: int) -> str:
-    parts = [cell.short_tag, cut(cell.text, limit) if limit > 3 or not cell.short_tag else ""]
+    parts = [cell.short_tag, cut(cell.text, limit) if limit >= LEGIBLE_WIDTH or not cell.short_tag else ""]
     text = " ".join(filter(None, parts))
     text = f"[{text}]" if cell.is_committed else text
     return f"{'!' if cell.is_conflict else ''}{text}{'*' if cell.is_changed else ''}"

@@ -285,9 +285,10 @@ class Seating(Watch):
         yield ("view", self.view.number), (self.view.primary, self.view.backup)
 
     def __display__(self, show: Any) -> None:
-        show.field("view", agrees=True, facts=["view"])
+        show.field("view.number", "view", agrees=True)
+        show.field("view.primary", "primary")
+        show.field("view.backup", "backup")
         show.field("acknowledged", "acknowledged view")
-        super().__display__(show)
 
 
 class Proposer(Seating):
@@ -458,7 +459,9 @@ class Pair(Node):
         self.forward()
 
     def __display__(self, show: Any) -> None:
-        show.field("view", agrees=True)
+        show.field("view.number", "view", agrees=True)
+        show.field("view.primary", "primary")
+        show.field("view.backup", "backup")
         show.field("life", "incarnation")
         show.field("executed")
         show.table("data", "store", agrees=True)

@@ -212,7 +212,9 @@ class ViewService(Node):
             self.storage.save(view=self.view, is_acknowledged=False)
 
     def __display__(self, show: Any) -> None:
-        show.field("view")
+        show.field("view.number", "view")
+        show.field("view.primary", "primary")
+        show.field("view.backup", "backup")
         show.field("is_acknowledged", "acknowledged")
 
 

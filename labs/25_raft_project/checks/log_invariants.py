@@ -92,7 +92,9 @@ class LogMonitor(ElectionMonitor):
                 f"entries up to {own}. It compared the logs wrongly, "
                 f"or lost entries{self.after_restart(node)}"
             )
-            self.fail("votes go only to candidates whose logs are up-to-date", what, node, candidate)
+            vote = Mark(node, "log", own.place, self.row, f"{node} voted for {candidate}")
+            marks = vote, Mark(candidate, "log", own.place)
+            self.fail("votes go only to candidates whose logs are up-to-date", what, node, candidate, *marks)
 
     def _may_vote(self, node: NodeId, candidate: NodeId, term: int) -> bool:
         own = self.holds[node]
@@ -160,7 +162,8 @@ class LogMonitor(ElectionMonitor):
         terms = sorted(self.acknowledged, reverse=True)
         term = next((term for term in terms if self._committable(term) >= index), 0)
         if not term:
-            what, mark = self._why_not(node, index, action), Mark(node, "log", index)
+            what = self._why_not(node, index, action)
+            mark = Mark(node, "log", index, self.row, f"{node} {action} {index}")
             self.fail("only committed entries are applied or announced", what, node, mark)
         self.committed, self._committed_in = Position(self.term_at(term, index), index), term
         self._committed_by = node, self.row

@@ -10,7 +10,7 @@ def comparison(differing, *, is_committed=False):
     return Comparison("Replicas", [Table("store", ["key", *"wxyz"], rows, differing)])
 
 
-def test_the_brief_form_has_one_line_for_each_disagreement():
+def test_the_brief_form_has_one_line_for_each_difference():
     assert comparison([1, 3]).text(brief=True).splitlines() == [
         "Replicas",
         "  store, key x: n1: 2; n2: -",
@@ -21,5 +21,5 @@ def test_the_brief_form_has_one_line_for_each_disagreement():
 @pytest.mark.parametrize(
     "kept", [comparison([]), comparison([0, 1, 2, 3]), comparison([0], is_committed=True)]
 )
-def test_a_log_or_a_table_with_many_or_no_disagreements_stays_whole(kept):
+def test_a_log_or_a_table_with_many_or_no_differences_stays_whole(kept):
     assert kept.text(brief=True) == kept.text()

@@ -62,7 +62,7 @@ def grid(found: Table, part: str = "text") -> list[list]:
     return [[getattr(cell, part) for cell in cells] for _, cells in found.rows]
 
 
-def test_logs_are_aligned_with_their_terms_commit_points_and_first_disagreement():
+def test_logs_are_aligned_with_their_terms_commit_points_and_first_difference():
     found = table("log", {"log": log(1, 2, 4), "commit_index": 2}, {"log": log(1, 3), "commit_index": 1})
     assert found.headings == ["index", "1", "≠ 2", "3"]
     assert found.note == "first difference at index 2"
@@ -108,7 +108,7 @@ def test_no_name_makes_an_undeclared_list_a_log():
     assert not any(cell.tag or cell.is_committed for cell in found.cells)
 
 
-def test_seven_logs_of_2000_entries_show_the_disagreement_and_the_ends():
+def test_seven_logs_of_2000_entries_show_the_difference_and_the_ends():
     states = {f"n{n}": {"log": log(*[1] * 999, *[1 + n % 2] * 1001), "commit_index": 900} for n in range(7)}
     found = table("log", *states.values())
     assert {"900", "999", "≠ 1000", "≠ 2000", GAP} <= set(found.headings)

@@ -112,7 +112,7 @@ def test_values_and_keys_that_differ_never_look_the_same():
     assert grid(found) == [["1", "Put(value='a')"], ["'1'", "Put(value='b')"]]
 
 
-def test_nan_is_neither_a_change_nor_a_disagreement():
+def test_nan_is_neither_a_change_nor_a_difference():
     def state() -> dict:
         return {"data": {"x": float("nan")}, "mean": float("nan")}
 
