@@ -70,7 +70,7 @@ def _called(cls: type, caller: FunctionType, call: ast.expr | None) -> Any:
 
 def _replaces_kit_method(cls: type, name: str, function: FunctionType, tree: ast.Module) -> bool:
     """Whether a method has the name of one of the kit's, but neither extends nor reimplements it."""
-    if not hasattr(Client if issubclass(cls, Client) else Node, name):
+    if not hasattr(Client if issubclass(cls, Client) else Node, name) or _is_exercise(tree):
         return False
     if name in QUERIES:
         return function.__code__.co_argcount - len(function.__defaults__ or ()) > 1
@@ -78,6 +78,12 @@ def _replaces_kit_method(cls: type, name: str, function: FunctionType, tree: ast
     if name == "broadcast":  # a loop over self.send is a complete implementation
         return bool(uses) and set(uses) == {"self"}
     return name in ACTIONS and set(uses) <= {"self"}
+
+
+def _is_exercise(tree: ast.Module) -> bool:
+    """Whether the function is the answer to an exercise, which has chosen its name."""
+    decorators = getattr(tree.body[0], "decorator_list", ())
+    return any(ast.unparse(decorator).startswith("exercise(") for decorator in decorators)
 
 
 def _assigned(statement: ast.stmt) -> Iterator[str]:

@@ -62,3 +62,15 @@ def test_an_answer_that_passes_its_checks_is_found_only_with_the_reference_solut
     (tmp_path / "grading").symlink_to(ROOT / "grading")
     expected = {"exercise 9.1: this check passes when the reference solution replaces yours"}
     assert advice("9.R", {"9.1": ANY_LOG}, in_workers) == expected
+
+
+def test_an_exercise_that_overrides_a_method_of_the_kit_is_not_told_to_rename_it():
+    lab = open_lab("09")
+    silent = Section(
+        "exercise 9.11", '@exercise("9.11", into=DurableRaft)\ndef send(self, peer, message): ...'
+    )
+    report = run_job(
+        Job(load_lab("09"), lab.program([*lab.submitted(), silent], ["9.11"]), "9.11"), in_process
+    )
+    assert report.has_failed
+    assert "another name" not in str(report)
