@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import random
 
-from checks import Terms
+from checks import ELECTION_INVARIANTS, STABLE_LEADER, Terms
 from given import (
     ELECTION_MS,
     AppendEntries,
@@ -41,7 +41,12 @@ def node_in(program, term, *, voted_for=None, terms_of_log=(), nodes=3):
 # -- 9.1 to 9.4, one node in the hand ----------------------------------------------------------------
 
 
-@checks("9.1", "random voters and requests", points=2, source="Figure 2, RequestVote")
+@checks(
+    "9.1",
+    "grants_vote follows its docstring for random voters and requests",
+    points=2,
+    source="Figure 2, RequestVote",
+)
 def any_vote(program):
     draw = dice()
     for _ in range(120):
@@ -64,7 +69,12 @@ def any_vote(program):
         )
 
 
-@checks("9.2", "random terms, logs and cluster sizes", points=1, source="section 5.2")
+@checks(
+    "9.2",
+    "an election starts as specified, for random terms, logs and cluster sizes",
+    points=1,
+    source="section 5.2",
+)
 def any_candidate(program):
     draw = dice()
     for _ in range(40):
@@ -103,7 +113,12 @@ def any_candidate(program):
                 node.restart()
 
 
-@checks("9.3", "random replies in random order", points=2, source="section 5.2")
+@checks(
+    "9.3",
+    "a candidate wins exactly with a majority, for random replies in random order",
+    points=2,
+    source="section 5.2",
+)
 def any_answers(program):
     draw = dice()
     for _ in range(60):
@@ -193,6 +208,7 @@ SAFETY = {"derive": [leaders_and_votes], "judge": elected_properly}
     "Election Safety with two, four and seven nodes",
     points=2,
     source="Figure 3, Election Safety",
+    invariants=ELECTION_INVARIANTS,
 )
 def safety_of_other_sizes(program):
     for nodes, count in ((2, 80), (4, 120), (7, 40)):
@@ -228,6 +244,7 @@ def expect_settled(run, nodes, story):
     expect(
         settled(run, nodes),
         f"{story}; 20 election timeouts later, there is still no stable leader",
+        rule=STABLE_LEADER,
     )
 
 
@@ -236,6 +253,7 @@ def expect_settled(run, nodes, story):
     "nodes crash in the middle of an election",
     points=2,
     source="Figure 3, Election Safety",
+    invariants=ELECTION_INVARIANTS,
 )
 def dies_while_elected(program):
     def play(run):
@@ -259,7 +277,11 @@ def dies_while_elected(program):
 
 
 @checks(
-    "9.L", "repeated elections with three of seven nodes isolated", points=2, source="section 5.2"
+    "9.L",
+    "repeated elections with three of seven nodes isolated",
+    points=2,
+    source="section 5.2",
+    invariants=ELECTION_INVARIANTS,
 )
 def many_elections(program):
     def play(run):
@@ -287,6 +309,7 @@ def many_elections(program):
     "the cluster recovers after the leader cannot send, cannot receive or is paused",
     points=2,
     source="section 5.2",
+    invariants=ELECTION_INVARIANTS,
 )
 def half_a_leader(program):
     def play(run):

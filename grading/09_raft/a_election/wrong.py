@@ -179,7 +179,7 @@ def stand_for_election(self):
 @answer(
     "9.2",
     misconception="votes begin anew when a follower stands, not when a candidate stands again",
-    rejected_by="it asks every other node for its vote",
+    rejected_by="candidate_votes_for_itself",
 )
 def stand_for_election(self):
     self.current_term += 1
@@ -412,7 +412,11 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="to follow is to vote", rejected_by="in its own term, its vote stays given")
+@answer(
+    "9.4",
+    misconception="to follow is to vote",
+    rejected_by=("takes_over_higher_terms", "keeps_its_vote_in_its_term"),
+)
 def become_follower(self, term, leader_id=None):
     if term > self.current_term or leader_id is not None:
         self.current_term, self.voted_for = term, leader_id
@@ -422,7 +426,7 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="an old vote on the disk does no harm", rejected_by="a higher term is taken over, and nobody has its vote yet")
+@answer("9.4", misconception="an old vote on the disk does no harm", rejected_by="saves_the_new_term")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -657,7 +661,7 @@ def on_request_vote_reply(self, source, reply):
 @answer(
     "9.4",
     misconception="a leader steps down only for a higher term",
-    rejected_by="keeps_its_vote_in_its_term",
+    rejected_by="steps_down",
 )
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
@@ -671,7 +675,7 @@ def become_follower(self, term, leader_id=None):
 @answer(
     "9.4",
     misconception="the new term is saved only if there is a vote to reset",
-    rejected_by="takes_over_higher_terms",
+    rejected_by="saves_the_new_term",
 )
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
@@ -747,7 +751,7 @@ def grants_vote(self, request):
 @answer(
     "9.1",
     misconception="the known leader's log needs no comparison",
-    rejected_by="votes_once_per_term",
+    rejected_by="refuses_shorter_logs",
 )
 def grants_vote(self, request):
     free = self.voted_for in (None, request.candidate_id)
@@ -758,7 +762,7 @@ def grants_vote(self, request):
 @answer(
     "9.1",
     misconception="the known leader's requests are never stale",
-    rejected_by="votes_once_per_term",
+    rejected_by="refuses_older_terms",
 )
 def grants_vote(self, request):
     free = self.voted_for in (None, request.candidate_id)
@@ -871,7 +875,7 @@ def become_follower(self, term, leader_id=None):
 @answer(
     "9.4",
     misconception="a new term need not be saved if the node voted for the last leader",
-    rejected_by="heartbeats_restart_the_timer",
+    rejected_by="saves_the_new_term",
 )
 def become_follower(self, term, leader_id=None):
     loyal = self.leader_id is not None and self.leader_id == self.voted_for != self.id
