@@ -5,12 +5,15 @@ Each step check holds the node against a few lines of its own, which say what fi
 
 from __future__ import annotations
 
-from checks import leader_in
+from checks import differences, leader_in
 from checks_b_log import (
+    CONVERGENCE,
+    INVARIANTS,
     LOSSY,
     RULES,
     calm_down,
     entries_of,
+    expect_request,
     expect_same_books,
     expect_sold,
     follower_with,
@@ -70,7 +73,12 @@ class Follower:
         return AppendEntriesReply(9, True, prev + len(terms), 0, 0)
 
 
-@checks("9.5", "random logs and requests from one leader", points=3, source="Figure 2, AppendEntries")
+@checks(
+    "9.5",
+    "take_entries follows its docstring for random logs and requests",
+    points=3,
+    source="Figure 2, AppendEntries",
+)
 def any_requests(program):
     draw = dice()
     for _ in range(40):
@@ -86,11 +94,16 @@ def any_requests(program):
                 f"n1's log started with terms {mine}, and it received {terms} after index {prev}, term "
                 f"{prev_term}"
             )
-            expect(is_reply(reply, wanted, tuple(book.terms)), f"{story}; it replied {reply}, expected {wanted}")
+            expect(is_reply(reply, wanted, tuple(book.terms)), f"{story}; it replied {differences(reply, wanted)}")
             expect(log == tuple(book.terms), f"{story}; its log is {log}, expected {book.terms}")
 
 
-@checks("9.6", "random logs and numbers of commands", points=2, source="Figure 2, leaders")
+@checks(
+    "9.6",
+    "news_for follows its docstring for random logs and numbers of commands",
+    points=2,
+    source="Figure 2, leaders",
+)
 def any_news(program):
     draw = dice()
     for _ in range(15):
@@ -105,14 +118,16 @@ def any_news(program):
             term, "n1", length, (0, *terms)[length], tuple(log[length:][:BATCH_MAX]), 0
         )
         got = news(node, peer)
-        expect(
-            got == wanted,
-            f"n1 leads term {term} with old entries of terms {terms} and {len(log) - length} new entries; "
-            f"it sent {got}, expected {wanted}",
-        )
+        story = f"n1 leads term {term} with old entries of terms {terms}, and its log has length {len(log)}"
+        expect_request(got, wanted, story)
 
 
-@checks("9.7", "random replies in random order", points=3, source="Figure 2, leaders; section 5.3")
+@checks(
+    "9.7",
+    "note_reply follows its docstring for random replies in random order",
+    points=3,
+    source="Figure 2, leaders; section 5.3",
+)
 def any_answers_of_followers(program):
     draw = dice()
     for _ in range(20):
@@ -142,7 +157,12 @@ def any_answers_of_followers(program):
             )
 
 
-@checks("9.8", "random cluster sizes and replies", points=3, source="Figure 2, leaders; section 5.4.2")
+@checks(
+    "9.8",
+    "the leader commits and applies as specified, for random cluster sizes and replies",
+    points=3,
+    source="Figure 2, leaders; section 5.4.2",
+)
 def any_commit(program):
     draw = dice()
     for _ in range(25):
@@ -165,7 +185,12 @@ def any_commit(program):
             )
 
 
-@checks("9.9", "random values of leader_commit", points=2, source="Figure 2, all servers")
+@checks(
+    "9.9",
+    "learn_commit follows its docstring for random values of leader_commit",
+    points=2,
+    source="Figure 2, all servers",
+)
 def any_commit_news(program):
     draw = dice()
     for _ in range(25):
@@ -199,14 +224,14 @@ def all_sell(run):
     return bool(sold(run)) and all(book == seen[0] for book in seen) and set(sold(run)) <= set(seen[0])
 
 
-@checks("9.R", "random schedules with two, four and seven nodes", points=2, source="Figure 3")
+@checks("9.R", "random schedules with two, four and seven nodes", points=2, source="Figure 3", invariants=INVARIANTS)
 def other_sizes(program):
     for nodes, count in ((2, 60), (4, 60), (7, 20)):
         limits = Walk(steps_max=50 + 15 * nodes, duplicates=True, timers=12)
         walks(program, shop("LogRaft", nodes, 2, 2), count=count, limits=limits, **RULES)
 
 
-@checks("9.R", "random network faults", points=3, source="Figure 3")
+@checks("9.R", "random network faults", points=3, source="Figure 3", invariants=INVARIANTS)
 def whatever_happens_to_links(program):
     def play(run):
         swarm(run, 2_000, kinds=LINKS, target=leader_in)
@@ -215,12 +240,13 @@ def whatever_happens_to_links(program):
         expect(
             met,
             "8 s after the network healed, the state machines still differ or lack an acknowledged command",
+            rule=CONVERGENCE,
         )
 
     play_all(program, shop("LogRaft", 5, 30, 30, gap_ms=30), play, runs=24, needs=("partition", "cut"))
 
 
-@checks("9.R", "four nodes are repeatedly split in half", points=2, source="section 5.3")
+@checks("9.R", "four nodes are repeatedly split in half", points=2, source="section 5.3", invariants=INVARIANTS)
 def split_in_halves(program):
     def play(run):
         chance, nodes = Stream(run.seed, "halves"), run.system.node_ids

@@ -113,7 +113,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="entries must begin right after my last one",
-    rejected_by="an old or repeated request takes nothing away (OldMessages)",
+    rejected_by="appends_what_is_new",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -604,7 +604,7 @@ def committable(self):
 @answer(
     "9.8",
     misconception="a leader that has an entry of its own may commit",
-    rejected_by="an entry of its own term commits all before it (CommitWithoutNewTermEntry)",
+    rejected_by="commits_its_own_term_only",
 )
 def committable(self):
     agree = sorted([self.last_log_index, *self.match_index.values()])
@@ -854,7 +854,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="the same refusal again is a copy",
-    rejected_by="a success raises match_index and next_index",
+    rejected_by="backs_up_fast",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -994,7 +994,7 @@ def news_for(self, peer):
 @answer(
     "9.7",
     misconception="every rejection after a first success is stale",
-    rejected_by="learns_from_success",
+    rejected_by="backs_up_fast",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
