@@ -9,8 +9,18 @@ from contextlib import suppress
 from functools import partial
 from random import Random
 
-from checks import CALM, TIMEOUT_MS, calm_down, leader_in
+from checks import (
+    CALM,
+    STABLE_STORAGE,
+    TIMEOUT_MS,
+    calm_down,
+    differences,
+    entry_count,
+    expect_fields,
+    leader_in,
+)
 from checks_b_log import (
+    INVARIANTS,
     LOSSY,
     RULES,
     book_is,
@@ -41,7 +51,8 @@ from given import (
     one_crash,
 )
 
-from labkit import Link, Walk, by_hand, checks, expect, walks
+from labkit import Link, Requirement, Walk, by_hand, checks, expect, walks
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
@@ -57,9 +68,34 @@ def booted(program, **storage):
 
 @checks(
     "9.10",
+    "a node starts with only its election timer, and sends nothing",
+    points=1,
+    source="section 5.2: a server begins an election if it receives no communication over the election timeout",
+)
+def boots_quietly(program):
+    node = booted(program, current_term=7, voted_for="n1", log=entries_of(1, 5))
+    for _ in range(2):
+        expect(not node.sent, f"n1 sends {node.sent} on startup, expected no messages")
+        expect(
+            list(node.timers) == ["election"],
+            f"n1's timers on startup are: {', '.join(map(str, node.timers)) or 'none'}; expected only the "
+            "election timer",
+        )
+        *_, (_, _, least, most) = (effect for effect in node.effects if effect[:2] == ("set_timer", "election"))
+        low, high = ELECTION_MS
+        expect(
+            low * 1000 <= least <= most <= high * 1000,
+            f"n1's first election timeout is {least / 1000:g} to {most / 1000:g} ms, expected a value "
+            f"within {low} to {high} ms",
+            rule=Requirement("an election timeout lies within ELECTION_MS", look_at="how you set the election timer"),
+        )
+        node.restart()
+
+
+@checks(
+    "9.10",
     "persistent state is recovered",
     points=2,
-    look_at="self.storage.get(...), which returns each value as it was saved; the log is a tuple",
     source="Figure 2, persistent state on all servers: currentTerm, votedFor, log[]",
 )
 def promises_come_back(program):
@@ -68,12 +104,11 @@ def promises_come_back(program):
         node = booted(program, current_term=term, voted_for=vote, log=log)
         for _ in range(2):
             seen = node.observe()
-            got = seen["current_term"], seen["voted_for"], tuple(seen["log"])
-            expect(
-                got == (term, vote, log),
-                f"the disk has term {term}, voted_for={vote} and {len(terms)} entries, but n1 starts with "
-                f"term {got[0]}, voted_for={got[1]} and {len(got[2])} entries",
-            )
+            story = f"n1 started from a disk with term {term}, voted_for={vote} and log terms {terms}"
+            advice = "the name under which you read it, and whether anything overwrites it afterwards"
+            expect_fields(seen, {"current_term": term, "voted_for": vote}, story, look_at=advice)
+            expect("log" in seen, f"{story}; it has no attribute log")
+            expect_fields({"log": tuple(seen["log"])}, {"log": log}, story, look_at=advice)
             node.restart()
     node = booted(program, current_term=7, log=entries_of(1, 2))
     tell(node, "n3", AppendEntries(7, "n3", 2, 2, entries_of(7, first=3), 0))
@@ -87,30 +122,29 @@ def promises_come_back(program):
 
 @checks(
     "9.10",
-    "a node with an empty disk starts with the defaults",
+    "a value that is not on disk starts with its default",
     points=1,
     look_at="the default argument of storage.get",
-    source="Figure 2: currentTerm is initialized to 0 on first boot",
 )
 def first_boot(program):
-    seen = booted(program).observe()
-    got = seen["current_term"], seen["voted_for"], seen["log"]
-    expect(
-        got == (0, None, ()),
-        f"the disk is empty, and n1 starts with (term, vote, log) = {got}, expected (0, None, ())",
-    )
+    defaults = {"current_term": 0, "voted_for": None, "log": ()}
+    expect_fields(booted(program).observe(), defaults, "n1 started from an empty disk")
     for disk in ({"current_term": 3, "voted_for": "n2"}, {"current_term": 3}, {"log": entries_of(1), "current_term": 1}):
-        seen = booted(program, **disk).observe()
-        wanted = {"current_term": 0, "voted_for": None, "log": ()} | disk
-        got = {name: seen[name] for name in wanted}
-        expect(got == wanted, f"the disk holds only {disk}, and n1 starts with {got}, expected {wanted}")
+        seen, story = booted(program, **disk).observe(), f"n1 started from a disk that holds only {disk}"
+        expect_fields(seen, defaults | disk, story, rules=dict.fromkeys(disk, promises_come_back))
+    node = booted(program)
+    tell(node, "n3", AppendEntries(1, "n3", 0, 0, entries_of(1), 0))
+    got = log_of(node)
+    expect(
+        got == (1,),
+        f"n1 started from an empty disk and received an entry of term 1; its log is {got}, expected (1,)",
+    )
 
 
 @checks(
     "9.10",
-    "volatile state is reset",
+    "all volatile state starts with its initial value",
     points=3,
-    look_at="which attributes in Figure 2 are volatile",
     source="Figure 2, volatile state: commitIndex and lastApplied are initialized to 0; section 5.2: "
     "servers start up as followers",
 )
@@ -148,48 +182,33 @@ def expect_new(seen):
         expect(not seen[name], f"n1 starts with {name}={seen[name]}, expected it to be empty")
 
 
-@checks(
-    "9.10",
-    "a restarted node waits for an election timeout",
-    points=1,
-    look_at="the timers",
-    source="section 5.2: a server begins an election if it receives no communication over the election timeout",
-)
-def boots_quietly(program):
-    node = booted(program, current_term=7, voted_for="n1", log=entries_of(1, 5))
-    for _ in range(2):
-        expect(not node.sent, f"n1 sends {node.sent} on startup, expected no messages")
-        expect(
-            list(node.timers) == ["election"],
-            f"n1's timers on startup are: {', '.join(map(str, node.timers)) or 'none'}; expected only the "
-            "election timer",
-        )
-        *_, (_, _, least, most) = (effect for effect in node.effects if effect[:2] == ("set_timer", "election"))
-        low, high = ELECTION_MS
-        expect(
-            low * 1000 <= least <= most <= high * 1000,
-            f"n1's first election timeout is {least / 1000:g} to {most / 1000:g} ms, expected a value "
-            f"within {low} to {high} ms",
-        )
-        node.restart()
-
-
 # -- 9.11 Before a message leaves ------------------------------------------------------------------
+
+
+SENT_ONCE = Requirement("send passes each message on exactly once, unchanged", look_at="where you call LogRaft.send")
+DURABLE = Requirement("the term, the vote and the log are on disk before any message is sent", source=STABLE_STORAGE)
+ATOMIC = Requirement(
+    "all changes reach the disk in a single save",
+    look_at="how many times you save, and what each save contains",
+)
 
 
 def on_disk_when_sent(node, effects, before, what):
     """Each message of a handler left when the disk had what the node then knew; `before` is the disk before it."""
     disk, seen = dict(before), node.observe()
-    expect(any(effect[0] == "send" for effect in effects), f"{what}, but n1 sent nothing")
+    expect(any(effect[0] == "send" for effect in effects), f"{what}, but n1 sent nothing", rule=SENT_ONCE)
     for effect in effects:
         if effect[0] == "save":
             disk |= effect[1]
         elif effect[0] == "send":
             missing = [name for name in PROMISED if disk.get(name) != seen[name]]
+            is_saved_later = all(node.storage.get(name) == seen[name] for name in missing)
             expect(
                 not missing,
                 f"{what}; it sent {effect[2]} to {effect[1]} before persisting {', '.join(missing)}, so a "
                 "crash would lose state that others rely on",
+                look_at="the order of saving and sending" if is_saved_later else "when you save, and what you save",
+                rule=DURABLE,
             )
 
 
@@ -202,10 +221,31 @@ def watched(node, what, act):
 
 @checks(
     "9.11",
+    "a change takes one write, and each message is sent once",
+    points=1,
+)
+def writes_once(program):
+    node = leader_with(program, 1, 2, term=4, nodes=5, role=ROLE)
+    tell(node, "c1", Submit(1, "tea"))
+    for peer in ("n2", "n3", "n4", "n5"):
+        got = [effect[2] for effect in node.effects if effect[:2] == ("send", peer)]
+        expect(len(got) == 1, f"n1 had one message for {peer}, but sent {len(got)}", rule=SENT_ONCE)
+        wanted = AppendEntries(4, "n1", 2, 2, node.observe()["log"][2:], 0)
+        expect(got[0] == wanted, f"n1 sent {peer} {differences(got[0], wanted)}", rule=SENT_ONCE)
+    kinds = [effect[0] for effect in node.effects]
+    saves = kinds[: kinds.index("send")].count("save")
+    expect(
+        saves <= 1,
+        f"n1 had one new entry, and saved {saves} times before its first message, expected 1",
+        rule=ATOMIC,
+    )
+
+
+@checks(
+    "9.11",
     "a follower persists entries before it acknowledges them",
     points=3,
-    look_at="what you save, and whether you save it before sending",
-    source='Figure 2, persistent state: "Updated on stable storage before responding to RPCs"',
+    source=STABLE_STORAGE,
 )
 def follower_saves_first(program):
     node = follower_with(program, term=3, role=ROLE)
@@ -218,14 +258,16 @@ def follower_saves_first(program):
         (6, 1, 1, (6, 6)),
     ):
         message = AppendEntries(term, "n3", prev, prev_term, entries_of(*terms, first=prev + 1), 0)
-        what = f"n1 received {len(terms)} entries after index {prev}, in term {term}"
+        what = f"n1 received {entry_count(len(terms))} after index {prev}, in term {term}"
         watched(node, what, lambda message=message: tell(node, "n3", message))
-    for role in (ROLE, "Trusting"):
-        saves_through_leader_changes(program, role)
+    saves_through_leader_changes(program, ROLE)
 
 
-def saves_through_leader_changes(program, role):
-    """Leaders replace the end of n1's log with fewer, as many or more entries. Every command is the same."""
+def saves_through_leader_changes(program, role, *, counts_saves=False):
+    """Leaders replace the end of n1's log with fewer, as many or more entries. Every command is the same.
+
+    With `counts_saves`, a duplicate of each request must cause no save.
+    """
     draw, node, mine = Random(11), follower_with(program, term=1, role=role), ()
     for term in range(2, 26):
         between = draw.choice(("nothing", "a heartbeat", "a vote", "a restart"))
@@ -239,20 +281,22 @@ def saves_through_leader_changes(program, role):
         keep = max(0, len(mine) - draw.randint(0, 3))
         new = (LogEntry(term, "tea"),) * draw.randint(1, 3)
         message = AppendEntries(term, "n3", keep, (0, *mine)[keep], new, 0)
-        what = f"n1 had log terms {mine}, and received {len(new)} entries of term {term} after index {keep}"
+        what = f"n1 had log terms {mine}, and received {entry_count(len(new))} of term {term} after index {keep}"
         what += " (every command is 'tea')"
         watched(node, what, partial(tell, node, "n3", message))
         mine = mine[:keep] + (term,) * len(new)
         tell(node, "n3", message)
         saves = [effect for effect in node.effects if effect[0] == "save" and "log" in effect[1]]
-        expect(not saves, f"{what}; it saved its log again for a duplicate of that request, expected no save")
+        expect(
+            not (counts_saves and saves),
+            f"{what}; it saved its log again for a duplicate of that request, expected no save",
+        )
 
 
 @checks(
     "9.11",
     "a leader persists entries before it sends them",
     points=2,
-    look_at="what is on the leader's disk when on_submit sends to the followers",
     source="dissertation, section 3.8; the leader counts its own copy toward the majority",
 )
 def leader_saves_first(program):
@@ -291,13 +335,14 @@ def leader_saves_first(program):
     watched(
         node, "n1 had an unsent entry, stepped down, and started an election", lambda: node.fire("election")
     )
+    node = leader_with(program, 1, 2, term=4, nodes=5, role=ROLE)
+    watched(node, "n1 leads five nodes and accepted the command tea", lambda: tell(node, "c1", Submit(1, "tea")))
 
 
 @checks(
     "9.11",
     "the term and the vote are persisted too",
     points=1,
-    look_at="all three persistent attributes",
     source="Figure 2, persistent state: currentTerm, votedFor, log[]",
 )
 def terms_and_votes_are_saved(program):
@@ -307,8 +352,10 @@ def terms_and_votes_are_saved(program):
     watched(node, "n1 denied its vote to n3 in term 7", lambda: tell(node, "n3", RequestVote(7, "n3", 0, 0)))
     node.restart()
     seen = node.observe()
-    got = seen["current_term"], seen["voted_for"], len(seen["log"])
-    expect(got == (7, None, 2), f"n1 restarted with (term, vote, log length) = {got}, expected (7, None, 2)")
+    wanted = {"current_term": 7, "voted_for": None, "log length": 2}
+    story = "n1 had two entries, denied a vote in term 7, and restarted"
+    rule = Requirement("a restarted node has the term, the vote and the log that it had when it last sent a message")
+    expect_fields({**seen, "log length": len(seen["log"])}, wanted, story, rule=rule)
     node = leader_with(program, 1, 2, term=4, role="Trusting")
     submit(node, "tea", "jam")
     tell(node, "n3", AppendEntriesReply(5, False))
@@ -318,7 +365,7 @@ def terms_and_votes_are_saved(program):
     expect(
         len(saves) == 1,
         f"{what}; it saved {len(saves)} times, expected one save with all three attributes",
-        look_at="how often `send` saves",
+        rule=ATOMIC,
     )
     watched(
         node,
@@ -329,14 +376,14 @@ def terms_and_votes_are_saved(program):
         request = RequestVote(term, "n2", 9 if last_term else 0, last_term)
         what = f"n1 received {request}, leaving it to `send` to persist its new {changed}"
         watched(node, what, lambda request=request: tell(node, "n2", request))
+    saves_through_leader_changes(program, "Trusting")
 
 
 @checks(
     "9.11",
-    "a heartbeat causes no disk write",
+    "the disk is written only when something has changed",
     points=1,
-    look_at="how you compare self.storage.get(name) with the value in memory",
-    source="the docstring; a disk write takes longer than a message",
+    look_at="the condition under which you save",
 )
 def saves_nothing_twice(program):
     node = follower_with(program, 1, 2, 2, term=3, role=ROLE)
@@ -346,14 +393,15 @@ def saves_nothing_twice(program):
         saves = [effect for effect in node.effects if effect[0] == "save" and "log" in effect[1]]
         expect(
             number == 0 or not saves,
-            f"n1 received the same heartbeat {number + 1} times, and saved {len(saves)} times for the last "
+            f"n1 received the same heartbeat {number + 1} times, and saved {counted(len(saves), 'time')} for the last "
             "one, expected no save",
         )
     node.deliver("n2", RequestVote(4, "n2", 9, 3))
     saves = [effect for effect in node.effects if effect[0] == "save" and "log" in effect[1]]
     expect(
         not saves,
-        f"n1's vote and log were already on disk, but `send` saved {len(saves)} more times, expected no save",
+        f"n1's vote and log were already on disk, but `send` saved {counted(len(saves), 'more time')}, expected no "
+        "save",
     )
     node = leader_with(program, 1, 2, term=4, role=ROLE)
     for number in range(3):
@@ -361,39 +409,31 @@ def saves_nothing_twice(program):
         saves = [effect for effect in node.effects if effect[0] == "save"]
         expect(
             number == 0 or not saves,
-            f"the leader n1 saved {len(saves)} times for heartbeat number {number + 1}, although nothing "
+            f"the leader n1 saved {counted(len(saves), 'time')} for heartbeat number {number + 1}, although nothing "
             "had changed",
         )
     node = leader_with(program, term=4, role=ROLE)
     for number in range(3):
         sent = node.fire("heartbeat")
         saves = [effect for effect in node.effects if effect[0] == "save"]
-        story = f"the leader n1 has an empty log and two peers, and its heartbeat timer fired {number + 1} times"
-        expect(number == 0 or not saves, f"{story}; it saved {len(saves)} times for the last, expected no save")
-        expect(len(sent) == 2, f"{story}; it sent {len(sent)} messages for the last, expected 2")
-
-
-@checks(
-    "9.11",
-    "a change takes one write, and each message is sent once",
-    points=1,
-    look_at="how many times you save and send",
-    source="the docstring: in one save",
-)
-def writes_once(program):
+        story = (
+            f"the leader n1 has an empty log and two peers, and its heartbeat timer fired {counted(number + 1, 'time')}"
+        )
+        expect(
+            number == 0 or not saves,
+            f"{story}; it saved {counted(len(saves), 'time')} for the last, expected no save",
+        )
+        expect(
+            len(sent) == 2,
+            f"{story}; it sent {counted(len(sent), 'message')} for the last, expected 2",
+            rule=SENT_ONCE,
+        )
     node = leader_with(program, 1, 2, term=4, nodes=5, role=ROLE)
     tell(node, "c1", Submit(1, "tea"))
     saves = [effect for effect in node.effects if effect[0] == "save"]
-    expect(
-        len(saves) == 1, f"n1 saved {len(saves)} times while sending one entry to four followers, expected 1"
-    )
-    for peer in ("n2", "n3", "n4", "n5"):
-        got = [effect[2] for effect in node.effects if effect[:2] == ("send", peer)]
-        expect(len(got) == 1, f"n1 had one message for {peer}, but sent {len(got)}")
-        expect(
-            got[0] == AppendEntries(4, "n1", 2, 2, node.observe()["log"][2:], 0),
-            f"n1 sent {peer} {got[0]}, expected an AppendEntries with one entry",
-        )
+    expect(len(saves) <= 1, f"n1 saved {len(saves)} times while sending one entry to four followers, expected 1")
+    for role in (ROLE, "Trusting"):
+        saves_through_leader_changes(program, role, counts_saves=True)
 
 
 # -- Part P: crashes -----------------------------------------------------------------------------
@@ -410,8 +450,7 @@ def mend(run):
     "9.P",
     "nothing is lost when all nodes crash (Persist1)",
     points=2,
-    look_at="9.10 and 9.11, and the names under which you save",
-    source="MIT 6.5840 lab 3C",
+    invariants=INVARIANTS,
 )
 def persist_1(program):
     def play(run):
@@ -438,8 +477,7 @@ def persist_1(program):
     "9.P",
     "nodes crash and restart in overlapping groups (Persist2)",
     points=2,
-    look_at="the log of a restarted node",
-    source="MIT 6.5840 lab 3C",
+    invariants=INVARIANTS,
 )
 def persist_2(program):
     def play(run):
@@ -467,8 +505,7 @@ def persist_2(program):
     "9.P",
     "a lagging follower and a restarted follower form a majority (Persist3)",
     points=1,
-    look_at="the election restriction, with a log read from disk",
-    source="MIT 6.5840 lab 3C",
+    invariants=INVARIANTS,
 )
 def persist_3(program):
     def play(run):
@@ -508,8 +545,7 @@ def crash_leaders(run, rounds, chance):
     "9.P",
     "leaders crash soon after accepting a command (Figure8)",
     points=3,
-    look_at="what is persisted before a reply, and then the commit rule",
-    source="section 5.4.2; MIT 6.5840 lab 3C",
+    invariants=INVARIANTS,
 )
 def figure_8_in_time(program):
     def play(run):
@@ -526,8 +562,7 @@ def figure_8_in_time(program):
     "9.P",
     "five clients, message loss and a crash of all nodes (UnreliableAgree)",
     points=1,
-    look_at="how you handle lost and duplicate replies",
-    source="MIT 6.5840 lab 3C",
+    invariants=INVARIANTS,
 )
 def unreliable_agree(program):
     def play(run):
@@ -546,8 +581,7 @@ def unreliable_agree(program):
     "9.P",
     "leaders crash while messages are lost and delayed (Figure8Unreliable)",
     points=2,
-    look_at="delayed requests in 9.5, and delayed replies in 9.7",
-    source="MIT 6.5840 lab 3C",
+    invariants=INVARIANTS,
 )
 def figure_8_unreliable(program):
     link = Link(delay_ms=(1, 30), loss=0.1, duplication=0.05, tail=0.2, tail_ms=1_500)
@@ -573,8 +607,7 @@ def figure_8_unreliable(program):
     "9.P",
     "random crashes and partitions (ReliableChurn)",
     points=1,
-    look_at="the counterexample",
-    source="MIT 6.5840 lab 3C",
+    invariants=INVARIANTS,
 )
 def reliable_churn(program):
     churn(program, CALM, ())
@@ -584,8 +617,7 @@ def reliable_churn(program):
     "9.P",
     "random crashes and partitions, with message loss (UnreliableChurn)",
     points=1,
-    look_at="the counterexample",
-    source="MIT 6.5840 lab 3C",
+    invariants=INVARIANTS,
 )
 def unreliable_churn(program):
     churn(program, LOSSY, ("loss", "late", "duplication"))
@@ -620,9 +652,8 @@ def churn(program, link, needs):
     "9.P",
     "the five safety properties hold under random schedules with crashes",
     points=3,
-    look_at="what on_start recovers, and what is persisted before each message is sent",
-    source="Figure 3: all five properties",
     not_shown="that any command is ever committed",
+    invariants=INVARIANTS,
 )
 def safe_over_crashes(program):
     for system, limits, count in (
@@ -637,8 +668,7 @@ def safe_over_crashes(program):
     "9.P",
     "a committed entry survives one crash (bounded model checking)",
     points=3,
-    look_at="the restarted node's log when the next candidate requests its vote",
-    source="Figure 3, Leader Completeness",
+    invariants=INVARIANTS,
 )
 def survives_in_every_order(program):
     search_story(program, one_crash(ROLE))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from checks import leader_in
 from checks_b_log import (
+    INVARIANTS,
     RULES,
     entries_of,
     expect_same_books,
@@ -25,7 +26,7 @@ from labkit.runs.nemesis import LINKS, NODES
 from labkit.runs.network import Stream
 
 
-@checks("9.10", "random disk contents", points=2, source="Figure 2, state")
+@checks("9.10", "on_start follows its docstring for random disk contents", points=2, source="Figure 2, state")
 def any_disk(program):
     draw = dice()
     for _ in range(30):
@@ -41,7 +42,12 @@ def any_disk(program):
             node.restart()
 
 
-@checks("9.11", "random messages, commands and crashes", points=3, source="Figure 2, persistent state")
+@checks(
+    "9.11",
+    "persistent state survives random messages, commands and crashes",
+    points=3,
+    source="Figure 2, persistent state",
+)
 def any_mixture(program):
     draw = dice()
     for _ in range(12):
@@ -104,14 +110,26 @@ def expect_kept(node, seen):
         expect(now[name] == seen[name], f"n1 restarted with {name}={now[name]}, expected {seen[name]}")
 
 
-@checks("9.P", "random schedules with crashes, for two, four and seven nodes", points=2, source="Figure 3")
+@checks(
+    "9.P",
+    "random schedules with crashes, for two, four and seven nodes",
+    points=2,
+    source="Figure 3",
+    invariants=INVARIANTS,
+)
 def other_sizes_crash(program):
     for nodes, count in ((2, 60), (4, 60), (7, 20)):
         limits = Walk(steps_max=50 + 15 * nodes, restarts=4, cuts=3, duplicates=True)
         walks(program, shop(ROLE, nodes, 2, 2), count=count, limits=limits, **RULES)
 
 
-@checks("9.P", "random node and network faults", points=3, source="Figure 3")
+@checks(
+    "9.P",
+    "the cluster is safe under random node and network faults, and then recovers",
+    points=3,
+    source="Figure 3",
+    invariants=INVARIANTS,
+)
 def whatever_happens(program):
     end = Liveness("all state machines are equal and hold every acknowledged command", all_sell, 8_000)
     portfolio(
@@ -126,7 +144,13 @@ def whatever_happens(program):
     )
 
 
-@checks("9.P", "all nodes repeatedly crash in the middle of a handler", points=2, source="Figure 3")
+@checks(
+    "9.P",
+    "all nodes repeatedly crash in the middle of a handler",
+    points=2,
+    source="Figure 3",
+    invariants=INVARIANTS,
+)
 def all_crash_in_the_act(program):
     def play(run):
         chance, nodes = Stream(run.seed, "in the act"), run.system.node_ids

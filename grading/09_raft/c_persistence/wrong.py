@@ -1,6 +1,6 @@
 """Lab 09, part `persistence`: wrong answers, each named after the misconception behind it."""
 
-from grading.answers import answer
+from grading.answers import answer, edit
 
 # -- 9.10 --------------------------------------------------------------------------------------
 
@@ -453,3 +453,11 @@ def send(self, peer, message):
     if disk != (self.current_term, self.voted_for, [e.command for e in self.log]):
         self.storage.save(current_term=self.current_term, voted_for=self.voted_for, log=self.log)
     LogRaft.send(self, peer, message)
+
+
+edit(
+    "9.10",
+    misconception="an empty log is an empty list",
+    rejected_by="first_boot",
+    replace=[('"log", ())', '"log", [])')],
+)
