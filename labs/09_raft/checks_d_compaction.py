@@ -10,9 +10,22 @@ from __future__ import annotations
 import re
 from itertools import product
 
-from checks import CALM, TIMEOUT_MS, asks, elected_properly, expect_state, leader_in, leaders_and_votes
+from checks import (
+    CALM,
+    TIMEOUT_MS,
+    asks,
+    differences,
+    elected_properly,
+    entry_count,
+    expect_state,
+    leader_in,
+    leaders_and_votes,
+)
 from checks_b_log import (
+    CONVERGENCE,
+    INVARIANTS,
     LOSSY,
+    NEWS_ONLY,
     Completeness,
     agree,
     answers,
@@ -45,7 +58,7 @@ from given import (
     SubmitReply,
 )
 
-from labkit import Link, System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
 from labkit.judging.verdict import Broken
 from labkit.nodes.facts import Violation
 from labkit.runs.network import Stream
@@ -113,13 +126,53 @@ def has(node):
     return summary(seen["log"], seen["snapshot"], seen["book"], seen["commit_index"], seen["last_applied"])
 
 
-LEADS_TO = {
-    "the snapshot's last_included_term": "the term at last_included_index, which may not be the last term",
-    "book": "self.open_book(), which must be called for every snapshot that you install",
+ENDS_AT_APPLIED = Requirement(
+    "a snapshot ends at the last applied entry",
+    look_at="the index that you use as last_included_index",
+)
+LAST_TERM = Requirement(
+    "last_included_term is the term of the entry at last_included_index",
+    look_at="which entry's term you read, and when",
+)
+WHOLE_STATE = Requirement(
+    "a snapshot holds every key and value of the state machine",
+    look_at="how you build the snapshot's book",
+)
+KEEPS_THE_REST = Requirement(
+    "the log keeps exactly the entries after the snapshot",
+    look_at="which entries you keep, and whether self.snapshot has already changed when you look them up",
+)
+KEEPS_STATE = Requirement("taking a snapshot leaves the state machine, commit_index and last_applied unchanged")
+ADOPTS_SNAPSHOT = Requirement("a snapshot that goes beyond commit_index becomes self.snapshot")
+RESETS_STATE = Requirement(
+    "installing a snapshot sets the state machine, commit_index and last_applied to the snapshot's",
+    look_at="whether, and when, you call self.open_book()",
+)
+CRASH_SAFE = Requirement(
+    "a crash at any moment leaves a snapshot and a log on disk that fit together and lose no entry",
+    look_at="what is on disk after each of your saves",
+)
+ON_DISK = Requirement("the disk holds the node's snapshot, log, term and vote on return", look_at="what you save")
+
+TAKING = {
+    "the snapshot's last_included_index": ENDS_AT_APPLIED,
+    "the snapshot's last_included_term": LAST_TERM,
+    "the snapshot's book": WHOLE_STATE,
+    "log": KEEPS_THE_REST,
+    **dict.fromkeys(("book", "commit_index", "last_applied"), KEEPS_STATE),
 }
+"""The rule for each field of ``summary`` after take_snapshot."""
+
+INSTALLING = {
+    "the snapshot's last_included_index": ADOPTS_SNAPSHOT,
+    "the snapshot's last_included_term": ADOPTS_SNAPSHOT,
+    "the snapshot's book": ADOPTS_SNAPSHOT,
+    **dict.fromkeys(("book", "commit_index", "last_applied"), RESETS_STATE),
+}
+"""The same after a newer snapshot is installed. The rule for the log is that of the check."""
 
 
-def expect_has(node, story, *, gone, terms, applied):
+def expect_has(node, story, *, gone, terms, applied, rules=None):
     """The node's snapshot is after `gone`, its log has `terms`, and `applied` entries are in its book."""
     log = entries_of(*terms, first=len(gone) + 1)
     book = [entry.command for entry in entries_of(*gone, *terms)][:applied]
@@ -128,7 +181,7 @@ def expect_has(node, story, *, gone, terms, applied):
         expect(
             got[name] == value,
             f"{story}; {name} is {shown(got[name])}, expected {shown(value)}",
-            LEADS_TO.get(name, ""),
+            rule=(rules or {}).get(name),
         )
 
 
@@ -165,9 +218,13 @@ def expect_whole_disks(node, before, what):
             not wrong,
             f"{what}; a crash in this handler can leave a snapshot up to {first - 1} on disk, followed by a "
             f"log in which {wrong and wrong[0]}",
-            look_at="how many times you save: the snapshot and the log must be written together",
+            rule=CRASH_SAFE,
         )
-        expect(first > index, f"{what}; the snapshot on disk went back from index {index} to {first - 1}")
+        expect(
+            first > index,
+            f"{what}; the snapshot on disk went back from index {index} to {first - 1}",
+            rule=CRASH_SAFE,
+        )
 
 
 def expect_on_disk(node, what):
@@ -177,13 +234,15 @@ def expect_on_disk(node, what):
         expect(
             disk.get(name) == seen[name],
             f"{what}; its {name} is {seen[name]} in memory but {disk.get(name)} on disk",
+            rule=ON_DISK,
         )
     kept, got = (seen["snapshot"], seen["log"]), (disk.get("snapshot"), disk.get("log"))
     there = got[0].last_included_index if got[0] else 0
     expect(
         got == kept,
-        f"{what}; it has a snapshot up to {kept[0].last_included_index} and {len(kept[1])} entries in "
-        f"memory, but a snapshot up to {there} and {len(got[1] or ())} entries on disk",
+        f"{what}; it has a snapshot up to {kept[0].last_included_index} and {entry_count(len(kept[1]))} in "
+        f"memory, but a snapshot up to {there} and {entry_count(len(got[1] or ()))} on disk",
+        rule=ON_DISK,
     )
 
 
@@ -201,19 +260,28 @@ def full_node(program, *terms, gone=(), term=9, commits=None):
     return node, before
 
 
+def snapshot_of_repeated_commands(program):
+    """n1 applies all but three entries of a log with equal commands. Return its state, that log and the story."""
+    node = node_in(program, 9)
+    commands = (("tea", 2), ("tea", -2), ("tar", -1), *[("jam", 1)] * FULL)
+    log = tuple(LogEntry(9, command) for command in commands)
+    tell(node, "n3", AppendEntries(9, "n3", 0, 0, log, FULL))
+    return node.observe(), log, f"n1 has the commands {commands}, and applied the first {FULL}"
+
+
 @checks(
     "9.12",
     "applied entries move from the log into the snapshot (SnapshotBasic)",
     points=2,
-    look_at="the three fields of Snapshot",
-    source='"Once a server completes writing a snapshot, it may delete all log entries up through the last included index"',
+    source='section 7: "Once a server completes writing a snapshot, it may delete all log entries up through the '
+    'last included index"',
 )
 def cuts_the_log(program):
     for gone, terms in (((), OLD), ((), (*OLD[:-1], 2)), (OLD, (1, *[3] * (FULL - 1))), (OLD, (2,) * (FULL + 3))):
         node, _ = full_node(program, *terms, gone=gone)
         total = len(gone) + len(terms)
         story = f"n1 had a snapshot up to {len(gone)}, and has just applied all its entries up to {total}"
-        expect_has(node, story, gone=(*gone, *terms), terms=(), applied=total)
+        expect_has(node, story, gone=(*gone, *terms), terms=(), applied=total, rules=TAKING)
     node, pair = node_in(program, 9), (LogEntry(9, ("tea", 2)), LogEntry(9, ("jam", 1)))
     for turn in (1, 2):  # real sales now: the same two articles again and again
         prev = (turn - 1) * FULL
@@ -223,24 +291,17 @@ def cuts_the_log(program):
             got == wanted,
             f"n1 has applied {turn * FULL} commands, alternately ('tea', 2) and ('jam', 1); the snapshot's "
             f"book is {got}, expected {wanted}",
+            rule=WHOLE_STATE,
         )
-    node = node_in(program, 9)
-    commands = (("tea", 2), ("tea", -2), ("tar", -1), *[("jam", 1)] * FULL)
-    log = tuple(LogEntry(9, command) for command in commands)
-    tell(node, "n3", AppendEntries(9, "n3", 0, 0, log, FULL))
-    seen = node.observe()
-    story = f"n1 has the commands {commands}, and applied the first {FULL}"
+    seen, _, story = snapshot_of_repeated_commands(program)
     got, wanted = sorted(seen["snapshot"].book), [("jam", FULL - 3), ("tar", -1), ("tea", 0)]
-    expect(got == wanted, f"{story}; the snapshot's book is {got}, expected {wanted}")
-    expect(seen["log"] == log[FULL:], f"{story}; it kept {len(seen['log'])} entries, expected the last 3")
+    expect(got == wanted, f"{story}; the snapshot's book is {got}, expected {wanted}", rule=WHOLE_STATE)
 
 
 @checks(
     "9.12",
     "unapplied entries stay in the log",
     points=2,
-    look_at="which entries come after last_applied",
-    source='"the last included index is the index of the last entry in the log that the snapshot replaces (the last entry the state machine had applied)"',
 )
 def keeps_what_is_not_applied(program):
     for gone, extra in (((), (5,)), ((), (1, 5, 5)), (OLD, (5,)), (OLD, (5, 6, 7, 7))):
@@ -248,13 +309,14 @@ def keeps_what_is_not_applied(program):
         total = done + len(extra)
         node, _ = full_node(program, *OLD, *extra, gone=gone, commits=done)
         story = f"n1 had a snapshot up to {len(gone)} and entries up to {total}, and has applied {done}"
-        expect_has(node, story, gone=(*gone, *OLD), terms=extra, applied=done)
+        expect_has(node, story, gone=(*gone, *OLD), terms=extra, applied=done, rules=TAKING)
         commit(node, total)
         book = node.observe()["last_applied"], len(dict(node.observe()["book"]))
         expect(
             book == (total, total),
             f"{story}; after the rest were committed, last_applied and the number of keys are {book}, "
             f"expected {total} for both",
+            rule=Requirement("the entries after a snapshot are applied once they are committed"),
         )
     node = node_in(program, 9, terms=(*OLD, 5), role="Lagging")
     commit(node, FULL + 1)
@@ -263,22 +325,29 @@ def keeps_what_is_not_applied(program):
         last == FULL,
         f"n1 has committed {FULL + 1} entries and applied {FULL}; its snapshot ends at {last}, expected "
         f"{FULL}",
+        rule=ENDS_AT_APPLIED,
     )
     expect(
         known == FULL + 1,
         f"n1 took a snapshot up to {last}, and its commit_index changed from {FULL + 1} to {known}",
+        rule=KEEPS_STATE,
     )
     seen, story = node.observe(), f"n1 has committed {FULL + 1} entries with terms {(*OLD, 5)}, and applied {FULL}"
-    got = seen["snapshot"].last_included_term, len(seen["log"])
-    expect(got == (1, 1), f"{story}; last_included_term and the length of the log are {got}, expected (1, 1)")
+    term, kept = seen["snapshot"].last_included_term, len(seen["log"])
+    expect(term == 1, f"{story}; last_included_term is {term}, expected 1", rule=LAST_TERM)
+    expect(kept == 1, f"{story}; it kept {kept} entries, expected 1", rule=KEEPS_THE_REST)
+    seen, log, story = snapshot_of_repeated_commands(program)
+    expect(
+        seen["log"] == log[FULL:],
+        f"{story}; it kept {entry_count(len(seen['log']))}, expected the last 3",
+        rule=KEEPS_THE_REST,
+    )
 
 
 @checks(
     "9.12",
     "the snapshot and the log are written atomically",
     points=3,
-    look_at="how many times you save, and what each save contains",
-    source="section 7; and the docstring: in one save",
 )
 def saves_both_at_once(program):
     for gone in ((), OLD):
@@ -294,8 +363,10 @@ def saves_both_at_once(program):
     for gone, rest in (((), ()), ((1, 1, 1), ()), ((1,), (2,))):
         done = (*gone, *[2] * (FULL + 1))
         node, before = full_node(program, *done[len(gone) :], *rest, gone=gone, commits=len(done))
-        what = f"n1 had a snapshot up to {len(gone)}, and took one up to {len(done)} that leaves {len(rest)} entries"
-        expect_has(node, what, gone=done, terms=rest, applied=len(done))
+        what = (
+            f"n1 had a snapshot up to {len(gone)}, and took one up to {len(done)} that leaves {entry_count(len(rest))}"
+        )
+        expect_has(node, what, gone=done, terms=rest, applied=len(done), rules=TAKING)
         expect_whole_disks(node, before, what)
         expect_on_disk(node, what)
 
@@ -304,8 +375,6 @@ def saves_both_at_once(program):
     "9.12",
     "replication and elections continue after a snapshot (SnapshotInit)",
     points=1,
-    look_at="last_included_index and last_included_term",
-    source="Figure 13: lastIncludedIndex, lastIncludedTerm",
 )
 def goes_on_after_a_cut(program):
     node, _ = full_node(program, *OLD[:-1], 4, term=4)
@@ -335,7 +404,7 @@ def goes_on_after_a_cut(program):
             f"n1 took a snapshot up to {FULL}, received one up to {FULL + 2}, and then applied {FULL} more "
             "entries"
         )
-        expect_has(node, story, gone=(*OLD, *[9] * (FULL + 2)), terms=(9,), applied=2 * FULL + 2)
+        expect_has(node, story, gone=(*OLD, *[9] * (FULL + 2)), terms=(9,), applied=2 * FULL + 2, rules=TAKING)
 
 
 @checks(
@@ -343,7 +412,6 @@ def goes_on_after_a_cut(program):
     "taking a snapshot does not affect waiting clients or lagging followers",
     points=1,
     look_at="what else take_snapshot changes",
-    source="the docstring: nothing else changes",
 )
 def forgets_nobody(program):
     node = leader_with(program, 9, terms=OLD[:-1])
@@ -370,6 +438,7 @@ def forgets_nobody(program):
     expect(
         not node.all_sent_to("n3", InstallSnapshot),
         "n1 sent n3 its snapshot from take_snapshot; leave that to exercise 9.13",
+        rule=Requirement("take_snapshot sends nothing"),
     )
     match = dict(seen["match_index"])["n3"]
     expect(
@@ -388,12 +457,34 @@ def next_is(node, peer, index):
     tell(node, peer, AppendEntriesReply(node.observe()["current_term"], False, 0, index, 0))
 
 
+USUAL_REQUEST = Requirement(
+    "a follower that needs no snapshot gets the usual AppendEntries",
+    look_at="what you return in that case, and whether your answer to exercise 9.6 reads self.log directly",
+)
+RETURNS_ONLY = Requirement("news_for returns its request, and the caller sends it")
+
+
+def expect_news(got, wanted, story):
+    """n1 sent the request `wanted`. A failure reports a wrong kind of request, or the fields that differ."""
+    needs_snapshot = isinstance(wanted, InstallSnapshot)
+    expect(
+        type(got) is type(wanted),
+        f"{story}; n1 sent {outline(got)}, expected an {type(wanted).__name__}",
+        look_at="which index you compare with the end of the snapshot, and what happens at the boundary",
+        rule=sends_the_snapshot if needs_snapshot else sends_entries_if_it_can,
+    )
+    if needs_snapshot:
+        expect(got == wanted, f"{story}; n1 sent {differences(got, wanted)}", rule=sends_the_newest)
+    else:
+        expect(got == wanted, f"{story}; n1's AppendEntries has {unlike(got, wanted)}", rule=USUAL_REQUEST)
+
+
 @checks(
     "9.13",
     "a follower that needs compacted entries gets the snapshot (SnapshotInstall)",
     points=2,
-    look_at="next_index and the snapshot's last_included_index",
-    source='"the leader must occasionally send snapshots to followers that lag behind"',
+    source='section 7: the leader sends a snapshot "when the leader has already discarded the next log entry that '
+    'it needs to send to a follower"',
 )
 def sends_the_snapshot(program):
     for index in (1, 4, len(GONE)):
@@ -401,52 +492,69 @@ def sends_the_snapshot(program):
         next_is(node, "n3", index)
         got = node.all_sent_to("n3")[-1]
         story = f"n1 leads term 6 with a snapshot up to {len(GONE)}, and n3 needs entry {index}"
-        expect(isinstance(got, InstallSnapshot), f"{story}; n1 sent {got}, expected an InstallSnapshot")
-        wanted = InstallSnapshot(6, "n1", node.observe()["snapshot"])
-        expect(got == wanted, f"{story}; n1 sent {got}, expected {wanted}")
+        expect_news(got, InstallSnapshot(6, "n1", node.observe()["snapshot"]), story)
+
+
+@checks(
+    "9.13",
+    "the snapshot is resent until it is acknowledged (SnapshotInstallUnreliable)",
+    points=1,
+    look_at="any state that you change when you return the snapshot",
+)
+def sends_it_again(program):
+    node = leader_with(program, 6, gone=GONE, terms=(5, 5))
+    next_is(node, "n3", 2)
+    for beat in (1, 2, 3):
+        before = len(node.all_sent_to("n3"))
+        node.fire("heartbeat")
+        got = node.all_sent_to("n3")[before:]
+        wanted = [InstallSnapshot(6, "n1", node.observe()["snapshot"])]
+        expect(len(got) == 1, f"at heartbeat {beat}, n1 sent n3 {len(got)} requests, expected 1", rule=RETURNS_ONLY)
+        expect(
+            got == wanted,
+            f"n3 has not acknowledged the snapshot; at heartbeat {beat}, n1 sent {got}, expected the "
+            "snapshot again",
+        )
+        match = dict(node.observe()["match_index"])["n3"]
+        expect(
+            match == 0,
+            f"n3 has not acknowledged the snapshot, but its match_index is {match}, expected 0",
+            look_at="where you change self.match_index",
+            rule=NEWS_ONLY,
+        )
 
 
 @checks(
     "9.13",
     "a follower gets entries whenever the log still has them",
     points=2,
-    look_at="whether you compare next_index rather than match_index, and whether the comparison is off by "
-    "one",
-    source='"This happens when the leader has already discarded the next log entry that it needs to send to a follower"',
+    source='section 7: the leader sends a snapshot "when the leader has already discarded the next log entry that '
+    'it needs to send to a follower"',
 )
 def sends_entries_if_it_can(program):
     node = leader_with(program, 6, gone=GONE, terms=(5, 5))
     for peer in ("n2", "n3"):
         got = node.sent_to(peer)
-        expect(
-            got == AppendEntries(6, "n1", 10, 5, (), 8),
-            f"n1 has just been elected and sent {peer} {got}, expected an AppendEntries with "
-            "prev_log_index=10",
-        )
+        story = f"n1 has just been elected with a snapshot up to 8 and entries up to 10, so next_index for {peer} is 11"
+        expect_news(got, AppendEntries(6, "n1", 10, 5, (), 8), story)
     got = leader_with(program, 6, gone=GONE).sent_to("n3")
-    expect(
-        got == AppendEntries(6, "n1", 8, 3, (), 8),
-        f"n1 has just been elected, with a snapshot up to 8 and an empty log; it sent n3 {got}, expected an "
-        "AppendEntries with prev_log_index=8",
-    )
+    story = "n1 has just been elected with a snapshot up to 8 and an empty log, so next_index for n3 is 9"
+    expect_news(got, AppendEntries(6, "n1", 8, 3, (), 8), story)
     next_is(node, "n2", 2)  # so n2 needs the snapshot; what n3 is sent does not depend on it
     for index in (10, 9):
         next_is(node, "n3", index)
         got, prev = node.all_sent_to("n3")[-1], index - 1
         wanted = AppendEntries(6, "n1", prev, 3 if prev == 8 else 5, entries_of(5, 5, first=9)[prev - 8 :], 8)
-        expect(
-            got == wanted,
-            "n1 has a snapshot up to 8 with term 3, then entries 9 and 10; n2 needs the snapshot and n3 "
-            f"needs entry {index}; n1 sent n3 {got}, expected {wanted}",
+        story = (
+            "n1 has a snapshot up to 8 with term 3, then entries 9 and 10; n2 needs the snapshot and n3 needs "
+            f"entry {index}"
         )
+        expect_news(got, wanted, story)
     more = (5,) * (2 * FULL)
     node = leader_with(program, 6, gone=GONE, terms=more)
     next_is(node, "n3", 9)
     got, wanted = node.all_sent_to("n3")[-1], AppendEntries(6, "n1", 8, 3, entries_of(*more, first=9), 8)
-    expect(
-        got == wanted,
-        f"n3 needs the {len(more)} entries after n1's snapshot; n1 sent {got}, expected those entries",
-    )
+    expect_news(got, wanted, f"n3 needs the {len(more)} entries after n1's snapshot")
     for gone, terms in (((), (1, 2)), ((1,), (2,)), ((1, 1, 2), (2,) * (BATCH_MAX + 2)), ((*GONE, 4, 4, 4), ())):
         node, start, every = leader_with(program, 6, gone=gone, terms=terms), len(gone), (*gone, *terms)
         for index in range(min(start + 2, len(every) + 1), max(start - 2, 0), -1):
@@ -459,13 +567,22 @@ def sends_entries_if_it_can(program):
             if index <= start:
                 wanted = InstallSnapshot(6, "n1", seen["snapshot"])
             story = f"n1 has a snapshot up to {start} and entries up to {len(every)}, and n3 needs entry {index}"
-            if got != [wanted]:
-                expect(False, f"{story}; n1 sent {', '.join(map(outline, got))}, expected {outline(wanted)}")
-            expect_state(node, seen, f"{story}; n1 sent a heartbeat")
+            expect(len(got) == 1, f"{story}; n1 sent it {len(got)} requests, expected 1", rule=RETURNS_ONLY)
+            expect_news(got[0], wanted, story)
+            expect_state(node, seen, f"{story}; n1 sent a heartbeat", rule=NEWS_ONLY)
+    node = leader_with(program, 6, gone=GONE, terms=(5, 5))
+    next_is(node, "n3", 2)
+    for _ in range(3):
+        node.fire("heartbeat")
+    tell(node, "n3", AppendEntriesReply(6, True, 8))
+    wanted = AppendEntries(6, "n1", 8, 3, entries_of(5, 5, first=9), 8)
+    expect_news(node.sent_to("n3"), wanted, "n1 has entries 9 and 10, and n3 acknowledged the snapshot up to 8")
 
 
 def outline(request):
-    """Describe a request without listing a long batch of entries."""
+    """Describe a request without listing a snapshot's state or a long batch of entries."""
+    if isinstance(request, InstallSnapshot):
+        return f"an InstallSnapshot up to index {request.snapshot.last_included_index}"
     if not isinstance(request, AppendEntries) or len(request.entries) < 4:
         return str(request)
     return (
@@ -476,42 +593,8 @@ def outline(request):
 
 @checks(
     "9.13",
-    "the snapshot is resent until it is acknowledged (SnapshotInstallUnreliable)",
+    "an InstallSnapshot carries the leader's current term, its id and self.snapshot",
     points=1,
-    look_at="any state that you change when you return the snapshot",
-    source="the docstring; messages may be lost",
-)
-def sends_it_again(program):
-    node = leader_with(program, 6, gone=GONE, terms=(5, 5))
-    next_is(node, "n3", 2)
-    for beat in (1, 2, 3):
-        before = len(node.all_sent_to("n3"))
-        node.fire("heartbeat")
-        got = node.all_sent_to("n3")[before:]
-        wanted = [InstallSnapshot(6, "n1", node.observe()["snapshot"])]
-        expect(
-            got == wanted,
-            f"n3 has not acknowledged the snapshot; at heartbeat {beat}, n1 sent {got}, expected the "
-            "snapshot again",
-        )
-        match = dict(node.observe()["match_index"])["n3"]
-        expect(
-            match == 0, f"n3 has not acknowledged the snapshot, but its match_index is {match}, expected 0"
-        )
-    tell(node, "n3", AppendEntriesReply(6, True, 8))
-    got = node.sent_to("n3")
-    expect(
-        got == AppendEntries(6, "n1", 8, 3, entries_of(5, 5, first=9), 8),
-        f"n3 acknowledged the snapshot up to 8; n1 sent {got}, expected entries 9 and 10",
-    )
-
-
-@checks(
-    "9.13",
-    "the leader sends its latest snapshot, with its current term",
-    points=1,
-    look_at="self.snapshot, self.current_term",
-    source="Figure 13: term, leaderId",
 )
 def sends_the_newest(program):
     node = leader_with(program, 6, gone=GONE)
@@ -534,6 +617,7 @@ def sends_the_newest(program):
         f"n1 had a snapshot up to {wanted.last_included_index} and applied one more entry; it sent n3 a "
         f"snapshot up to {got.last_included_index} with {len(got.book)} keys, and its own now ends at "
         f"{now.last_included_index}, expected both to be unchanged",
+        rule=None if now == wanted else NEWS_ONLY,
     )
     again = leader_with(program, 6, gone=GONE)
     for term in (6, 8):
@@ -551,11 +635,9 @@ def sends_the_newest(program):
         f"n3 needs entry {last} and the snapshot ends at {last - 1}, but n1 sent the snapshot instead of "
         "the entry",
         look_at="where the snapshot ends, which may be before last_applied",
+        rule=sends_entries_if_it_can,
     )
-    expect(
-        got == wanted,
-        f"n3 needs entry {last}, which n1 has applied but not compacted; n1 sent {got}, expected {wanted}",
-    )
+    expect_news(got, wanted, f"n3 needs entry {last}, which n1 has applied but not compacted")
 
 
 # -- 9.14 Installing it ----------------------------------------------------------------------------
@@ -570,7 +652,7 @@ def expect_no_loss(node, before, what, old, new):
             last >= common,
             f"{what}; a crash in this handler can leave only the entries up to {last} on disk, but the "
             f"leader may rely on those up to {common}",
-            look_at="what is on disk after each of your saves",
+            rule=CRASH_SAFE,
         )
 
 
@@ -582,22 +664,25 @@ def installs(program, story, *, mine, snapshot, wanted, term=9):
     before, mark = dict(node.storage), len(node.all_sent_to("n3"))
     tell(node, "n3", InstallSnapshot(term, "n3", snapshot_of(*snapshot)))
     heard = f"{story}, and received a snapshot up to {len(snapshot)} with term {(0, *snapshot)[-1]}"
-    expect_has(node, heard, gone=wanted[0], terms=wanted[1], applied=wanted[2])
+    rules = INSTALLING if len(snapshot) > applied else dict.fromkeys(TAKING, ignores_old_ones)
+    expect_has(node, heard, gone=wanted[0], terms=wanted[1], applied=wanted[2], rules=rules)
     expect_whole_disks(node, before, heard)
     expect_no_loss(node, before, heard, (*gone, *terms), (*wanted[0], *wanted[1]))
     expect_on_disk(node, heard)
     replies, should = node.all_sent_to("n3")[mark:], AppendEntriesReply(term, True, len(snapshot))
-    expect(replies == [should], f"{heard}; n1 replied {replies}, expected only {should}")
+    expect(
+        replies == [should],
+        f"{heard}; n1 replied {replies}, expected only {should}",
+        rule=Requirement("a snapshot gets exactly one reply, which the caller of install sends"),
+    )
     return node
 
 
 @checks(
     "9.14",
-    "a snapshot beyond the end of the log replaces the log and the state (RestoreSnapshot)",
+    "a snapshot beyond the end of the log atomically replaces the log and the state (RestoreSnapshot)",
     points=2,
-    look_at="self.snapshot, self.log and self.open_book()",
-    source="Figure 13, 8: \"Reset state machine using snapshot contents (and load snapshot's cluster "
-    'configuration)"',
+    source='Figure 13, steps 7 and 8: "Discard the entire log", and "Reset state machine using snapshot contents"',
 )
 def takes_it_over(program):
     new = (1, 1, 2, 2, 3)
@@ -619,28 +704,38 @@ def takes_it_over(program):
         sold == 4,
         f"a key had the value {pieces} on n1 and has 4 in the newer snapshot; after installing it, the "
         f"value is {sold}, expected 4",
+        rule=RESETS_STATE,
     )
+    installs_in_a_row(program, (1, 2, 10, 3 * FULL))
+
+
+def installs_in_a_row(program, indexes):
+    """n1 has voted for n3, which then sends it snapshots up to each of `indexes`."""
     node, every = node_in(program, 9), (2,) * (3 * FULL)
     tell(node, "n3", RequestVote(9, "n3", len(every), 2))
     have = 0
-    for index in (1, 2, 10, 9, 10, 3 * FULL):
+    for index in indexes:
         before = dict(node.storage)
         tell(node, "n3", InstallSnapshot(9, "n3", snapshot_of(*every[:index])))
         story = f"n1 had a snapshot up to {have}, and received one up to {index}; all entries have term 2"
+        rules = INSTALLING if index > have else None
         have = max(have, index)
-        expect_has(node, story, gone=every[:have], terms=(), applied=have)
+        expect_has(node, story, gone=every[:have], terms=(), applied=have, rules=rules)
         expect_whole_disks(node, before, story)
         expect_on_disk(node, story)
     vote = node.observe()["voted_for"]
-    expect(vote == "n3", f"n1 voted for n3 and installed its snapshots; voted_for is {vote}, expected n3")
+    expect(
+        vote == "n3",
+        f"n1 voted for n3 and installed its snapshots; voted_for is {vote}, expected n3",
+        rule=Requirement("installing a snapshot keeps the vote"),
+    )
 
 
 @checks(
     "9.14",
-    "a stale snapshot changes nothing (RestoreIgnoreSnapshot)",
+    "a snapshot that covers only committed entries changes nothing (RestoreIgnoreSnapshot)",
     points=2,
-    look_at="commit_index",
-    source='"If instead the follower receives a snapshot that describes a prefix of its log"; it may arrive late',
+    look_at="the condition under which you ignore a snapshot",
 )
 def ignores_old_ones(program):
     for story, mine, old in (
@@ -652,7 +747,11 @@ def ignores_old_ones(program):
         node = installs(program, story, mine=mine, snapshot=old, wanted=mine)
         before = has(node)
         tell(node, "n2", InstallSnapshot(8, "n2", snapshot_of(1, 1, 2, 2, 3, 3, 7)))
-        expect(has(node) == before, "n1 is in term 9, but installed a snapshot from the leader of term 8")
+        expect(
+            has(node) == before,
+            "n1 is in term 9, but installed a snapshot from the leader of term 8",
+            rule=Requirement("a snapshot from an older term changes nothing"),
+        )
     node = node_in(program, 9)
     tell(node, "n3", InstallSnapshot(9, "n3", snapshot_of(1, 1)))
     tell(node, "n3", AppendEntries(9, "n3", 2, 1, entries_of(1, 1, 1, first=3), 5))
@@ -663,13 +762,14 @@ def ignores_old_ones(program):
         f"n1 had applied entries up to 5 when a delayed snapshot up to 3 arrived; last_applied is {got}, "
         "expected 5",
     )
+    installs_in_a_row(program, (1, 2, 10, 9, 10, 3 * FULL))
 
 
 @checks(
     "9.14",
-    "entries after a matching snapshot are kept",
+    "exactly the entries after a matching snapshot are kept",
     points=3,
-    look_at="self.term_at(last_included_index)",
+    look_at=KEEPS_THE_REST.look_at,
     source="Figure 13, 6: \"If existing log entry has same index and term as snapshot's last included "
     'entry, retain log entries following it"',
 )
@@ -694,6 +794,7 @@ def keeps_what_fits(program):
             seen == len(new) + len(rest),
             f"{story}, and received a snapshot up to {len(new)}; once all entries were committed, "
             f"last_applied is {seen}, expected {len(new) + len(rest)}",
+            rule=Requirement("the entries after a snapshot are applied once they are committed"),
         )
     node = node_in(program, 9)
     tell(node, "n3", AppendEntries(9, "n3", 0, 0, (LogEntry(2, ("tea", 1)),) * 6, 0))
@@ -702,7 +803,7 @@ def keeps_what_fits(program):
         got = len(node.observe()["log"])
         expect(
             got == 6 - index,
-            f"n1 had six equal entries, and received a snapshot up to {index}; it kept {got} entries, "
+            f"n1 had six equal entries, and received a snapshot up to {index}; it kept {entry_count(got)}, "
             f"expected {6 - index}",
         )
 
@@ -711,8 +812,9 @@ def keeps_what_fits(program):
     "9.14",
     "a log that conflicts with the snapshot is discarded",
     points=2,
-    look_at="whether you compare the term as well as the index",
-    source='Figure 13, 7: "Discard the entire log"',
+    look_at="how you decide whether the log matches the snapshot",
+    source="Figure 13, steps 6 and 7: unless an \"existing log entry has same index and term as snapshot's last "
+    "included entry\", \"Discard the entire log\"",
 )
 def drops_what_does_not_fit(program):
     for mine, new in (
@@ -737,6 +839,7 @@ def drops_what_does_not_fit(program):
         not told,
         "n1 installed a snapshot that overwrites c1's command from term 8, but acknowledged that command: "
         f"{told}",
+        rule=Requirement("a command that may be lost is never acknowledged", look_at="what you do with self.waiting"),
     )
 
 
@@ -759,8 +862,6 @@ def converse(leader, follower, rounds=12):
     "9.14",
     "a follower catches up however far behind it is (SlowNodeRestore)",
     points=2,
-    look_at="9.13, then 9.14",
-    source="section 7",
 )
 def slow_node_restore(program):
     for gone, terms, follower in (
@@ -801,7 +902,7 @@ def after_compaction(base, terms):
     """Describe the log of a node from ``compacted``."""
     return (
         f"n1 has compacted its log up to index {base}, of term 2, so self.log holds only the "
-        f"{len(terms)} entries after that, with terms {terms}"
+        f"entries after that, with terms {terms}"
     )
 
 
@@ -917,6 +1018,7 @@ def earlier_answers_survive_compaction(program):
                 f"your answer to exercise {faulty} ({method}) fails on a compacted log: {broken.what}",
                 look_at=f"exercise {faulty} in notebook {notebook}: replace any direct use of self.log with the "
                 "log helpers, run that cell, and then run this notebook again from the top",
+                rule=Requirement("the answers of parts a and b also work on a compacted log"),
             ) from broken
         untested.remove(exercise)
 
@@ -992,6 +1094,13 @@ RULES = {
     "derive": [leaders_and_votes, what_leaders_send, what_snapshots_say],
     "judge": follows_section_7,
 }
+SNAPSHOT_INVARIANTS = INVARIANTS | {
+    "there is one book after entry": Requirement("all nodes have the same state after applying the same entries"),
+    "there is one term of entry": Requirement("snapshots that end at the same index have the same last term"),
+    "the state reflects every applied entry exactly once": Requirement(
+        "the state reflects every applied entry exactly once"
+    ),
+}
 
 # -- Part C: scenarios -----------------------------------------------------------------------------
 
@@ -1025,6 +1134,7 @@ def expect_same_books(run, story):
         met,
         f"{story}; {20 * TIMEOUT_MS:g} ms later, the state machines still differ or lack an acknowledged "
         f"command (entries applied: {applied})",
+        rule=CONVERGENCE,
     )
     expect_short_logs(run, story)
 
@@ -1037,6 +1147,7 @@ def expect_short_logs(run, story):
         expect(
             kept < FULL,
             f"{story}; {id} still has {kept} applied entries in its log, expected fewer than {FULL}",
+            rule=Requirement("applied entries are compacted into a snapshot"),
         )
 
 
@@ -1053,8 +1164,7 @@ def expect_more_sold(run, count, story):
     "9.C",
     "logs stay short and state machines agree (SnapshotBasic)",
     points=1,
-    look_at="9.12",
-    source="MIT 6.5840 lab 3D",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_basic(program):
     earlier_answers_survive_compaction(program)
@@ -1087,6 +1197,7 @@ def snapshots_in_common(program, *, crash, link, needs=()):
             expect(
                 received(run, away) > before,
                 f"{story} for more than {2 * FULL} commands, but received no snapshot",
+                rule=Requirement("a node that needs compacted entries gets a snapshot"),
             )
 
     system = shop(3, 200, 200, gap_ms=5)
@@ -1097,8 +1208,7 @@ def snapshots_in_common(program, *, crash, link, needs=()):
     "9.C",
     "a partitioned node catches up from a snapshot (SnapshotInstall)",
     points=2,
-    look_at="9.13, then 9.14",
-    source="MIT 6.5840 lab 3D",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_install(program):
     snapshots_in_common(program, crash=False, link=CALM)
@@ -1108,8 +1218,7 @@ def snapshot_install(program):
     "9.C",
     "a partitioned node catches up despite message loss (SnapshotInstallUnreliable)",
     points=2,
-    look_at="how you handle delayed, duplicate and lost snapshots",
-    source="MIT 6.5840 lab 3D",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_install_unreliable(program):
     snapshots_in_common(program, crash=False, link=LOSSY, needs=("loss", "late", "duplication"))
@@ -1119,8 +1228,7 @@ def snapshot_install_unreliable(program):
     "9.C",
     "a restarted node catches up from a snapshot (SnapshotInstallCrash)",
     points=1,
-    look_at="9.13, then 9.14",
-    source="MIT 6.5840 lab 3D",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_install_crash(program):
     snapshots_in_common(program, crash=True, link=CALM)
@@ -1130,8 +1238,7 @@ def snapshot_install_crash(program):
     "9.C",
     "a restarted node catches up despite message loss (SnapshotInstallUnCrash)",
     points=1,
-    look_at="how you handle delayed, duplicate and lost snapshots",
-    source="MIT 6.5840 lab 3D",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_install_un_crash(program):
     snapshots_in_common(program, crash=True, link=LOSSY, needs=("loss", "late"))
@@ -1141,8 +1248,7 @@ def snapshot_install_un_crash(program):
     "9.C",
     "indexes keep increasing after all nodes crash (SnapshotAllCrash)",
     points=2,
-    look_at="what you persist, and whether it takes one save",
-    source="MIT 6.5840 lab 3D",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_all_crash(program):
     def play(run):
@@ -1168,8 +1274,7 @@ def snapshot_all_crash(program):
     "9.C",
     "a snapshot survives repeated crashes (SnapshotInit)",
     points=1,
-    look_at="what is in memory after a restart, and what is saved next",
-    source="MIT 6.5840 lab 3D",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_init(program):
     def play(run):
@@ -1203,8 +1308,7 @@ def crash_cutters(run, chance):
     "9.C",
     "nodes crash while they take a snapshot",
     points=2,
-    look_at="how many times you save, and in which order",
-    source="section 7; the docstrings: in one save",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def crashes_in_the_act(program):
     def play(run):
@@ -1224,8 +1328,7 @@ def crashes_in_the_act(program):
     "9.C",
     "leaders crash repeatedly while logs are compacted",
     points=3,
-    look_at="what is saved, and when",
-    source="Figure 3: all five properties; section 7",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def crashes_while_logs_are_cut(program):
     def play(run):
@@ -1242,8 +1345,7 @@ def crashes_while_logs_are_cut(program):
     "9.C",
     "no acknowledged command is lost under random crashes, partitions and delays",
     points=3,
-    look_at="the counterexample",
-    source="Figure 3: all five properties; section 7",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def churn(program):
     link = Link(delay_ms=(1, 30), loss=0.05, duplication=0.1, tail=0.1, tail_ms=900)
@@ -1274,9 +1376,8 @@ def churn(program):
     "9.C",
     "state machines agree under random schedules with crashes",
     points=3,
-    look_at="the counterexample: which message was delayed?",
-    source="Figure 3: all five properties; section 7",
     not_shown="that any command is ever committed",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def same_books_with_snapshots(program):
     for limits, count in (

@@ -8,10 +8,13 @@ from checks_c_persistence import mend
 from checks_d_compaction import (
     FULL,
     RULES,
+    SNAPSHOT_INVARIANTS,
+    TAKING,
     commit,
     entries_of,
     expect_has,
     expect_more_sold,
+    expect_news,
     expect_on_disk,
     expect_same_books,
     expect_whole_disks,
@@ -24,7 +27,7 @@ from checks_d_compaction import (
 )
 from given import AppendEntries, InstallSnapshot
 
-from labkit import Walk, checks, dice, expect, walks
+from labkit import Walk, checks, dice, walks
 from labkit.runs.network import Stream
 
 
@@ -40,7 +43,12 @@ def terms_of(draw, count, least=1):
 # -- 9.12 to 9.14, one node in the hand ----------------------------------------------------------------
 
 
-@checks("9.12", "random logs and snapshot positions", points=2, source="section 7")
+@checks(
+    "9.12",
+    "take_snapshot follows its docstring for random logs and snapshot positions",
+    points=2,
+    source="section 7",
+)
 def any_cut(program):
     draw = dice()
     for _ in range(30):
@@ -51,12 +59,12 @@ def any_cut(program):
         before = dict(node.storage)
         commit(node, done)
         story = f"n1 had a snapshot up to {start}, entries up to {len(terms)}, and applied those up to {done}"
-        expect_has(node, story, gone=terms[:done], terms=terms[done:], applied=done)
+        expect_has(node, story, gone=terms[:done], terms=terms[done:], applied=done, rules=TAKING)
         expect_whole_disks(node, before, story)
         expect_on_disk(node, story)
 
 
-@checks("9.12", "repeated snapshots with crashes in between", points=1, source="section 7")
+@checks("9.12", "the state stays correct through repeated snapshots and crashes", points=1, source="section 7")
 def snapshot_after_snapshot(program):
     draw = dice()
     for _ in range(10):
@@ -74,7 +82,7 @@ def snapshot_after_snapshot(program):
                 done = start
 
 
-@checks("9.13", "random values of next_index", points=2, source="section 7")
+@checks("9.13", "news_for follows its docstring for random values of next_index", points=2, source="section 7")
 def any_follower(program):
     draw = dice()
     for _ in range(40):
@@ -88,14 +96,11 @@ def any_follower(program):
         wanted = AppendEntries(99, "n1", prev, before, entries, start)
         if index <= start:
             wanted = InstallSnapshot(99, "n1", node.observe()["snapshot"])
-        expect(
-            got == wanted,
-            f"n1 has a snapshot up to {start} and entries up to {len(terms)}, and next_index is {index}; it "
-            f"sent {got}, expected {wanted}",
-        )
+        story = f"n1 has a snapshot up to {start} and entries up to {len(terms)}, and next_index is {index}"
+        expect_news(got, wanted, story)
 
 
-@checks("9.14", "random logs and snapshots", points=3, source="Figure 13")
+@checks("9.14", "install follows its docstring for random logs and snapshots", points=3, source="Figure 13")
 def any_snapshot(program):
     draw = dice()
     for _ in range(60):
@@ -125,7 +130,13 @@ def any_snapshot(program):
 # -- 9.C -----------------------------------------------------------------------------------------------
 
 
-@checks("9.C", "two of five nodes are unavailable at a time", points=2, source="section 7; MIT 6.5840 lab 3D")
+@checks(
+    "9.C",
+    "two of five nodes are unavailable at a time",
+    points=2,
+    source="section 7; MIT 6.5840 lab 3D",
+    invariants=SNAPSHOT_INVARIANTS,
+)
 def two_of_five(program):
     def play(run):
         chance = Stream(run.seed, "who is away")
@@ -143,7 +154,13 @@ def two_of_five(program):
     play_all(program, shop(5, 200, 200), play, runs=4, link=LOSSY, needs=("crash", "restart", "partition"))
 
 
-@checks("9.C", "a snapshot overwrites a stale leader's uncommitted entries", points=2, source="Figure 13, 7")
+@checks(
+    "9.C",
+    "a snapshot overwrites a stale leader's uncommitted entries",
+    points=2,
+    source="Figure 13, 7",
+    invariants=SNAPSHOT_INVARIANTS,
+)
 def snapshot_over_stale_entries(program):
     def play(run):
         old = expect_leader(run, "three nodes started")
@@ -160,7 +177,13 @@ def snapshot_over_stale_entries(program):
     play_all(program, shop(3, 2, 2, 2, 2, 200), play, runs=6, link=CALM, needs=("partition",))
 
 
-@checks("9.C", "leaders are repeatedly partitioned while messages are delayed", points=2, source="section 7")
+@checks(
+    "9.C",
+    "leaders are repeatedly partitioned while messages are delayed",
+    points=2,
+    source="section 7",
+    invariants=SNAPSHOT_INVARIANTS,
+)
 def leaders_cut_off(program):
     def play(run):
         chance = Stream(run.seed, "leaders")
@@ -179,7 +202,13 @@ def leaders_cut_off(program):
     play_all(program, shop(5, 300, 300, 300), play, runs=6, link=LOSSY, needs=("partition", "late", "loss"))
 
 
-@checks("9.C", "random schedules with two and five nodes", points=2, source="Figure 3; section 7")
+@checks(
+    "9.C",
+    "random schedules with two and five nodes",
+    points=2,
+    source="Figure 3; section 7",
+    invariants=SNAPSHOT_INVARIANTS,
+)
 def snapshots_in_other_sizes(program):
     for nodes, count in ((5, 20), (2, 160)):
         limits = Walk(steps_max=400, restarts=3, cuts=3, duplicates=True, timers=60)

@@ -285,7 +285,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="a log that does not fit stays", rejected_by="entries that do not fit go, all of them")
+@answer("9.14", misconception="a log that does not fit stays", rejected_by=("takes_it_over", "drops_what_does_not_fit"))
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -361,7 +361,11 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="the log is saved anyway, before the answer", rejected_by="entries after a snapshot that fits stay")
+@answer(
+    "9.14",
+    misconception="the log is saved anyway, before the answer",
+    rejected_by=("takes_it_over", "keeps_what_fits"),
+)
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -373,7 +377,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="log first, snapshot second", rejected_by="entries after a snapshot that fits stay")
+@answer("9.14", misconception="log first, snapshot second", rejected_by=("takes_it_over", "keeps_what_fits"))
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -386,7 +390,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="the snapshot can be set first", rejected_by="entries after a snapshot that fits stay")
+@answer("9.14", misconception="the snapshot can be set first", rejected_by=("takes_it_over", "keeps_what_fits"))
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -652,7 +656,11 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="an empty log fits any snapshot, so it is saved first", rejected_by="keeps_what_fits")
+@answer(
+    "9.14",
+    misconception="an empty log fits any snapshot, so it is saved first",
+    rejected_by=("takes_it_over", "keeps_what_fits"),
+)
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
