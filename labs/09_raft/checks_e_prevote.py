@@ -10,10 +10,13 @@ from itertools import product
 
 from checks import (
     CALM,
+    ELECTION_INVARIANTS,
     HOSTILE,
+    ONE_REPLY,
     TIMEOUT_MS,
     calm_down,
     elected_properly,
+    expect_broadcast,
     expect_no_effects,
     expect_settled,
     expect_state,
@@ -32,12 +35,33 @@ from given import (
     Role,
 )
 
-from labkit import System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit import Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
 from labkit.nodes.facts import Violation
+from labkit.nodes.plain import counted
 
 ROLE = "PreVoteRaft"
 MAY_BECOME = {"role": (Role.FOLLOWER,), "leader_id": (None,), "hears_leader": (False,)}
 """After an election timeout, a node may forget its leader and abandon its last election."""
+
+PRE_VOTE_RULE = (
+    'dissertation, section 9.6: "a candidate only increments its term if it first learns from a majority of the '
+    "cluster that they would be willing to grant the candidate their votes (if the candidate's log is sufficiently "
+    "up-to-date, and the voters have not received heartbeats from a valid leader for at least a baseline election "
+    'timeout)"'
+)
+ASKS_ONLY = Requirement(
+    "ask_first keeps the term and the vote, starts no election, and saves nothing",
+    source=PRE_VOTE_RULE,
+)
+OWN_PRE_VOTE = Requirement("a round starts with the node's own pre-vote, and no other", look_at="self.willing")
+PRE_VOTE_FIELDS = Requirement(
+    "a PreVote carries the next term, the node's id, and the index and term of its last entry",
+)
+RETRIES = Requirement("a Pre-Vote round resets the election timer, and changes no other timer")
+GRANTS_PRE_VOTE = Requirement(
+    "a node without a working leader grants a pre-vote for a later term to an up-to-date candidate",
+    source=PRE_VOTE_RULE,
+)
 
 
 # -- one node in the hand ------------------------------------------------------------------------
@@ -61,59 +85,62 @@ def asks(node, candidate, next_term, log=(0, 0)):
     before = len(node.all_sent_to(candidate, PreVoteReply))
     node.deliver(candidate, PreVote(next_term, candidate, log[1], log[0]))
     replies = node.all_sent_to(candidate, PreVoteReply)[before:]
-    expect(len(replies) == 1, f"{candidate} sent n1 one PreVote and got {len(replies)} replies, expected 1")
+    expect(
+        len(replies) == 1,
+        f"{candidate} sent n1 one PreVote and got {len(replies)} replies, expected 1",
+        rule=ONE_REPLY,
+    )
     return replies[0].vote_granted
 
 
 # -- 9.15 Ask first --------------------------------------------------------------------------------
 
 
-@checks(
-    "9.15",
-    "a pre-vote changes neither the term nor the vote",
-    points=3,
-    look_at="any state that ask_first changes or saves",
-    source='"a candidate only increments its term if it first learns from a majority of the cluster that they would be willing"',
-)
-def asking_changes_nothing(program):
+def pre_vote_rounds(program):
+    """Nodes in different states run three rounds. Yield (node, its initial state, story) after each round."""
     for term, voted_for in ((0, None), (4, "n3"), (4, "n1")):
         node = node_in(program, term, voted_for=voted_for)
         if voted_for == "n3":
             node.deliver("n3", AppendEntries(term, "n3"))
         before = node.observe()
         for turn in (1, 2, 3):
-            expect(
-                "election" in node.timers,
-                "n1 has no election timer after sending PreVote, so it would never retry",
-                look_at="self.restart_election_timer()",
-            )
+            if "election" not in node.timers:
+                break  # asks_again reports this
             node.fire("election")
-            seen, willing_now = node.observe(), sorted(node.attributes()["willing"])
+            yield node, before, f"in Pre-Vote round {turn} of term {term}"
+
+
+@checks(
+    "9.15",
+    "a pre-vote changes neither the term nor the vote",
+    points=3,
+    source=PRE_VOTE_RULE,
+)
+def asking_changes_nothing(program):
+    for node, before, story in pre_vote_rounds(program):
+        seen = node.observe()
+        for name in ("current_term", "voted_for", "role", "leader_id", "hears_leader"):
             expect(
-                willing_now == ["n1"],
-                f"after ask_first, self.willing holds {', '.join(willing_now) or 'nobody'}, expected only n1",
-                look_at="self.willing, which must be reset to this node alone",
+                seen[name] in (before[name], *MAY_BECOME.get(name, ())),
+                f"{story}, n1's {name} changed from {before[name]} to {seen[name]}",
+                look_at=f"what changes self.{name}",
+                rule=ASKS_ONLY,
             )
-            for name in ("current_term", "voted_for", "role", "leader_id", "hears_leader"):
-                expect(
-                    seen[name] in (before[name], *MAY_BECOME.get(name, ())),
-                    f"in Pre-Vote round {turn} of term {term}, n1's {name} changed from {before[name]} to "
-                    f"{seen[name]}",
-                    look_at=f"self.{name}, which ask_first must not change",
-                )
-            saved = [effect for effect in node.effects if effect[0] == "save"]
-            expect(not saved, f"ask_first wrote to disk: {saved}")
+        saved = [effect for effect in node.effects if effect[0] == "save"]
+        expect(not saved, f"ask_first wrote to disk: {saved}", rule=ASKS_ONLY)
     node = node_in(program, 6, nodes=5)
     node.fire("election")
     willing(node, "n2", "n3", next_term=7)
     node.deliver("n2", RequestVoteReply(7, True))
-    node.fire("election")
+    with RETRIES:
+        node.fire("election")
     votes = sorted(node.observe()["votes"])
     expect(
         set(votes) <= {"n1", "n2"},
         "n1 was a candidate in term 7 with n2's vote, and started a new Pre-Vote round; its votes are "
         f"{votes}, expected at most n1 and n2",
         look_at="self.votes, which must not include pre-votes",
+        rule=Requirement("pre-votes do not count as votes"),
     )
 
 
@@ -121,8 +148,6 @@ def asking_changes_nothing(program):
     "9.15",
     "every peer gets one PreVote for the next term",
     points=2,
-    look_at="the fields of PreVote",
-    source="section 9.6",
 )
 def asks_everybody(program):
     for terms, leader in (((), None), ((1, 1, 6), None), ((), "n3")):
@@ -132,20 +157,19 @@ def asks_everybody(program):
         before = len(node.sent)
         node.fire("election")
         wanted = PreVote(7, "n1", len(terms), terms[-1] if terms else 0)
-        for peer in ("n2", "n3", "n4", "n5"):
-            got = [message for to, message in node.sent[before:] if to == peer]
-            expect(
-                got == [wanted],
-                f"n1 is in term 6 with leader_id={leader} and {len(terms)} entries, and its election timer "
-                f"fired; it sent {peer} {got}, expected {wanted}",
-            )
-    for nodes in (2, 4, 7, 11):
-        node = node_in(program, 6, terms_of_log=(1, 1, 1, 2), nodes=nodes)
-        starts_a_round(node, 6, f"n1 is one of {nodes} nodes, in term 6")
-        willing(node, *node.system[1 : nodes // 2 + 1], next_term=7)
-        starts_a_round(node, 7, f"n1 is one of {nodes} nodes, and a candidate in term 7")
-        node.deliver("n2", AppendEntries(9, "n2"))
-        starts_a_round(node, 9, f"n1 is one of {nodes} nodes, lost an election, and follows n2 in term 9")
+        story = f"n1 is in term 6 with leader_id={leader} and log terms {terms}, and its election timer fired"
+        expect_broadcast(node.sent[before:], node.system[1:], wanted, story, fields_rule=PRE_VOTE_FIELDS)
+    node = node_in(program, 6, terms_of_log=(1, 1, 1, 2))
+    for _ in range(2):  # the second round is a candidate's
+        if "election" not in node.timers:
+            return  # asks_again reports this
+        seen, mark = node.observe(), len(node.sent)
+        node.fire("election")
+        term = seen["current_term"]
+        story = f"n1 is a {seen['role'].value} in term {term} with log terms (1, 1, 1, 2), and its election timer fired"
+        wanted = PreVote(term + 1, "n1", 4, 2)
+        expect_broadcast(node.sent[mark:], node.system[1:], wanted, story, fields_rule=PRE_VOTE_FIELDS)
+        willing(node, "n2", next_term=term + 1)
 
 
 def starts_a_round(node, term, story):
@@ -154,21 +178,25 @@ def starts_a_round(node, term, story):
     node.fire("election")
     story = f"{story}, and its election timer fired"
     got, wanted = node.sent[mark:], PreVote(term + 1, "n1", 4, 2)
-    expect(
-        sorted(got, key=str) == sorted(((peer, wanted) for peer in node.system[1:]), key=str),
-        f"{story}; it sent {got}, expected {wanted} once to every peer",
-    )
+    expect_broadcast(got, node.system[1:], wanted, story, rule=asks_everybody, fields_rule=PRE_VOTE_FIELDS)
     seen = node.observe()
     dropped = [name for name, values in MAY_BECOME.items() if seen[name] in values]
     if set(seen["votes"]) <= set(before["votes"]) | {"n1"}:
         dropped.append("votes")
-    expect_state(node, before, story, except_for=("willing", *dropped))
-    expect_no_effects(node, story, ("save",))
+    expect_state(
+        node,
+        before,
+        story,
+        except_for=("willing", *dropped),
+        rule=Requirement("ask_first changes only what its docstring allows"),
+    )
+    expect_no_effects(node, story, ("save",), rule=ASKS_ONLY)
     granted = sorted(node.observe()["willing"])
-    expect(granted == ["n1"], f"{story}; self.willing holds {granted}, expected ['n1']")
+    expect(granted == ["n1"], f"{story}; self.willing holds {granted}, expected ['n1']", rule=OWN_PRE_VOTE)
     expect(
         set(node.timers) == set(timers),
         f"{story}; its timers are {sorted(node.timers)}, expected {sorted(timers)}",
+        rule=RETRIES,
     )
 
 
@@ -176,10 +204,16 @@ def starts_a_round(node, term, story):
     "9.15",
     "an election starts exactly when a majority grants the pre-vote",
     points=2,
-    look_at="the initial contents of self.willing",
-    source="section 9.6",
+    source=PRE_VOTE_RULE,
 )
 def stands_if_it_can_win(program):
+    for node, _, story in pre_vote_rounds(program):
+        granted = sorted(node.attributes()["willing"])
+        expect(
+            granted == ["n1"],
+            f"{story}, self.willing holds {', '.join(granted) or 'nobody'} before any reply, expected only n1",
+            rule=OWN_PRE_VOTE,
+        )
     for nodes in (3, 5, 4, 2):
         node, needed = node_in(program, 6, nodes=nodes), nodes // 2 + 1
         node.fire("election")
@@ -195,43 +229,14 @@ def stands_if_it_can_win(program):
         expect(
             asked == [RequestVote(7, "n1", 0, 0)],
             f"n1 started an election for term 7 and sent n2 {asked}, expected one RequestVote",
+            rule=Requirement("a successful pre-vote is followed by one RequestVote to every peer"),
         )
 
 
 @checks(
     "9.15",
-    "each Pre-Vote round starts a new count",
-    points=2,
-    look_at="self.willing",
-    source="section 9.6; a node that granted an earlier pre-vote may have heard from a leader since",
-)
-def counts_anew(program):
-    node = node_in(program, 6, nodes=5)
-    node.fire("election")
-    willing(node, "n2", next_term=7)
-    node.fire("election")
-    asked = node.all_sent_to("n2", PreVote)
-    expect(
-        len(asked) == 2, f"n1 ran two Pre-Vote rounds and sent n2 {len(asked)} PreVote messages, expected 2"
-    )
-    willing(node, "n3", next_term=7)
-    expect(
-        node.observe()["current_term"] == 6,
-        "n2 granted a pre-vote in the first round and n3 in the second; n1 started an election with only "
-        "two of five",
-    )
-    willing(node, "n2", next_term=7)
-    expect(
-        node.observe()["current_term"] == 7,
-        "three of five nodes granted n1's pre-vote, but it did not start an election",
-    )
-
-
-@checks(
-    "9.15",
-    "a failed round is retried after a randomized timeout",
+    "a failed round is retried after a random timeout within ELECTION_MS",
     points=1,
-    look_at="self.restart_election_timer()",
     source='section 5.2 of the paper: "election timeouts are chosen randomly from a fixed interval"',
 )
 def asks_again(program):
@@ -241,22 +246,77 @@ def asks_again(program):
         expect(
             "election" in node.timers,
             f"n1 has no election timer after Pre-Vote round {turn}, so it would never retry",
+            look_at="the election timer",
         )
         least, most = (limit / 1000 for limit in node.timers["election"])
         waits |= {least, most}
         within = ELECTION_MS[0] <= least <= most <= ELECTION_MS[1]
-        expect(within, f"n1 retries after {least:g} to {most:g} ms, expected a value within {ELECTION_MS} ms")
+        expect(
+            within,
+            f"n1 retries after {least:g} to {most:g} ms, expected a value within {ELECTION_MS} ms",
+            look_at="how you set the election timer",
+        )
         asked = node.all_sent_to("n2", PreVote)
         expect(
             len(asked) == turn,
-            f"n1's election timer fired {turn} times, but it sent n2 {len(asked)} PreVote messages",
+            f"n1's election timer fired {turn} times, but it sent n2 {counted(len(asked), 'PreVote message')}",
+            rule=asks_everybody,
         )
         expect(
             asked[-1].next_term == 7,
             f"n1 is in term 6, and its PreVote in round {turn} has next_term={asked[-1].next_term}, "
             "expected 7",
+            rule=PRE_VOTE_FIELDS,
         )
-    expect(len(waits) > 1, f"n1 always retries after {least:g} ms; equal timeouts cause repeated split votes")
+    expect(
+        len(waits) > 1,
+        f"n1 always retries after {least:g} ms; equal timeouts cause repeated split votes",
+        look_at="how you set the election timer",
+    )
+    for node, _, story in pre_vote_rounds(program):
+        expect(
+            "election" in node.timers,
+            f"{story}, n1 set no election timer, so it would never retry",
+            look_at="the election timer",
+        )
+
+
+@checks(
+    "9.15",
+    "each Pre-Vote round starts a new count",
+    points=2,
+)
+def counts_anew(program):
+    node = node_in(program, 6, nodes=5)
+    node.fire("election")
+    willing(node, "n2", next_term=7)
+    node.fire("election")
+    asked = node.all_sent_to("n2", PreVote)
+    expect(
+        len(asked) == 2,
+        f"n1 ran two Pre-Vote rounds and sent n2 {counted(len(asked), 'PreVote message')}, expected 2",
+        rule=asks_everybody,
+    )
+    willing(node, "n3", next_term=7)
+    expect(
+        node.observe()["current_term"] == 6,
+        "n2 granted a pre-vote in the first round and n3 in the second; n1 started an election with only "
+        "two of five",
+        look_at="self.willing",
+    )
+    willing(node, "n2", next_term=7)
+    expect(
+        node.observe()["current_term"] == 7,
+        "three of five nodes granted n1's pre-vote, but it did not start an election",
+        rule=stands_if_it_can_win,
+    )
+    for nodes in (2, 4, 7, 11):
+        node = node_in(program, 6, terms_of_log=(1, 1, 1, 2), nodes=nodes)
+        starts_a_round(node, 6, f"n1 is one of {nodes} nodes, in term 6")
+        willing(node, *node.system[1 : nodes // 2 + 1], next_term=7)
+        starts_a_round(node, 7, f"n1 is one of {nodes} nodes, and a candidate in term 7")
+        node.deliver("n2", AppendEntries(9, "n2"))
+        starts_a_round(node, 9, f"n1 is one of {nodes} nodes, lost an election, and follows n2 in term 9")
 
 
 # -- 9.16 Who is willing ---------------------------------------------------------------------------
@@ -266,15 +326,18 @@ def asks_again(program):
     "9.16",
     "a pre-vote is denied while a leader is active",
     points=3,
-    look_at="self.hears_leader",
-    source='"and the voters have not received heartbeats from a valid leader for at least a baseline election timeout"',
+    look_at="what you take as evidence of a working leader",
+    source=PRE_VOTE_RULE,
 )
 def unwilling_under_a_leader(program):
     node = node_in(program, 6)
     expect(
         asks(node, "n2", 7),
-        "n1 has not heard from a leader and n2's log is up-to-date, but n1 denied the pre-vote",
+        "n1 is in term 6 and has not heard from a leader, but denied a pre-vote for term 7 to n2, whose log is "
+        "up-to-date",
+        rule=GRANTS_PRE_VOTE,
     )
+    node = node_in(program, 6)
     node.deliver("n3", AppendEntries(6, "n3"))
     expect(not asks(node, "n2", 7), "n1 has just heard from the leader n3, but granted n2's pre-vote")
     expect(
@@ -298,6 +361,8 @@ def unwilling_under_a_leader(program):
         asks(node, "n2", 7),
         f"n1 has not heard from a leader for {ELECTION_MS[0]} ms and n2's log is up-to-date, but n1 denied "
         "the pre-vote",
+        look_at="what you take as evidence of a working leader",
+        rule=GRANTS_PRE_VOTE,
     )
 
 
@@ -306,7 +371,6 @@ def unwilling_under_a_leader(program):
     "a leader denies pre-votes",
     points=1,
     look_at="self.role, since a leader does not receive its own heartbeats",
-    source="section 9.6; a leader knows of a valid leader",
 )
 def unwilling_as_a_leader(program):
     node = node_in(program, 6)
@@ -314,7 +378,9 @@ def unwilling_as_a_leader(program):
     willing(node, "n2", next_term=7)
     node.deliver("n2", RequestVoteReply(7, True))
     expect(
-        node.observe()["role"] is Role.LEADER, "n2 granted n1 a pre-vote and a vote, but n1 is not the leader"
+        node.observe()["role"] is Role.LEADER,
+        "n2 granted n1 a pre-vote and a vote, but n1 is not the leader",
+        rule=Requirement("a majority of pre-votes and then of votes elects a leader"),
     )
     for next_term in (8, 12):
         expect(
@@ -327,8 +393,8 @@ def unwilling_as_a_leader(program):
     "9.16",
     "a pre-vote is denied to a less up-to-date log",
     points=2,
-    look_at="self.up_to_date(request)",
-    source='"(if the candidate\'s log is sufficiently up-to-date ...)"',
+    look_at="how you compare the logs",
+    source=PRE_VOTE_RULE,
 )
 def unwilling_for_shorter_logs(program):
     for log, wanted in (((3, 3), True), ((3, 4), True), ((4, 1), True), ((3, 2), False), ((2, 9), False), ((0, 0), False)):
@@ -338,6 +404,8 @@ def unwilling_for_shorter_logs(program):
             got == wanted,
             f"n1's last entry has index 3 and term 3, and n2's has index {log[1]} and term {log[0]}; n1 "
             f"{'granted' if got else 'denied'} the pre-vote, expected the opposite",
+            look_at="how you compare the logs",
+            rule=GRANTS_PRE_VOTE if wanted else None,
         )
 
 
@@ -346,7 +414,6 @@ def unwilling_for_shorter_logs(program):
     "a pre-vote is granted only for a future term",
     points=1,
     look_at="request.next_term and self.current_term",
-    source="section 9.6; the sender learns the current term from the reply and retries",
 )
 def unwilling_for_old_terms(program):
     for next_term, wanted in ((6, False), (5, False), (1, False), (7, True), (9, True)):
@@ -356,22 +423,21 @@ def unwilling_for_old_terms(program):
             got == wanted,
             f"n1 is in term 6 and {'granted' if got else 'denied'} a pre-vote for term {next_term}, "
             "expected the opposite",
-        )
-        term = node.sent_to("n2", PreVoteReply).term
-        expect(
-            term == 6,
-            f"n1 replied to a pre-vote for term {next_term} with term {term}, expected its own term, 6",
+            look_at="request.next_term and self.current_term",
+            rule=GRANTS_PRE_VOTE if wanted else None,
         )
     got = asks(node_in(program, 6), "n2", 12, (11, 4))
-    expect(got, "n1 is in term 6, and denied a pre-vote for term 12 to n2, whose last entry has term 11")
+    expect(
+        got,
+        "n1 is in term 6, and denied a pre-vote for term 12 to n2, whose last entry has term 11",
+        rule=GRANTS_PRE_VOTE,
+    )
 
 
 @checks(
     "9.16",
-    "a pre-vote is not binding",
+    "answering a pre-vote changes no state or timer",
     points=2,
-    look_at="self.voted_for",
-    source="section 9.6; votes are cast only in the real election",
 )
 def binds_nobody(program):
     for voted_for in (None, "n1", "n2", "n3"):
@@ -380,17 +446,18 @@ def binds_nobody(program):
         for candidate, next_term in (("n2", 7), ("n3", 7), ("n2", 7), ("n3", 8), ("n2", 7)):
             expect(
                 asks(node, candidate, next_term),
-                f"n1 has voted_for={voted_for} in term 6, and denied {candidate}'s pre-vote for term "
-                f"{next_term}; earlier votes and pre-votes must not matter",
+                f"n1 has voted_for={voted_for} in term 6, and denied {candidate}'s pre-vote for term {next_term}",
+                look_at="self.voted_for" if voted_for else "any state that you keep about earlier pre-votes",
+                rule=Requirement("earlier votes and pre-votes do not affect the answer to a pre-vote"),
             )
-            done = [effect for effect in node.effects if effect[0] in ("save", "set_timer", "cancel_timer")]
-            expect(not done, f"granting a pre-vote had side effects: {done}")
-        after = node.observe()
-        for name in ("current_term", "voted_for", "role", "leader_id"):
-            expect(
-                after[name] == before[name],
-                f"granting a pre-vote changed n1's {name} from {before[name]} to {after[name]}",
-            )
+            story = f"n1 is in term 6, and granted {candidate}'s pre-vote for term {next_term}"
+            expect_state(node, before, story)
+            expect_no_effects(node, story)
+    for next_term in (6, 5, 1, 7, 9):
+        node = node_in(program, 6)
+        asks(node, "n2", next_term)
+        term = node.sent_to("n2", PreVoteReply).term
+        expect(term == 6, f"n1 replied to a pre-vote for term {next_term} with term {term}, expected its own term, 6")
 
 
 @checks(
@@ -398,7 +465,6 @@ def binds_nobody(program):
     "candidates and nodes in their own Pre-Vote round also grant pre-votes",
     points=1,
     look_at="any condition on self.role or self.willing",
-    source="section 9.6; after a split vote, every node may be a candidate",
 )
 def willing_as_a_candidate(program):
     node = node_in(program, 6)
@@ -411,7 +477,9 @@ def willing_as_a_candidate(program):
     willing(node, "n2", next_term=7)
     role = node.observe()["role"]
     expect(
-        role is Role.CANDIDATE, f"n2 granted n1's pre-vote, and n1's role is {role}, expected Role.CANDIDATE"
+        role is Role.CANDIDATE,
+        f"n2 granted n1's pre-vote, and n1's role is {role}, expected Role.CANDIDATE",
+        rule=stands_if_it_can_win,
     )
     expect(asks(node, "n3", 8), "n1 is a candidate in term 7, and denied n3's pre-vote for term 8")
     node = node_in(program, 6, voted_for="n3", terms_of_log=(1, 2, 2))
@@ -433,9 +501,13 @@ def willing_as_a_candidate(program):
                 f"n1 {state} in term {term}, with log terms (1, 2, 2), and n2 requested a pre-vote for term "
                 f"{next_term} with last_log_term={log[0]} and last_log_index={log[1]}"
             )
-            expect(bool(got) == wanted, f"{story}; is_willing returned {got}, expected {wanted}")
-            expect_no_effects(node, story)
-        expect_state(node, before, f"n1 {state} in term {term}, and answered requests for pre-votes")
+            expect(
+                bool(got) == wanted,
+                f"{story}; is_willing returned {got}, expected {wanted}",
+                rule=Requirement("is_willing returns the answer that its docstring specifies", source=PRE_VOTE_RULE),
+            )
+            expect_no_effects(node, story, rule=binds_nobody)
+        expect_state(node, before, f"n1 {state} in term {term}, and answered requests for pre-votes", rule=binds_nobody)
 
 
 # -- Part V: the peace -----------------------------------------------------------------------------
@@ -464,6 +536,11 @@ def keeps_the_peace(run):
 
 
 PEACE = {"derive": [leaders_and_votes], "judge": keeps_the_peace}
+PRE_VOTE_INVARIANTS = ELECTION_INVARIANTS | {
+    "every election follows a successful pre-vote": Requirement(
+        "every election follows a successful pre-vote", source=PRE_VOTE_RULE
+    ),
+}
 
 
 def term_of(run, id):
@@ -481,6 +558,7 @@ def expect_peace(run, story, for_ms, *, since=None):
             highest == term and leader_in(run) == leader,
             f"{leader} led term {term}, and {story}; the highest term is now {highest} and the leader is "
             f"{leader_in(run)}, expected no new election",
+            rule=Requirement("no election starts while a majority hears from the leader", source=PRE_VOTE_RULE),
         )
 
 
@@ -496,9 +574,9 @@ def a_follower(run):
     "9.V",
     "Election Safety holds, and every election follows a successful pre-vote",
     points=3,
-    look_at="which line increments the term",
     source='Figure 3, Election Safety: "at most one leader can be elected in a given term"; section 9.6',
     not_shown="that a leader is ever elected",
+    invariants=PRE_VOTE_INVARIANTS,
 )
 def safe_with_prevote(program):
     for nodes, steps, count in ((3, 60, 80), (5, 90, 40)):
@@ -510,8 +588,8 @@ def safe_with_prevote(program):
     "9.V",
     "both invariants hold while leaders crash or are partitioned",
     points=1,
-    look_at="what a stale leader does when it rejoins",
     source='Figure 3, Election Safety: "at most one leader can be elected in a given term"; section 9.6',
+    invariants=PRE_VOTE_INVARIANTS,
 )
 def safe_with_faults(program):
     def play(run):
@@ -528,8 +606,7 @@ def safe_with_faults(program):
     "9.V",
     "a follower rejoins without disrupting the leader (DisruptiveFollower)",
     points=3,
-    look_at="where the term is incremented, and then who grants a pre-vote",
-    source="section 9.6",
+    invariants=PRE_VOTE_INVARIANTS,
 )
 def disruptive_follower(program):
     def play(run):
@@ -550,8 +627,7 @@ def disruptive_follower(program):
     "9.V",
     "a follower that can send but not receive causes no disruption",
     points=2,
-    look_at="who grants a pre-vote while the leader is healthy",
-    source="section 9.6",
+    invariants=PRE_VOTE_INVARIANTS,
 )
 def deaf_follower(program):
     def play(run):
@@ -572,8 +648,7 @@ def deaf_follower(program):
     "9.V",
     "a follower that reaches every node but the leader causes no disruption",
     points=2,
-    look_at="who grants a pre-vote while the leader is healthy",
-    source="section 9.6; Lianza and Snook 2020 describe such an outage",
+    invariants=PRE_VOTE_INVARIANTS,
 )
 def cut_from_the_leader(program):
     def play(run):
@@ -592,8 +667,7 @@ def cut_from_the_leader(program):
     "9.V",
     "a failed leader is always replaced",
     points=2,
-    look_at="whether some node keeps denying pre-votes forever",
-    source="section 9.6",
+    invariants=PRE_VOTE_INVARIANTS,
 )
 def replaces_the_leader(program):
     def play(run):
@@ -630,8 +704,7 @@ def replaces_the_leader(program):
     "9.V",
     "a leader is elected within 20 election timeouts after faults end",
     points=2,
-    look_at="whether a node learns the current term, and what remains in self.willing",
-    source="section 5.2 of the paper",
+    invariants=PRE_VOTE_INVARIANTS,
 )
 def leader_after_faults_with_prevote(program):
     def play(run):

@@ -3,7 +3,18 @@
 from __future__ import annotations
 
 from checks import CALM, HOSTILE, calm_down, expect_settled, leader_in
-from checks_e_prevote import PEACE, ROLE, a_follower, asks, expect_peace, node_in, play_all, term_of, willing
+from checks_e_prevote import (
+    PEACE,
+    PRE_VOTE_INVARIANTS,
+    ROLE,
+    a_follower,
+    asks,
+    expect_peace,
+    node_in,
+    play_all,
+    term_of,
+    willing,
+)
 from given import AppendEntries, PreVote, RequestVoteReply, Role
 
 from labkit import System, Walk, checks, dice, expect, walks
@@ -14,7 +25,12 @@ def terms_of(draw, term):
     return tuple(sorted(draw.randint(1, term) for _ in range(draw.randint(0, 5)))) if term else ()
 
 
-@checks("9.15", "random terms, logs and cluster sizes", points=2, source="section 9.6")
+@checks(
+    "9.15",
+    "a Pre-Vote round runs as specified, for random terms, logs and cluster sizes",
+    points=2,
+    source="section 9.6",
+)
 def any_asker(program):
     draw = dice()
     for _ in range(40):
@@ -49,7 +65,7 @@ def any_asker(program):
         )
 
 
-@checks("9.16", "random node states and requests", points=3, source="section 9.6")
+@checks("9.16", "is_willing follows its docstring for random node states and requests", points=3, source="section 9.6")
 def any_answer(program):
     draw = dice()
     for _ in range(80):
@@ -90,14 +106,20 @@ def _bring(node, state, term):
     return term
 
 
-@checks("9.V", "random schedules with two, four and seven nodes", points=2, source="Figure 3; section 9.6")
+@checks(
+    "9.V",
+    "random schedules with two, four and seven nodes",
+    points=2,
+    source="Figure 3; section 9.6",
+    invariants=PRE_VOTE_INVARIANTS,
+)
 def prevote_in_other_sizes(program):
     for nodes, count in ((2, 80), (4, 80), (7, 30)):
         limits = Walk(steps_max=20 + 10 * nodes, restarts=3, cuts=3, duplicates=True, timers=16)
         walks(program, System.of(nodes, ROLE), count=count, limits=limits, **PEACE)
 
 
-@checks("9.V", "flapping links cause no election", points=2, source="section 9.6")
+@checks("9.V", "flapping links cause no election", points=2, source="section 9.6", invariants=PRE_VOTE_INVARIANTS)
 def flapping_cables(program):
     def play(run):
         expect_settled(run, run.system.node_ids, "seven nodes started")
@@ -114,7 +136,13 @@ def flapping_cables(program):
     play_all(program, 7, play, runs=4, link=CALM, needs=("cut",))
 
 
-@checks("9.V", "a node that restarts several terms behind follows the leader", points=1, source="section 9.6")
+@checks(
+    "9.V",
+    "a node that restarts several terms behind follows the leader",
+    points=1,
+    source="section 9.6",
+    invariants=PRE_VOTE_INVARIANTS,
+)
 def comes_back_behind(program):
     def play(run):
         expect_settled(run, run.system.node_ids, "five nodes started")
@@ -142,6 +170,7 @@ def comes_back_behind(program):
     "the cluster stabilizes after a period of loss and delay",
     points=1,
     source="section 5.2; section 9.6",
+    invariants=PRE_VOTE_INVARIANTS,
 )
 def hostile_links(program):
     def play(run):

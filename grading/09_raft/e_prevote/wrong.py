@@ -211,7 +211,7 @@ def is_willing(self, request):
     return request.next_term > self.current_term and self.up_to_date(request)
 
 
-@answer("9.15", misconception="each question is about a later term", rejected_by="if too few are willing, it asks again, after another random time")
+@answer("9.15", misconception="each question is about a later term", rejected_by="asks_everybody")
 def ask_first(self):
     self.asked = getattr(self, "asked", 0) + 1
     self.willing = {self.id}
