@@ -9,8 +9,10 @@ from __future__ import annotations
 from itertools import combinations
 from random import Random
 
-from checks import CALM, TIMEOUT_MS, calm_down, expect_state, leader_in, leaders_and_votes
+from checks import CALM, TIMEOUT_MS, calm_down, entry_count, expect_state, leader_in, leaders_and_votes
 from checks_b_log import (
+    CONVERGENCE,
+    INVARIANTS,
     LOSSY,
     RECOVERY_MS,
     Completeness,
@@ -35,7 +37,7 @@ from given import (
     SubmitReply,
 )
 
-from labkit import System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit import Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
@@ -104,7 +106,7 @@ def names(ids):
 # -- 9.17 Who is a member ---------------------------------------------------------------------------
 
 
-def expect_members(node, *members, story, look_at=""):
+def expect_members(node, *members, story, look_at="", rule=None):
     """The node speaks to these members, without itself."""
     wanted = tuple(sorted(id for id in members if id != node.id))
     got = asked(node)
@@ -112,7 +114,8 @@ def expect_members(node, *members, story, look_at=""):
         got == wanted,
         f"{story}; {node.id} requested votes from {names(got)}, expected its peers in the configuration "
         f"{names(members)}",
-        look_at,
+        look_at=look_at,
+        rule=rule,
     )
 
 
@@ -120,25 +123,35 @@ def expect_members(node, *members, story, look_at=""):
     "9.17",
     "the initial configuration applies until there is a configuration entry",
     points=1,
-    look_at="self.first_members",
-    source="the docstring",
 )
 def first_members(program):
     for log in ((), (sale(1), sale(2))):
         for everyone in (("n1", "n2", "n3", "s1", "s2"), ("n1", "n2"), ("n1", "n2", "n3", "n4", "s1")):
             node = node_with(program, *log, everyone=everyone)
             first = [id for id in everyone if id.startswith("n")]
-            expect_members(node, *first, story=f"n1 has {len(log)} entries, none of them a configuration")
+            expect_members(
+                node,
+                *first,
+                story=f"n1 has {entry_count(len(log))}, none of them a configuration",
+                look_at="what you return when the log has no configuration entry",
+            )
     log = (sale(1, ("tea", 2)), sale(1, "members"), sale(2, ("n2", "s1")), sale(2, ""))
     story = f"n1's commands are {[entry.command for entry in log]}, and none of them is a configuration"
-    expect_members(node_with(program, *log), "n1", "n2", "n3", story=story)
+    expect_members(
+        node_with(program, *log),
+        "n1",
+        "n2",
+        "n3",
+        story=story,
+        look_at="how you recognize a configuration entry",
+    )
 
 
 @checks(
     "9.17",
     "the latest configuration entry applies, committed or not (AddNode, RemoveNode)",
     points=3,
-    look_at="which entries you search, and from which end",
+    look_at="which entries you search, and which one you use",
     source='section 4.1: "servers always use the latest configuration in their logs, regardless of whether that configuration entry has been committed"',
 )
 def last_entry_is_in_force(program):
@@ -154,15 +167,7 @@ def last_entry_is_in_force(program):
     ):
         lists = [f"entry {at}: {', '.join(entry.command[1:])}" for at, entry in enumerate(log, 1) if entry.command[0] == "members"]
         story = f"n1's log has these uncommitted configurations ({'; '.join(lists)})"
-        expect_members(
-            node_with(program, *log),
-            *members,
-            story=story,
-            look_at="the latest configuration entry alone, which lists all members and may have fewer than "
-            "the one before"
-            if len(lists) > 1
-            else "",
-        )
+        expect_members(node_with(program, *log), *members, story=story)
     node = node_with(program, sale(1), config(1, *add), config(2, *more), sale(2))
     tell(node, "n2", AppendEntries(5, "n2", 4, 2, (), 2))
     expect_members(node, *more, story="entries 2 and 3 are configurations, and commit_index is 2")
@@ -173,9 +178,24 @@ def last_entry_is_in_force(program):
 
 @checks(
     "9.17",
+    "a configuration applies as soon as it is appended",
+    points=1,
+    look_at="any configuration or index that you keep between calls",
+    source='section 4.1: "The new configuration takes effect on each server as soon as it is added to that server\'s log"',
+)
+def in_force_when_it_arrives(program):
+    node = node_with(program, term=4, id="s1")
+    expect(asked(node) == (), "s1 is not a member, but started an election", rule=removed_is_removed)
+    members = ("n1", "n2", "s1", "s2")
+    tell(node, "n2", AppendEntries(4, "n2", 0, 0, (sale(1), config(4, *members)), 0))
+    expect_members(node, *members, story="s1 received a configuration entry that adds it")
+
+
+@checks(
+    "9.17",
     "a deleted configuration entry no longer applies",
     points=2,
-    look_at="any configuration that you cache in an attribute",
+    look_at="any configuration or index that you keep between calls",
     source='section 4.1: "a server must be prepared to fall back to the previous configuration in its log"',
 )
 def falls_back(program):
@@ -186,7 +206,7 @@ def falls_back(program):
         ((sale(1), config(1, *add)), config(3, *other), other),
     ):
         node = node_with(program, *log, term=2)
-        expect_members(node, *last_members(log), story=f"n1 has the entries {log}")
+        expect_members(node, *last_members(log), story=f"n1 has the entries {log}", rule=last_entry_is_in_force)
         tell(node, "n3", AppendEntries(6, "n3", 1, log[0].term, (last,), 0))
         expect_members(node, *members, story="a later leader overwrote n1's last configuration entry")
     node, log = node_with(program, term=1), ()
@@ -201,9 +221,18 @@ def falls_back(program):
         tell(node, "n2", AppendEntries(term, "n2", keep, log[keep - 1].term if keep else 0, new, 0))
         log = log[:keep] + new
         story = f"a leader replaced n1's entries after index {keep}, and its commands are now {[e.command for e in log]}"
-        expect_members(node, *members, story=story)
+        expect_members(
+            node,
+            *members,
+            story=story,
+            rule=Requirement("the configuration follows the log as entries are appended, deleted and replaced"),
+        )
         got = node.observe()["log"]
-        expect(got == log, f"{story}; after configuration() was called, its log is {got}, expected no change")
+        expect(
+            got == log,
+            f"{story}; after configuration() was called, its log is {got}, expected no change",
+            rule=Requirement("configuration changes no state"),
+        )
 
 
 def last_members(log):
@@ -212,30 +241,19 @@ def last_members(log):
 
 @checks(
     "9.17",
-    "a configuration applies as soon as it is appended",
+    "a node is a member only if the configuration lists it",
     points=1,
-    look_at="when you read the log",
-    source='section 4.1: "The new configuration takes effect on each server as soon as it is added to that server\'s log"',
-)
-def in_force_when_it_arrives(program):
-    node = node_with(program, term=4, id="s1")
-    expect(asked(node) == (), "s1 is not a member, but started an election")
-    members = ("n1", "n2", "s1", "s2")
-    tell(node, "n2", AppendEntries(4, "n2", 0, 0, (sale(1), config(4, *members)), 0))
-    expect_members(node, *members, story="s1 received a configuration entry that adds it")
-
-
-@checks(
-    "9.17",
-    "a removed node is not a member",
-    points=1,
-    look_at="self.id",
-    source="section 4.2.2: a node's configuration need not include the node itself",
+    look_at="whether your result always includes this node",
 )
 def removed_is_removed(program):
     for members in (("n2", "n3"), ("n2", "n3", "s1")):
         node = node_with(program, sale(1), config(2, *members))
-        expect_members(node, *members, story="n1's last entry removes n1 and is not yet committed")
+        expect_members(
+            node,
+            *members,
+            story="n1's last entry removes n1 and is not yet committed",
+            rule=last_entry_is_in_force,
+        )
         node = node_with(program, sale(1), config(2, *members))
         tell(node, "n2", AppendEntries(5, "n2", 2, 2, (), 2))
         got = asked(node)
@@ -259,10 +277,9 @@ CASES = (
 
 @checks(
     "9.18",
-    "an election needs a majority of the configuration",
+    "a candidate wins exactly when a majority of the current configuration has voted for it",
     points=2,
-    look_at="the number of members, and your majority test",
-    source="section 4.1: a majority of the configuration",
+    look_at="which nodes you count, and what you compare the count with",
 )
 def majority_elects(program):
     for members, needed in CASES:
@@ -303,7 +320,6 @@ def majority_elects(program):
     "non-members do not count",
     points=2,
     look_at="which of `nodes` are members",
-    source="section 4.1: a majority of the configuration",
 )
 def strangers_do_not_count(program):
     node = node_with(program, config(1, "n1", "n2", "n3", "s1"))
@@ -317,12 +333,14 @@ def strangers_do_not_count(program):
     expect(
         votes == {"n1", "n2", "s2"},
         f"is_majority modified its argument: self.votes is {names(sorted(votes))}, expected n1, n2, s2",
+        rule=Requirement("is_majority does not modify its argument"),
     )
     vote(node, "s1")
     expect(
         leads(node),
         "the members are n1, n2, n3, s1; n1, n2, s1 and the non-member s2 voted for n1, but it is not the "
         "leader",
+        rule=majority_elects,
     )
     node = node_with(program, sale(1))
     fire(node, "election")
@@ -337,6 +355,11 @@ def strangers_do_not_count(program):
         committed(node) == 0,
         "the members are n1, n2, n3; n1 committed entries that only it and the non-members s1 and s2 store",
     )
+    elections_through_changes(program, as_member=True)
+
+
+def elections_through_changes(program, *, as_member):
+    """n1 stands in a series of configurations. Judge those in which it is a member, or those in which it is not."""
     node, keep = node_with(program, everyone=ALL), 0
     voters = ("n5", "s3", "n3", "s1", "n2", "s2", "n4")
     for members in (
@@ -361,10 +384,11 @@ def strangers_do_not_count(program):
             have.add(voter)
             got, wanted = leads(node), 2 * len(have & set(members)) > len(members)
             expect(
-                got == wanted,
-                f"after {keep} configuration entries, the members are {names(members)}, and "
+                got == wanted or ("n1" in members) != as_member,
+                f"after configuration entry {keep}, the members are {names(members)}, and "
                 f"{names(sorted(have))} voted for n1; it {'is' if got else 'is not'} the leader, expected the "
                 "opposite",
+                rule=Requirement("is_majority is true exactly if more than half of the current members are in `nodes`"),
             )
             if wanted:
                 break
@@ -372,10 +396,11 @@ def strangers_do_not_count(program):
 
 @checks(
     "9.18",
-    "a node that is being removed does not count itself (ConfChangeRemoveLeader)",
+    "a node that is being removed is left out of every majority, and of its size (ConfChangeRemoveLeader)",
     points=3,
-    look_at="self.id",
-    source='section 4.2.2: "it replicates log entries but does not count itself in majorities"',
+    look_at="how you treat this node when the configuration does not list it",
+    source='section 4.2.2: a leader that is being removed "replicates log entries but does not count itself in '
+    'majorities"',
 )
 def does_not_count_itself(program):
     for members in (("n2", "n3", "n4"), ("n2", "n3"), ("n2", "n3", "n4", "n5"), ("n2",)):
@@ -404,15 +429,18 @@ def does_not_count_itself(program):
                 f"{story}; n1 is the leader and {have} of these store its 3 entries; commit_index is "
                 f"{committed(node)}, expected {wanted}",
             )
-        expect(not leads(node), f"{story}; that entry is now committed, but n1 has not stepped down")
+        expect(
+            not leads(node),
+            f"{story}; that entry is now committed, but n1 has not stepped down",
+            rule=Requirement("a leader steps down once its removal is committed"),
+        )
+    elections_through_changes(program, as_member=False)
 
 
 @checks(
     "9.18",
-    "a commit needs a majority of the configuration",
+    "an entry commits exactly when a majority of the current configuration stores it",
     points=2,
-    look_at="the number of members in the current configuration, not the initial one",
-    source="section 4.1",
 )
 def majority_commits(program):
     for members, needed in CASES:
@@ -452,22 +480,31 @@ def change(node, *members, number=9):
     return len(log) > before and log[-1].command == ("members", *members)
 
 
-def expect_refused(node, *members, story):
+DECIDES_ONLY = Requirement("may_change only decides; the caller appends the entry or rejects the request")
+
+
+def expect_refused(node, *members, story, rule=None):
     made = change(node, *members)
     expect(
         not made,
         f"{story}; n1 appended the configuration {names(members)}, expected it to reject the request",
+        rule=rule,
     )
     got = node.sent_to("c2", SubmitReply)
     expect(
         got.index is None,
         f"{story}; asked for the configuration {names(members)}, n1 replied {got}, expected a rejection",
+        rule=DECIDES_ONLY,
     )
 
 
 def expect_made(node, *members, story):
     made = change(node, *members)
-    expect(made, f"{story}; n1 rejected the configuration {names(members)}, expected it to be appended")
+    expect(
+        made,
+        f"{story}; n1 rejected the configuration {names(members)}, expected it to be appended",
+        rule=Requirement("every single-server change from a settled configuration is allowed"),
+    )
 
 
 THREE = ("n1", "n2", "n3")
@@ -475,9 +512,9 @@ THREE = ("n1", "n2", "n3")
 
 @checks(
     "9.19",
-    "a change adds or removes exactly one node (AddNode, RemoveNode)",
+    "a change is allowed if it adds or removes exactly one node, and not otherwise (AddNode, RemoveNode)",
     points=2,
-    look_at="the nodes that are in only one of the two configurations",
+    look_at="how you measure the difference between the two configurations",
     source='section 4.1: "only one server can be added or removed from the cluster at a time"',
 )
 def one_at_a_time(program):
@@ -494,6 +531,11 @@ def one_at_a_time(program):
     expect_made(
         node, "n1", "n2", story="n1 leads n1, n2, n3, and the node to be removed, n3, has never replied"
     )
+    single_changes(program, overlapping=False)
+
+
+def single_changes(program, *, overlapping):
+    """n1 makes a series of changes. It rejects larger ones or, if `overlapping`, those during an uncommitted one."""
     everyone = ("n1", "n10", "n2", "s1", "s2")
     node, now = leader(program, sale(1), everyone=everyone), ("n1", "n10", "n2")
     for turn, members in enumerate((
@@ -506,10 +548,10 @@ def one_at_a_time(program):
         ("n10", "n1"),
     )):
         story = f"n1 leads {names(now)}, and all its entries are committed"
-        if turn % 2 == 0:
+        if turn % 2 == 0 and not overlapping:
             rejects_larger_changes(node, everyone, now, story)
         expect_made(node, *members, story=story)
-        if len(members) > 1:
+        if len(members) > 1 and overlapping:
             expect_refused(node, *now, story=f"n1's change from {names(now)} to {names(members)} is uncommitted")
         agree(node, *[id for id in members if id != "n1"])
         now = members
@@ -521,19 +563,21 @@ def rejects_larger_changes(node, everyone, now, story):
     for differing in (*combinations(everyone, 2), *combinations(everyone, 3)):
         members = sorted(set(now) ^ set(differing))
         sent = tell(node, "c2", Submit(9, ("members", *members)))
+        is_rejected = SubmitReply(9, None, "n1") in sent
         expect(
             sent == [SubmitReply(9, None, "n1")],
             f"{story}; asked for the configuration {names(members)}, which differs by {len(differing)} nodes, "
             f"n1 sent {sent or 'nothing'}, expected only a rejection",
+            rule=DECIDES_ONLY if is_rejected else None,
         )
-    expect_state(node, before, f"{story}; it rejected some changes")
+    expect_state(node, before, f"{story}; it rejected some changes", rule=DECIDES_ONLY)
 
 
 @checks(
     "9.19",
     "a change waits until the previous one is committed",
     points=3,
-    look_at="the entries after self.commit_index",
+    look_at="how you find out whether the log holds an uncommitted configuration entry",
     source="section 4.1: a change may start once the previous one is committed",
 )
 def one_after_the_other(program):
@@ -556,6 +600,7 @@ def one_after_the_other(program):
         *five,
         story="n1 has just been elected, with a configuration entry that is not known to be committed",
     )
+    single_changes(program, overlapping=True)
     changes_among_commands(program)
 
 
@@ -589,7 +634,8 @@ def changes_among_commands(program):
                 f"entries {log[done:]}; its own term starts at index {own}"
             )
             if done < max(own, latest):
-                expect_refused(node, *draw.sample(sorted(new), len(new)), story=story)
+                rule = one_after_the_other if done >= own else first_an_entry_of_its_own
+                expect_refused(node, *draw.sample(sorted(new), len(new)), story=story, rule=rule)
                 continue
             expect_made(node, *draw.sample(sorted(new), len(new)), story=story)
             log.append("configuration")
@@ -601,15 +647,15 @@ def changes_among_commands(program):
     "9.19",
     "a change waits until an entry of the current term is committed",
     points=3,
-    look_at="the term of the last committed entry",
+    look_at="what proves that this leader has committed an entry in its own term",
     source='Ongaro, "bug in single-server membership changes" (raft-dev, 2015): "a leader may not append a new configuration entry until it has committed an entry from its current term"',
 )
 def first_an_entry_of_its_own(program):
     for log in ((), (sale(1),), (sale(4), sale(4))):
         node = leader(program, *log, settled=False)
         story = (
-            f"n1 has just been elected in term 5 with {len(log)} older entries, and has committed nothing "
-            "in term 5"
+            f"n1 has just been elected in term 5 with {entry_count(len(log))} of older terms, and has committed "
+            "nothing in term 5"
         )
         expect_refused(node, *THREE, "s1", story=story)
         agree(node, "n2")
@@ -643,7 +689,6 @@ def first_an_entry_of_its_own(program):
     "a change is acknowledged once it is committed, and a retry succeeds",
     points=1,
     look_at="may_change, which must not send or append anything",
-    source="the docstring",
 )
 def answers_the_office(program):
     node = leader(program, sale(1))
@@ -725,7 +770,7 @@ def changed(run):
 
 
 def expect_more(run, count, story, within_ms=RECOVERY_MS):
-    expect_progress(run, lambda: len(sales(run)), len(sales(run)) + count, story, "sales", within_ms)
+    expect_progress(run, lambda: len(sales(run)), len(sales(run)) + count, story, "commands", within_ms)
 
 
 def expect_changed(run, count, story):
@@ -741,7 +786,9 @@ def expect_books(run, members, story):
 
     met = passes(run, have, RECOVERY_MS)
     expect(
-        met, f"{story}; {RECOVERY_MS:g} ms later, one of {names(members)} still lacks an acknowledged command"
+        met,
+        f"{story}; {RECOVERY_MS:g} ms later, one of {names(members)} still lacks an acknowledged command",
+        rule=CONVERGENCE,
     )
 
 
@@ -753,8 +800,7 @@ def _plain(command):
     "9.M",
     "a cluster that grows to five members tolerates two failures (AddNode, BasicConfChange)",
     points=2,
-    look_at="9.17 on the new node, and 9.18 with five members",
-    source="section 4.1; TinyKV 3A, 3B",
+    invariants=INVARIANTS,
 )
 def adds_nodes(program):
     four, five = (*THREE, "s1"), (*THREE, "s1", "s2")
@@ -775,8 +821,7 @@ def adds_nodes(program):
     "9.M",
     "a cluster that shrinks needs a smaller majority (RemoveNode)",
     points=2,
-    look_at="9.18 with fewer members than nodes",
-    source="section 4.1; TinyKV 3A",
+    invariants=INVARIANTS,
 )
 def removes_nodes(program):
     lists = (("n1", "n2", "n3", "n4"), ("n1", "n2", "n3"))
@@ -796,14 +841,14 @@ def removes_nodes(program):
     "9.M",
     "pending entries commit once an unresponsive node is removed (CommitAfterRemoveNode)",
     points=1,
-    look_at="which nodes count toward the majority in 9.18",
-    source="TinyKV 3A",
 )
 def commits_after_removal(program):
     node = leader(program, everyone=("n1", "n2"))
     tell(node, "c1", Submit(1, "tea"))
     expect(
-        committed(node) == 1, "the members are n1 and n2, and n1 committed a command without a reply from n2"
+        committed(node) == 1,
+        "the members are n1 and n2, and n1 committed a command without a reply from n2",
+        rule=majority_commits,
     )
     expect_made(node, "n1", story="n1 leads n1 and n2, and n2 does not reply")
     expect(
@@ -816,15 +861,18 @@ def commits_after_removal(program):
         f"n1 removed n2, which commits the pending command; the client received {got}, expected index 2",
     )
     tell(node, "c1", Submit(2, "jam"))
-    expect(committed(node) == 4, "n1 is the only member and accepted a command, but did not commit it")
+    expect(
+        committed(node) == 4,
+        "n1 is the only member and accepted a command, but did not commit it",
+        rule=majority_commits,
+    )
 
 
 @checks(
     "9.M",
     "a leader removes itself without disrupting the others (ConfChangeRemoveLeader)",
     points=2,
-    look_at="whether the leader counts itself in 9.18",
-    source="section 4.2.2; TinyKV 3B",
+    invariants=INVARIANTS,
 )
 def removes_the_leader(program):
     def play(run):
@@ -890,8 +938,7 @@ def churn(program, *, link, crashes, runs, needs):
     "9.M",
     "membership changes while nodes crash (ConfChangeRecover, RecoverManyClients)",
     points=2,
-    look_at="9.17 after a restart, and after the log is truncated",
-    source="TinyKV 3B",
+    invariants=INVARIANTS,
 )
 def conf_change_recover(program):
     churn(program, link=CALM, crashes=True, runs=12, needs=("crash", "restart"))
@@ -901,8 +948,7 @@ def conf_change_recover(program):
     "9.M",
     "membership changes with message loss and partitioned leaders (ConfChangeUnreliable)",
     points=2,
-    look_at="the conditions in 9.19",
-    source="TinyKV 3B",
+    invariants=INVARIANTS,
 )
 def conf_change_unreliable(program):
     churn(program, link=LOSSY, crashes=False, runs=12, needs=("partition", "loss", "late"))
@@ -912,8 +958,7 @@ def conf_change_unreliable(program):
     "9.M",
     "membership changes with message loss and crashes (ConfChangeUnreliableRecover)",
     points=2,
-    look_at="the counterexample",
-    source="TinyKV 3B",
+    invariants=INVARIANTS,
 )
 def conf_change_unreliable_recover(program):
     churn(program, link=LOSSY, crashes=True, runs=5, needs=("crash", "restart", "loss"))
@@ -923,9 +968,8 @@ def conf_change_unreliable_recover(program):
     "9.M",
     "the safety properties hold under random schedules with two administrators",
     points=3,
-    look_at="the counterexample: who was elected, with whose votes, and in which configuration?",
-    source="Figure 3: all five properties; section 4.1",
     not_shown="that any change ever completes",
+    invariants=INVARIANTS,
 )
 def safe_while_members_change(program):
     lists = [((*THREE, "s1"), ("n2", "n3", "s1"), THREE), (("n1", "n2"), THREE, (*THREE, "s1"))]

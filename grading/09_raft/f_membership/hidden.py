@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from checks import CALM, leader_in
-from checks_b_log import LOSSY, expect_leader, tell
+from checks_b_log import INVARIANTS, LOSSY, expect_leader, tell
 from checks_c_persistence import mend
 from checks_f_membership import (
     SAFE,
@@ -66,7 +66,12 @@ def removed_leader_follows(program):
     expect(said is None, f"{story}; its leader_id is {said}, expected None")
 
 
-@checks("9.17", "random logs, before and after they are overwritten", points=2, source="section 4.1")
+@checks(
+    "9.17",
+    "the latest configuration entry applies, in random logs before and after they are overwritten",
+    points=2,
+    source="section 4.1",
+)
 def any_configuration(program):
     draw = dice()
     for _ in range(30):
@@ -86,7 +91,12 @@ def any_configuration(program):
             expect_members(node, *wanted, story=f"{id} had {log}; a later leader wrote {new} after entry {keep}")
 
 
-@checks("9.18", "random configurations and voters", points=2, source="section 4.1")
+@checks(
+    "9.18",
+    "is_majority follows its docstring for random configurations and voters",
+    points=2,
+    source="section 4.1",
+)
 def any_majority(program):
     draw = dice()
     for _ in range(40):
@@ -107,7 +117,12 @@ def any_majority(program):
                 break
 
 
-@checks("9.19", "random change requests", points=2, source="section 4.1; raft-dev 2015")
+@checks(
+    "9.19",
+    "may_change follows its docstring for random change requests",
+    points=2,
+    source="section 4.1; raft-dev 2015",
+)
 def any_change(program):
     draw = dice()
     for _ in range(15):
@@ -140,7 +155,13 @@ def any_change(program):
 # -- 9.M -----------------------------------------------------------------------------------------------
 
 
-@checks("9.M", "the cluster grows from one node to seven and shrinks again", points=2, source="section 4.1")
+@checks(
+    "9.M",
+    "the cluster grows from one node to seven and shrinks again",
+    points=2,
+    source="section 4.1",
+    invariants=INVARIANTS,
+)
 def grows_and_shrinks(program):
     nodes = ("n1", "s1", "s2", "s3", "s4", "s5", "s6")
     up = [nodes[:count] for count in range(2, 8)]
@@ -156,7 +177,13 @@ def grows_and_shrinks(program):
     play_all(program, shop(1, 6, 120, 120, lists=[(*up, *down)], gap_ms=20), play, runs=4, link=CALM)
 
 
-@checks("9.M", "each leader in turn is removed and added again", points=2, source="section 4.2.2")
+@checks(
+    "9.M",
+    "each leader in turn is removed and added again",
+    points=2,
+    source="section 4.2.2",
+    invariants=INVARIANTS,
+)
 def leaders_in_turn(program):
     everyone = ("n1", "n2", "n3", "n4", "n5")
     lists = [[tuple(id for id in everyone if id != gone), everyone] for gone in everyone]
@@ -181,7 +208,7 @@ def leaders_in_turn(program):
     play_all(program, shop(5, 0, 200, 200, lists=lists, gap_ms=30), play, runs=6)
 
 
-@checks("9.M", "membership changes under random faults", points=3, source="Figure 3")
+@checks("9.M", "membership changes under random faults", points=3, source="Figure 3", invariants=INVARIANTS)
 def whatever_happens_to_members(program):
     lists = [
         ((*THREE, "s1"), ("n2", "n3", "s1"), ("n2", "n3", "s1", "s2"), ("n3", "s1", "s2")),
@@ -206,6 +233,7 @@ def whatever_happens_to_members(program):
     "random schedules with two, four and five initial members",
     points=2,
     source="Figure 3; section 4.1",
+    invariants=INVARIANTS,
 )
 def other_sizes_of_members(program):
     for first, spares, count in ((2, 1, 40), (4, 1, 30), (5, 0, 20)):

@@ -167,7 +167,7 @@ def is_majority(self, nodes):
 @answer(
     "9.18",
     misconception="a majority of those who are members by both lists",
-    rejected_by="who is no member does not count",
+    rejected_by="majority_elects",
 )
 def is_majority(self, nodes):
     members = set(self.configuration()) & set(self.first_members)
@@ -313,7 +313,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="a change waits until every node has everything",
-    rejected_by="a change that was made is answered when it is committed, and asked for again it is done",
+    rejected_by="one_at_a_time",
 )
 def may_change(self, members):
     has_own = self.term_at(self.commit_index) == self.current_term
@@ -486,7 +486,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="only an uncommitted addition blocks the next change",
-    rejected_by="one_at_a_time",
+    rejected_by="one_after_the_other",
 )
 def may_change(self, members):
     now = set(self.configuration())
