@@ -6,8 +6,20 @@ Ongaro's dissertation (2014). Check 9.T runs whole clusters, with the same invar
 
 from __future__ import annotations
 
-from checks import CALM, TIMEOUT_MS, calm_down, expect_no_effects, expect_state, leader_in
+from checks import (
+    CALM,
+    TIMEOUT_MS,
+    calm_down,
+    differences,
+    entry_count,
+    expect_fields,
+    expect_no_effects,
+    expect_state,
+    leader_in,
+)
 from checks_b_log import (
+    CONVERGENCE,
+    INVARIANTS,
     LOSSY,
     RECOVERY_MS,
     RULES,
@@ -38,12 +50,24 @@ from given import (
     TransferLeadership,
 )
 
-from labkit import System, Walk, checks, expect, scenarios, walks
+from labkit import Requirement, System, Walk, checks, expect, scenarios, walks
 from labkit.judging.verdict import Broken
+from labkit.nodes.plain import counted
 from labkit.runs.network import Stream
 
 ROLE = "TransferRaft"
 LIMIT_US = TIMEOUT_MS * 1000
+
+TRANSFER_ONLY = Requirement("a transfer changes only self.transfer_to and the timer `transfer`")
+SENDS_NOTHING = Requirement("start_transfer sends nothing, and hand_over sends only TimeoutNow")
+BLOCKS_COMMANDS = Requirement("client commands are rejected exactly while a transfer is in progress")
+NEW_TARGET = Requirement("a request for any peer but the current target starts a transfer with a full timeout")
+ONE_ATTEMPT = Requirement(
+    "each call of hand_over sends one TimeoutNow if the target has the whole log, and none otherwise",
+)
+TARGET_ONLY = Requirement("only the target gets TimeoutNow")
+SENDS_ONLY = Requirement("hand_over changes no state or timer, so the transfer keeps its original deadline")
+STEPS_DOWN = Requirement("the old leader votes for the target, which ends the transfer")
 
 # -- one node in the hand ------------------------------------------------------------------------
 
@@ -66,17 +90,20 @@ def ask(node, target, office="c2"):
             after[name] == before[name],
             f"the leader n1 was asked to transfer to {target}, and its {name} changed from {before[name]} "
             f"to {after[name]}",
-            look_at=f"self.{name}: a transfer changes only self.transfer_to and its timer",
+            look_at=f"what changes self.{name}",
+            rule=TRANSFER_ONLY,
         )
     expect(
         "election" not in node.timers,
         f"the leader n1 was asked to transfer to {target} and set its election timer, so it will depose "
         "itself",
+        rule=TRANSFER_ONLY,
     )
     more = [message for message in sent if not isinstance(message, (TimeoutNow, TransferDone))]
     expect(
         not more,
         f"n1 was asked to transfer to {target} and sent {more[:1]}; leave replication to the given code",
+        rule=SENDS_NOTHING,
     )
     return any(isinstance(message, TransferDone) for message in sent)
 
@@ -90,6 +117,14 @@ def timed(node):
     return any(effect[:2] == ("set_timer", "transfer") for effect in node.effects)
 
 
+def setting(timer):
+    """Describe a timer, which is its (shortest, longest) timeout in microseconds, or None."""
+    if timer is None:
+        return "not set"
+    least, most = (limit / 1000 for limit in timer)
+    return f"set to {least:g} ms" if least == most else f"set to between {least:g} and {most:g} ms"
+
+
 def takes_commands(node):
     """A till submits; is its command in the log?"""
     before = len(node.observe()["log"])
@@ -97,20 +132,22 @@ def takes_commands(node):
     return len(node.observe()["log"]) > before
 
 
-def expect_transfer(node, target, story):
+def expect_transfer(node, target, story, *, rule=None):
     """n1 leads, hands over to `target` or to nobody, and takes commands in the second case only."""
     got = target_of(node)
-    expect(got == target, f"{story}; transfer_to is {got}, expected {target}")
+    expect(got == target, f"{story}; transfer_to is {got}, expected {target}", rule=rule)
     role = node.observe()["role"]
     expect(
         role is Role.LEADER,
         f"{story}; n1's role is {role}, expected it to stay leader until another node is elected",
+        rule=TRANSFER_ONLY,
     )
     takes = takes_commands(node)
     wanted = target is None
     expect(
         takes == wanted,
         f"{story}; n1 then {'accepted' if takes else 'rejected'} a client command, expected the opposite",
+        rule=BLOCKS_COMMANDS,
     )
 
 
@@ -121,7 +158,6 @@ def expect_transfer(node, target, story):
     "9.20",
     "a transfer starts, and is aborted after an election timeout (TransferTimeout, IgnoreProposal)",
     points=2,
-    look_at="self.transfer_to and the timer",
     source='"If leadership transfer does not complete after about an election timeout, the prior leader aborts the transfer and resumes accepting client requests"',
 )
 def transfer_is_noted_and_timed(program):
@@ -133,7 +169,11 @@ def transfer_is_noted_and_timed(program):
         story = f"n1 leads {nodes} nodes and was asked to transfer to {target}"
         timer = node.timers.get("transfer")
         early = told(node, target)
-        expect(not early, f"{story}; it sent TimeoutNow although {target} has only two of three entries")
+        expect(
+            not early,
+            f"{story}; it sent TimeoutNow although {target} has only two of three entries",
+            rule=Requirement("start_transfer sends nothing, and hand_over waits until the target has the whole log"),
+        )
         expect_transfer(node, target, story)
         expect(
             timer is not None,
@@ -142,8 +182,8 @@ def transfer_is_noted_and_timed(program):
         )
         expect(
             tuple(timer) == (LIMIT_US, LIMIT_US),
-            f"{story}; it set the timer to between {timer[0] / 1000:g} and {timer[1] / 1000:g} ms, expected "
-            f"exactly {TIMEOUT_MS} ms",
+            f"{story}; its timer was {setting(timer)}, expected exactly {TIMEOUT_MS} ms",
+            rule=Requirement("the timer `transfer` is set to ELECTION_MS[1] ms"),
         )
         node.fire("transfer")
         expect_transfer(
@@ -153,27 +193,27 @@ def transfer_is_noted_and_timed(program):
 
 @checks(
     "9.20",
-    "no transfer starts to the leader itself or an unknown node (TransferToSelf, TransferToNonExistingNode)",
+    "a request for the leader itself starts no transfer, and one for an unknown node is ignored (TransferToSelf, "
+    "TransferToNonExistingNode)",
     points=2,
-    look_at="self.id and self.peers",
-    source="the docstring; in the dissertation, the target is another member of the cluster",
+    look_at="which targets you accept, and what you do with the others",
 )
 def no_such_transfer(program):
     for target in ("n1", "n7", "c1", "n10", ""):
         node = leader(program, 1, 1)
         try:
             done = ask(node, target)
-        except Broken as broken:
+        except Broken:
             became = node.attributes()["transfer_to"]
-            raise Broken(
-                f"n1 leads n1, n2 and n3 and was asked to transfer to {target}; transfer_to is {became}, "
-                f"and {broken.what}"
-            ) from None
+            story = f"n1 leads n1, n2 and n3 and was asked to transfer to {target}"
+            expect(became is None, f"{story}; transfer_to is {became}, expected None")
+            raise
         expect_transfer(node, None, f"n1 leads n1, n2 and n3 and was asked to transfer to {target}")
         expect(
             done == (target == "n1"),
             f"the leader n1 was asked to transfer to {target}, and {'sent' if done else 'did not send'} "
             "TransferDone, expected the opposite",
+            rule=SENDS_NOTHING,
         )
         node = leader(program, 1, 1)
         if target != "n1":
@@ -202,10 +242,9 @@ def no_such_transfer(program):
 
 @checks(
     "9.20",
-    "a repeated request does not reset the timer (SecondTransferToSameNode)",
+    "a repeated request changes nothing, not even the timer (SecondTransferToSameNode)",
     points=1,
     look_at="the case in which target equals self.transfer_to",
-    source="the docstring; otherwise frequent retries would block client commands forever",
 )
 def same_again(program):
     node = leader(program, 1, 1)
@@ -216,8 +255,35 @@ def same_again(program):
     expect_transfer(node, "n2", "n1 was asked repeatedly to transfer to n2")
     node.fire("transfer")
     ask(node, "n2")
-    expect(timed(node), "a transfer to n2 was aborted, and n1 set no timer on a new request for n2")
-    expect_transfer(node, "n2", "a transfer to n2 was aborted, and then n2 was requested again")
+    expect(timed(node), "a transfer to n2 was aborted, and n1 set no timer on a new request for n2", rule=NEW_TARGET)
+    expect_transfer(node, "n2", "a transfer to n2 was aborted, and then n2 was requested again", rule=NEW_TARGET)
+
+
+@checks(
+    "9.20",
+    "a request for the leader itself aborts the transfer",
+    points=1,
+    look_at="the case in which target is self.id while transfer_to is set",
+)
+def called_off(program):
+    node = leader(program, 1, 1)
+    ask(node, "n2")
+    ask(node, "n1")
+    expect_transfer(node, None, "n1 was transferring to n2 and was then asked to transfer to itself")
+    for target in ("n3", "n1"):
+        ask(node, target)
+    expect_transfer(
+        node,
+        None,
+        "after one aborted transfer, n1 was transferring to n3 and was then asked to transfer to itself",
+    )
+    ask(node, "n2")
+    sent = tell(node, "c2", TransferLeadership("n1"))
+    expect(
+        sent == [TransferDone("n1")],
+        f"n1 aborted a transfer to n2 and sent {sent}, expected only the TransferDone of the given code",
+        rule=SENDS_NOTHING,
+    )
 
 
 @checks(
@@ -225,7 +291,6 @@ def same_again(program):
     "a new target replaces the old one and resets the timer (SecondTransferToAnotherNode)",
     points=1,
     look_at="the case in which another transfer is in progress",
-    source="the docstring; TinyKV 3A",
 )
 def another_target(program):
     node = leader(program, 1, 1, nodes=5)
@@ -248,42 +313,19 @@ def another_target(program):
         ask(node, target)
         story = f"{story}, and a transfer to {target} was requested"
         got, timer = target_of(node), node.timers.get("transfer") if timed(node) else None
-        expect(got == target, f"{story}; transfer_to is {got}, expected {target}")
-        said = f"set to between {timer[0] / 1000:g} and {timer[1] / 1000:g} ms" if timer else "not set"
-        expect(timer == (LIMIT_US, LIMIT_US), f"{story}; the timer was {said}, expected exactly {TIMEOUT_MS} ms")
+        expect(got == target, f"{story}; transfer_to is {got}, expected {target}", rule=NEW_TARGET)
+        said = setting(timer)
+        expect(
+            timer == (LIMIT_US, LIMIT_US),
+            f"{story}; the timer was {said}, expected exactly {TIMEOUT_MS} ms",
+            rule=NEW_TARGET,
+        )
         sent = [effect[2] for effect in node.effects if effect[0] == "send"]
         expect(
             len(sent) <= 1,
             f"{story}; n1 sent {sent}, expected at most the one TimeoutNow of exercise 9.21",
-            look_at="start_transfer, which must not send anything",
+            rule=SENDS_NOTHING,
         )
-
-
-@checks(
-    "9.20",
-    "a request for the leader itself aborts the transfer",
-    points=1,
-    look_at="the case in which target is self.id while transfer_to is set",
-    source="the docstring; etcd does the same",
-)
-def called_off(program):
-    node = leader(program, 1, 1)
-    ask(node, "n2")
-    ask(node, "n1")
-    expect_transfer(node, None, "n1 was transferring to n2 and was then asked to transfer to itself")
-    for target in ("n3", "n1"):
-        ask(node, target)
-    expect_transfer(
-        node,
-        None,
-        "after one aborted transfer, n1 was transferring to n3 and was then asked to transfer to itself",
-    )
-    ask(node, "n2")
-    sent = tell(node, "c2", TransferLeadership("n1"))
-    expect(
-        sent == [TransferDone("n1")],
-        f"n1 aborted a transfer to n2 and sent {sent}, expected only the TransferDone of the given code",
-    )
 
 
 # -- 9.21 When to hand over -------------------------------------------------------------------------
@@ -293,44 +335,57 @@ def told(node, peer):
     return node.all_sent_to(peer, TimeoutNow)
 
 
-def expect_told(node, peer, count, story):
-    """So far, n1 has told `peer` so often to stand, and nobody else."""
-    got = len(told(node, peer))
-    expect(got == count, f"{story}; n1 has sent {peer} {got} TimeoutNow messages, expected {count}")
+def expect_told(node, peer, count, story, *, if_fewer=ONE_ATTEMPT):
+    """So far, n1 has told `peer` so often to stand, and nobody else. `if_fewer` is the rule for a missing message."""
     other = next((id for id in node.system[1:] if id != peer and told(node, id)), None)
-    expect(other is None, f"{story}; n1 sent TimeoutNow to {other}, but the target is {peer}")
+    expect(other is None, f"{story}; n1 sent TimeoutNow to {other}, but the target is {peer}", rule=TARGET_ONLY)
+    got = len(told(node, peer))
+    what = f"{story}; n1 has sent {peer} {counted(got, 'TimeoutNow message')}, expected {count}"
+    expect(got >= count, what, rule=if_fewer)
+    expect(got <= count, what, rule=ONE_ATTEMPT if count else slow_is_brought_up_first)
 
 
 @checks(
     "9.21",
-    "an up-to-date target gets TimeoutNow immediately (TransferToUpToDateNode)",
+    "an up-to-date target, and no other node, gets TimeoutNow immediately (TransferToUpToDateNode)",
     points=2,
-    look_at="self.match_index[self.transfer_to] and self.last_log_index",
-    source='"The prior leader sends a TimeoutNow request to the target server"',
+    look_at="the condition under which you send TimeoutNow",
 )
 def up_to_date_is_told(program):
     for terms, target, nodes in (((1, 1), "n2", 3), ((1, 3, 3), "n3", 3), ((2,), "n5", 5), ((), "n2", 3)):
         node = leader(program, *terms, nodes=nodes)
         agree(node, **{target: len(terms)})
         ask(node, target)
-        story = f"n1 leads term 5 with {len(terms)} entries, and the target {target} has all of them"
-        expect_told(node, target, 1, story)
+        story = f"n1 leads term 5 with {entry_count(len(terms))}, and the target {target} has the same log"
+        expect_told(node, target, 1, story, if_fewer=None)
         got = told(node, target)[0]
-        expect(got == TimeoutNow(5, "n1"), f"{story}; n1 sent {got}, expected {TimeoutNow(5, 'n1')}")
-        expect_transfer(node, target, f"{story}; n1 has sent TimeoutNow")
+        wanted = TimeoutNow(5, "n1")
+        expect(
+            got == wanted,
+            f"{story}; n1 sent {differences(got, wanted)}",
+            rule=Requirement("a TimeoutNow carries the sender's term and id"),
+        )
+        expect_transfer(node, target, f"{story}; n1 has sent TimeoutNow", rule=SENDS_ONLY)
     node = leader(program, 1, 1, nodes=5)
     submit(node, "tea")
     agree(node, n2=3)
     ask(node, "n2")
-    expect_told(node, "n2", 1, "the target n2 has all three entries, the last of which is not yet committed")
+    expect_told(
+        node,
+        "n2",
+        1,
+        "the target n2 has all three entries, the last of which is not yet committed",
+        if_fewer=None,
+    )
 
 
 @checks(
     "9.21",
-    "a lagging target catches up first (TransferToSlowFollower)",
+    "no TimeoutNow is sent until the target is known to have the whole log (TransferToSlowFollower)",
     points=3,
-    look_at="whether you use match_index, which is known, or next_index, which is a guess",
-    source='"The prior leader fully updates the target server\'s log to match its own ..."',
+    look_at="what proves that the target has the leader's last entry",
+    source="dissertation, section 3.10: before it sends TimeoutNow, \"The prior leader fully updates the target "
+    "server's log to match its own\"",
 )
 def slow_is_brought_up_first(program):
     node = leader(program, 1, 1, 2)
@@ -359,6 +414,8 @@ def slow_is_brought_up_first(program):
     node = leader(program, 1, 1)
     agree(node, n2=2)
     ask(node, "n2")
+    if "transfer" not in node.timers:
+        return  # told_again reports this
     node.fire("transfer")
     submit(node, "tea")
     ask(node, "n2")
@@ -375,8 +432,7 @@ def slow_is_brought_up_first(program):
     "9.21",
     "TimeoutNow is resent until the target starts an election",
     points=2,
-    look_at="any state that you change when you send TimeoutNow",
-    source="the docstring; a message may be lost",
+    look_at="any state that you change or keep when you send TimeoutNow",
 )
 def told_again(program):
     node = leader(program, 1, 1)
@@ -389,19 +445,32 @@ def told_again(program):
             not late,
             "n1 reset or cancelled the timer `transfer` when it resent TimeoutNow; the timer must keep "
             "running",
+            rule=SENDS_ONLY,
         )
         expect_told(
-            node, "n2", beat, f"n2 is up to date but has not started an election after heartbeat {beat - 1}"
+            node,
+            "n2",
+            beat,
+            f"n2 is up to date but has not started an election after heartbeat {beat - 1}",
+            if_fewer=None,
         )
-        expect_transfer(node, "n2", f"n2 was sent TimeoutNow {beat} times and has not started an election")
+        expect_transfer(
+            node,
+            "n2",
+            f"n2 was sent TimeoutNow {beat} times and has not started an election",
+            rule=SENDS_ONLY,
+        )
     tell(node, "n2", RequestVote(6, "n2", 2, 1))
     vote = node.sent_to("n2", RequestVoteReply)
     expect(
         vote == RequestVoteReply(6, True),
         f"the target n2 requested n1's vote and received {vote}, expected the vote to be granted",
+        rule=STEPS_DOWN,
     )
     expect(
-        target_of(node) is None, f"n1 has stepped down, but transfer_to is {target_of(node)}, expected None"
+        target_of(node) is None,
+        f"n1 has stepped down, but transfer_to is {target_of(node)}, expected None",
+        rule=STEPS_DOWN,
     )
     node = leader(program, 1, 1, nodes=4)
     submit(node, "tea")
@@ -422,16 +491,24 @@ def told_again(program):
         before, story = node.observe(), f"{story}, and then n1's heartbeat timer fired"
         count = len(node.fire("heartbeat")) - len(wanted)
         expect_timeouts(node, wanted, story)
-        expect(count == 3, f"{story}; n1 sent {count} other messages, expected one heartbeat to each of 3 peers")
-        expect_state(node, before, story)
+        expect(
+            count == 3,
+            f"{story}; n1 sent {count} other messages, expected one heartbeat to each of 3 peers",
+            rule=SENDS_NOTHING,
+        )
+        expect_state(node, before, story, rule=SENDS_ONLY)
         touched = [effect for effect in node.effects if effect[0].endswith("_timer") and effect[1] != "heartbeat"]
-        expect(not touched, f"{story}; n1 changed its timers with {touched}, expected no change")
+        expect(not touched, f"{story}; n1 changed its timers with {touched}, expected no change", rule=SENDS_ONLY)
 
 
 def expect_timeouts(node, wanted, story):
     """The last handler sent exactly these (peer, TimeoutNow) pairs."""
     got = [effect[1:] for effect in node.effects if effect[0] == "send" and isinstance(effect[2], TimeoutNow)]
-    expect(got == wanted, f"{story}; n1 sent {got or 'no TimeoutNow'}, expected {wanted or 'no TimeoutNow'}")
+    expect(
+        got == wanted,
+        f"{story}; n1 sent {got or 'no TimeoutNow'}, expected {wanted or 'no TimeoutNow'}",
+        rule=ONE_ATTEMPT,
+    )
 
 
 # -- 9.22 Standing at once --------------------------------------------------------------------------
@@ -439,9 +516,8 @@ def expect_timeouts(node, wanted, story):
 
 @checks(
     "9.22",
-    "TimeoutNow starts an election for the next term immediately",
+    "a TimeoutNow of the current term has the same effect as an election timeout",
     points=2,
-    look_at="self.stand_for_election()",
     source='"This request has the same effect as the target server\'s election timer firing: the target server starts a new election (incrementing its term and becoming a candidate)"',
 )
 def stands_at_once(program):
@@ -456,9 +532,7 @@ def stands_at_once(program):
         expect(
             got == (Role.CANDIDATE, 5),
             f"{story}; it is a {got[0].value} in term {got[1]}, expected a candidate in term 5",
-            look_at="your condition: here request.term equals the current term"
-            if got == (Role.FOLLOWER, 4)
-            else "",
+            look_at="the condition under which you ignore the request" if not node.effects else "",
         )
         wanted = [RequestVote(5, "n1", len(terms), terms[-1] if terms else 0)] * 4
         expect(sent == wanted, f"{story}; it sent {sent}, expected {wanted[0]} to each of four peers")
@@ -466,7 +540,7 @@ def stands_at_once(program):
         within = ELECTION_MS[0] <= least <= most <= ELECTION_MS[1]
         expect(
             within,
-            f"{story}; its election timer is set to between {least:g} and {most:g} ms, expected a value "
+            f"{story}; its election timer is {setting(node.timers.get('election'))}, expected a value "
             f"within {ELECTION_MS} ms",
         )
         tell(node, "n2", RequestVoteReply(5, True))
@@ -502,9 +576,8 @@ def stands_at_once(program):
             sent = tell(node, "n2", TimeoutNow(term, "n2"))
             story = f"n1 is one of {nodes} nodes, restarted in term 4, and has now received TimeoutNow for term {term}"
             seen = node.observe()
-            got = seen["role"], seen["current_term"], seen["voted_for"], seen["leader_id"], set(seen["votes"])
-            wanted = Role.CANDIDATE, term + 1, "n1", None, {"n1"}
-            expect(got == wanted, f"{story}; its role, term, vote, leader_id and votes are {got}, expected {wanted}")
+            wanted = {"role": Role.CANDIDATE, "current_term": term + 1, "voted_for": "n1", "leader_id": None}
+            expect_fields({**seen, "votes": set(seen["votes"])}, wanted | {"votes": {"n1"}}, story)
             request = RequestVote(term + 1, "n1", 2, 2)
             expect(sent == [request] * (nodes - 1), f"{story}; it sent {sent}, expected {request} to every peer")
             restarted = any(effect[:2] == ("set_timer", "election") for effect in node.effects)
@@ -518,7 +591,6 @@ def stands_at_once(program):
     "a TimeoutNow from an older term is ignored (OldMessages)",
     points=2,
     look_at="request.term and self.current_term",
-    source="section 3.3 (and 5.1 of the paper): a request with a stale term number is rejected",
 )
 def late_requests_change_nothing(program):
     for terms in ((1, 1), ()):
@@ -553,8 +625,6 @@ def expect_unmoved(node, story, source, request):
     "9.22",
     "a node adopts a newer term from TimeoutNow, and then starts an election",
     points=1,
-    look_at="the order: the node adopts the newer term, then starts an election",
-    source="section 3.3 (and 5.1 of the paper): a node adopts any higher term",
 )
 def newer_terms_are_followed(program):
     node = follower_with(program, 1, 1, term=4, role=ROLE)
@@ -602,9 +672,17 @@ def hands_over(run, target, story, within_ms=RECOVERY_MS):
     mark = len(run.trace)
     open_till(run, f"o{target[1:]}")
     heard = passes(run, _asked(run, mark, target), RECOVERY_MS)
-    expect(heard, f"{story}; the transfer request never reached the leader")
+    expect(
+        heard,
+        f"{story}; the transfer request never reached the leader",
+        rule=Requirement("a connected majority has a leader that receives requests"),
+    )
     met = passes(run, lambda: target in speaks(run, mark), within_ms)
-    expect(met, f"{story}; {within_ms:g} ms after a transfer to {target} was requested, it is not the leader")
+    expect(
+        met,
+        f"{story}; {within_ms:g} ms after a transfer to {target} was requested, it is not the leader",
+        rule=Requirement("a reachable target becomes leader in time"),
+    )
     passes(run, lambda: _done(run, target), RECOVERY_MS)
     close_offices(run)
 
@@ -636,7 +714,7 @@ def sales_of(run):
 
 
 def expect_more(run, count, story):
-    expect_progress(run, lambda: sales_of(run), sales_of(run) + count, story, "sales")
+    expect_progress(run, lambda: sales_of(run), sales_of(run) + count, story, "commands")
 
 
 def expect_end(run, story):
@@ -648,6 +726,7 @@ def expect_end(run, story):
             not _has_sold(run),
             f"{story}; {RECOVERY_MS:g} ms later, the state machines still differ or lack an acknowledged "
             "command",
+            rule=CONVERGENCE,
         )
         for till in run.system.client_ids:  # elected after the last sale, a leader waits for the next one
             if till not in offices(run):
@@ -694,8 +773,7 @@ QUICK_MS = ELECTION_MS[0]
     "9.T",
     "the target becomes leader in less than an election timeout (LeaderTransferToUpToDateNode)",
     points=2,
-    look_at="9.21, then 9.22",
-    source="section 3.10; TinyKV 3A",
+    invariants=INVARIANTS,
 )
 def to_up_to_date_node(program):
     def play(run):
@@ -712,8 +790,7 @@ def to_up_to_date_node(program):
     "9.T",
     "leadership can be transferred back (TransferLeaderBack)",
     points=1,
-    look_at="transfer_to after the first transfer",
-    source="TinyKV 3A",
+    invariants=INVARIANTS,
 )
 def there_and_back(program):
     def play(run):
@@ -733,8 +810,7 @@ def there_and_back(program):
     "9.T",
     "a lagging follower catches up and becomes leader (LeaderTransferToSlowFollower)",
     points=2,
-    look_at="the condition in 9.21",
-    source="section 3.10; TinyKV 3A",
+    invariants=INVARIANTS,
 )
 def to_slow_follower(program):
     def play(run):
@@ -755,8 +831,8 @@ def to_slow_follower(program):
     "9.T",
     "a transfer to a crashed node blocks commands for only one timeout (LeaderTransferTimeout)",
     points=2,
-    look_at="the timer in 9.20",
     source='"resumes accepting client requests"; TinyKV 3A',
+    invariants=INVARIANTS,
 )
 def to_a_dead_node(program):
     def play(run):
@@ -787,8 +863,7 @@ def to_a_dead_node(program):
     "requests for the leader itself or an unknown node are harmless (TransferToSelf, "
     "TransferToNonExistingNode)",
     points=1,
-    look_at="which targets 9.20 accepts",
-    source="TinyKV 3A",
+    invariants=INVARIANTS,
 )
 def to_self_or_nobody(program):
     def play(run):
@@ -813,8 +888,7 @@ def to_self_or_nobody(program):
     "9.T",
     "a second target replaces one that is down (SecondTransferToAnotherNode)",
     points=1,
-    look_at="how 9.20 handles a request during another transfer",
-    source="TinyKV 3A",
+    invariants=INVARIANTS,
 )
 def names_another(program):
     def play(run):
@@ -839,8 +913,7 @@ def names_another(program):
     "9.T",
     "a higher term aborts the transfer (LeaderTransferReceiveHigherTermVote)",
     points=1,
-    look_at="become_follower, and 9.22",
-    source="TinyKV 3A",
+    invariants=INVARIANTS,
 )
 def higher_term_vote(program):
     def play(run):
@@ -872,9 +945,8 @@ def higher_term_vote(program):
     "9.T",
     "the five safety properties hold under random schedules with transfers",
     points=3,
-    look_at="the counterexample: who was elected, and with whose votes?",
-    source="Figure 3: all five properties",
     not_shown="that any transfer ever completes",
+    invariants=INVARIANTS,
 )
 def safe_while_leadership_moves(program):
     wanted = {"o1": ["n2", "n3"], "o2": ["n1", "n2"]}
@@ -889,8 +961,7 @@ def safe_while_leadership_moves(program):
     "9.T",
     "competing transfers with message loss, delays and crashes",
     points=3,
-    look_at="how you handle a delayed TimeoutNow",
-    source="Figure 3: all five properties",
+    invariants=INVARIANTS,
 )
 def storm_of_transfers(program):
     def play(run):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from checks import CALM, leader_in
-from checks_b_log import LOSSY, agree, cut_off, expect_leader, follower_with, submit, tell
+from checks_b_log import INVARIANTS, LOSSY, agree, cut_off, expect_leader, follower_with, submit, tell
 from checks_c_persistence import mend
 from checks_g_transfer import (
     QUICK_MS,
@@ -35,7 +35,12 @@ def terms_up_to(draw, term, length):
     return tuple(sorted(draw.randint(1, term) for _ in range(length)))
 
 
-@checks("9.20", "random transfer requests in random order", points=2, source="section 3.10")
+@checks(
+    "9.20",
+    "start_transfer follows its docstring for random requests in random order",
+    points=2,
+    source="section 3.10",
+)
 def any_wishes(program):
     draw = dice()
     for _ in range(12):
@@ -62,7 +67,7 @@ def any_wishes(program):
             expect_transfer(node, now, story)
 
 
-@checks("9.21", "random logs and replies", points=2, source="section 3.10")
+@checks("9.21", "hand_over follows its docstring for random logs and replies", points=2, source="section 3.10")
 def any_answers_in_a_transfer(program):
     draw = dice()
     for _ in range(15):
@@ -94,7 +99,12 @@ def any_answers_in_a_transfer(program):
         )
 
 
-@checks("9.22", "random terms", points=1, source="section 3.10")
+@checks(
+    "9.22",
+    "a TimeoutNow starts an election unless its term is older, for random terms",
+    points=1,
+    source="section 3.10",
+)
 def any_term(program):
     draw = dice()
     for _ in range(20):
@@ -114,7 +124,7 @@ def any_term(program):
         )
 
 
-@checks("9.T", "successive transfers with four and seven nodes", points=2, source="section 3.10")
+@checks("9.T", "successive transfers with four and seven nodes", points=2, source="section 3.10", invariants=INVARIANTS)
 def round_they_go(program):
     def play(run):
         close_offices(run)
@@ -129,7 +139,13 @@ def round_they_go(program):
         play_all(program, shop(nodes, 600, 600, gap_ms=10), play, runs=2, link=CALM)
 
 
-@checks("9.T", "transfers to lagging targets, with message loss and delays", points=2, source="section 3.10")
+@checks(
+    "9.T",
+    "transfers to lagging targets, with message loss and delays",
+    points=2,
+    source="section 3.10",
+    invariants=INVARIANTS,
+)
 def away_on_bad_links(program):
     def play(run):
         close_offices(run)
@@ -148,7 +164,7 @@ def away_on_bad_links(program):
     play_all(program, shop(5, 600, 600, gap_ms=10), play, runs=4, link=LOSSY, needs=("loss", "partition"))
 
 
-@checks("9.T", "transfers under random faults", points=3, source="Figure 3")
+@checks("9.T", "transfers under random faults", points=3, source="Figure 3", invariants=INVARIANTS)
 def whatever_happens_meanwhile(program):
     def play(run):
         swarm(run, 2_500, kinds=LINKS + NODES, target=leader_in)
@@ -165,7 +181,7 @@ def whatever_happens_meanwhile(program):
     play_all(program, shop(5, 600, 600, offices=many, gap_ms=40), play, runs=10)
 
 
-@checks("9.T", "random schedules with two and five nodes", points=2, source="Figure 3")
+@checks("9.T", "random schedules with two and five nodes", points=2, source="Figure 3", invariants=INVARIANTS)
 def other_sizes_hand_over(program):
     for nodes, count in ((2, 40), (5, 25)):
         wanted = {"o1": ["n1", "n2"], "o2": ["n2", "n1"]}

@@ -224,7 +224,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="what is committed, the target has",
-    rejected_by="one that is behind gets the entries first (TransferToSlowFollower)",
+    rejected_by=("up_to_date_is_told", "slow_is_brought_up_first"),
 )
 def hand_over(self):
     if self.commit_index == self.last_log_index:
@@ -263,7 +263,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="whoever is complete may stand",
-    rejected_by="one that is behind gets the entries first (TransferToSlowFollower)",
+    rejected_by="up_to_date_is_told",
 )
 def hand_over(self):
     for peer in self.peers:
@@ -348,7 +348,7 @@ def on_timeout_now(self, request):
 @answer(
     "9.22",
     misconception="only who has a leader can be told",
-    rejected_by="a request of a newer term is followed in that term",
+    rejected_by="stands_at_once",
 )
 def on_timeout_now(self, request):
     if request.term == self.current_term and self.commit_index == self.last_log_index:
