@@ -8,14 +8,36 @@ from itertools import combinations, permutations
 
 from given import NO_TAG, REPAIR, TRIES_MAX, Query, QueryReply, Update, UpdateReply
 
-from labkit import Link, System, Walk, by_hand, checks, expect, questions, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, questions, scenarios, walks
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
-GIFFORD = "Gifford 1979"
 LAMPORT = "Lamport 1986: regular registers; Shao et al. 2011 for multiple writers"
 DYNAMO = "DeCandia et al. 2007"
+
+ENDS_AT_QUORUM = Requirement(
+    "an operation completes as soon as its last phase has a quorum of replies, and not before",
+)
+RESULT = Requirement("a read returns the newest value among its replies, and a write returns None")
+TIMES_OUT = Requirement("an operation's outcome is unknown if its last attempt times out, and only then")
+STAYS_SILENT = Requirement("a reply that does not complete a quorum causes no messages")
+STORES_REPLIES = Requirement(
+    "self.replies maps each replica that has replied in the current phase to its reply",
+    look_at="every line that changes self.replies",
+)
+NEW_TAG = Requirement("every write gets a new tag, with the client's id and a number above every known number")
+SENDS_VALUE = Requirement("after its query, a write sends its value in an update")
+REPAIRS_ALL = Requirement("every replica that replied with an outdated tag is sent the newest write")
+REPAIRS_ONLY_STALE = Requirement(
+    "replicas that are up to date, or have not replied, are sent nothing",
+    look_at="how you choose the replicas to repair",
+)
+REPAIRS_UNCHANGED = Requirement(
+    "a repair carries the newest tag and value among the replies, unchanged",
+    look_at="the tag and the value in your Update",
+)
+REGULAR = {"the register is regular": Requirement("with R + W > N, the register is regular", source=LAMPORT)}
 
 
 SIZES = (
@@ -31,6 +53,42 @@ def shelves(count):
 
 def store_of(program, role, count=3, id="c1"):
     return by_hand(program, role, id, peers=shelves(count))
+
+
+def outcome_rule(got, wanted):
+    """The rule that an operation breaks if its outcome is `got` and not `wanted`. None means pending."""
+    if any(outcome and outcome[0] != "ok" for outcome in (got, wanted)):
+        return TIMES_OUT
+    return RESULT if got and wanted else ENDS_AT_QUORUM
+
+
+def expect_result(node, operation, result, situation, look_at="", rule=None):
+    """The operation has completed with `result`. The advice and the rule apply if it is still pending."""
+    got, wanted = node.outcome(operation), ("ok", result)
+    what = f"{situation}; the outcome of the {operation.f} is {got or 'pending'}, expected {wanted}"
+    expect(got is not None, what, look_at=look_at, rule=rule)
+    expect(got == wanted, what, rule=outcome_rule(got, wanted))
+
+
+def choice_advice(pairs, value):
+    """Where to look if `value` was chosen from these (tag, value) pairs, in place of the newest value."""
+    (number, _), newest = max(pairs, key=lambda pair: pair[0])
+    if newest == "":
+        return "the empty string, which is a valid value"
+    if any(tag[0] == number and other == value for tag, other in pairs):
+        return "tags with equal numbers: the writer id is part of the tag, and compares as a string"
+    if any(other == value for _, other in pairs):
+        return "what you compare to find the newest value, and whether you consider every candidate"
+    return ""
+
+
+def expect_newest(node, operation, replies, situation):
+    """The read has returned the newest value in `replies`, which maps replicas to (tag, value)."""
+    got, pairs = node.outcome(operation), list(replies.values())
+    wanted = "ok", max(pairs, key=lambda pair: pair[0])[1]
+    what = f"{situation}the replies were {pairs}; the outcome of the read is {got or 'pending'}, expected {wanted}"
+    expect(got in [("ok", value) for _, value in pairs], what, rule=outcome_rule(got, wanted))
+    expect(got == wanted, what, look_at=choice_advice(pairs, got[1]))
 
 
 class Calls:
@@ -62,7 +120,11 @@ class Calls:
             request = draw.choice(self.requests[-3:-1])
             replica = draw.choice(shelves(3))
             sent = self._answer(replica, request, self.held[replica])
-            expect(not sent, f"after a delayed reply to {request}, c1 sent {sent}, expected nothing")
+            expect(
+                not sent,
+                f"after a delayed reply to {request}, c1 sent {sent}, expected nothing",
+                rule=STAYS_SILENT,
+            )
             self._expect_end(None)
 
     def give_up(self, _draw):
@@ -94,19 +156,20 @@ class Calls:
         if self.operation is not None and len(self.told) == 2:
             self._enough(sent, max(self.told.values(), key=lambda pair: pair[0]))
         else:
-            expect(not sent, f"{self._said()}; c1 sent {sent}, expected nothing")
+            expect(not sent, f"{self._said()}; c1 sent {sent}, expected nothing", rule=STAYS_SILENT)
             self._expect_end(None)
 
     def _enough(self, _sent, newest):
         self._expect_end(("ok", newest[1] if isinstance(self.requests[-1], Query) else None))
 
-    def _expect_end(self, wanted):
+    def _expect_end(self, wanted, rule=None):
         """The call that is open, if any, ends so now, or not yet."""
         if self.operation is not None:
             got = self.node.outcome(self.operation)
             expect(
                 got == wanted,
                 f"{self._said()}; the operation is {got or 'pending'}, expected {wanted or 'pending'}",
+                rule=rule or outcome_rule(got, wanted),
             )
             self.operation = self.operation if wanted is None else None
 
@@ -128,8 +191,7 @@ def confirm(node, *replicas):
     "5.1",
     "a write completes after exactly W acknowledgements",
     points=2,
-    source=GIFFORD,
-    look_at="what you compare with self.w",
+    look_at="what you count, and when you call self.end()",
 )
 def write_waits_for_w(program):
     for count, r, w in SIZES:
@@ -144,10 +206,13 @@ def write_waits_for_w(program):
                 "acknowledged it",
             )
             confirm(node, order[w - 1])
+            expect_result(
+                node, operation, None, f"N = {count}, R = {r}, W = {w}: {w} of {count} replicas acknowledged the write"
+            )
             expect(
-                node.outcome(operation) == ("ok", None),
-                f"N = {count}, R = {r}, W = {w}: {w} of {count} replicas acknowledged the write, but it did not "
-                "complete",
+                not node.timers,
+                "the write has completed, but its timer is still set",
+                rule=Requirement("a write completes through self.end(), which cancels its timer"),
             )
             confirm(node, *order[w:])
 
@@ -167,7 +232,11 @@ def confirmations_are_replicas(program):
         "W = 3: the write completed after three acknowledgements from n4 and two from n2",
     )
     got, wanted = dict(node.observe()["replies"]), dict.fromkeys(("n2", "n4"), UpdateReply(1))
-    expect(got == wanted, f"n4 and n2 acknowledged the write; self.replies is {got}, expected {wanted}")
+    expect(
+        got == wanted,
+        f"n4 and n2 acknowledged the write; self.replies is {got}, expected {wanted}",
+        rule=STORES_REPLIES,
+    )
     confirm(node, "n1")
     expect(
         node.outcome(operation) == ("ok", None),
@@ -183,6 +252,7 @@ def confirmations_are_replicas(program):
         "W = 3: n1 and n2 acknowledged a write that timed out; the next write completed with an "
         "acknowledgement from n3 alone",
         look_at="whether your count starts again for each write",
+        rule=Requirement("a write counts only its own acknowledgements"),
     )
     questions(program, Calls)
 
@@ -211,8 +281,7 @@ def with_the_newest_anywhere(count):
     "5.2",
     "a read completes after exactly R replies",
     points=2,
-    source=GIFFORD,
-    look_at="what you compare with self.r",
+    look_at="what you count, and when you call self.go_on",
 )
 def read_waits_for_r(program):
     for count, w, r in SIZES:
@@ -226,10 +295,8 @@ def read_waits_for_r(program):
                 f"N = {count}, R = {r}, W = {w}: the read completed after only {r - 1} of {count} replicas replied",
             )
             tell(node, **{order[r - 1]: OLD})
-            expect(
-                node.outcome(operation) == ("ok", "old"),
-                f"N = {count}, R = {r}, W = {w}: {r} of {count} replicas replied {OLD}; the outcome of the read is "
-                f"{node.outcome(operation)}, expected ('ok', 'old')",
+            expect_result(
+                node, operation, "old", f"N = {count}, R = {r}, W = {w}: {r} of {count} replicas replied {OLD}"
             )
             tell(node, **dict.fromkeys(order[r:], NEW))
     with suppress(Unwritten):  # a write that queries first needs exercise 5.3
@@ -241,49 +308,33 @@ def read_waits_for_r(program):
             f"R = 2 replicas replied to the query of a write, which ended as {node.outcome(operation)}; "
             "expected it to continue with its update",
             look_at="self.go_on, which decides what follows a query",
+            rule=Requirement("a write continues with its update after its query"),
         )
 
 
-@checks(
-    "5.2",
-    "a read returns the value with the highest tag",
-    points=2,
-    source=GIFFORD,
-    look_at="the key by which you choose the newest reply",
-)
+@checks("5.2", "a read returns the value with the highest tag", points=2)
 def read_takes_the_newest(program):
-    cases = (
-        ({"n1": OLD, "n2": NEW}, "new"),
-        ({"n3": NEW, "n1": OLD}, "new"),
-        ({"n1": ((2, "c1"), "zzz"), "n2": ((10, "c1"), "aaa")}, "aaa"),
-        ({"n2": ((4, "c2"), "by c2"), "n3": ((4, "c1"), "by c1")}, "by c2"),
-        ({"n2": ((4, "c1"), "tea"), "n3": ((4, "c2"), "cake")}, "cake"),
-        ({"n2": ((4, "c9"), "by c9"), "n3": ((4, "c10"), "by c10")}, "by c9"),  # ids are texts
-        ({"n1": (NO_TAG, None), "n3": (NO_TAG, None)}, None),
-        ({"n1": (NO_TAG, None), "n2": OLD}, "old"),
-        ({"n1": OLD, "n2": EMPTY}, ""),
-    )
-    for answers, wanted in cases:
+    for answers in (
+        {"n1": OLD, "n2": NEW},
+        {"n3": NEW, "n1": OLD},
+        {"n1": ((2, "c1"), "zzz"), "n2": ((10, "c1"), "aaa")},
+        {"n2": ((4, "c2"), "by c2"), "n3": ((4, "c1"), "by c1")},
+        {"n2": ((4, "c1"), "tea"), "n3": ((4, "c2"), "cake")},
+        {"n2": ((4, "c9"), "by c9"), "n3": ((4, "c10"), "by c10")},  # ids are strings
+        {"n1": (NO_TAG, None), "n3": (NO_TAG, None)},
+        {"n1": (NO_TAG, None), "n2": OLD},
+        {"n1": OLD, "n2": EMPTY},
+    ):
         node = store_of(program, "OneR2W1")
         operation = node.invoke("read")
         tell(node, **answers)
-        got = node.outcome(operation)
-        expect(
-            got == ("ok", wanted),
-            f"R = 2: the replies were {list(answers.values())}; the outcome of the read is {got}, expected "
-            f"('ok', {wanted!r})",
-        )
+        expect_newest(node, operation, answers, "R = 2: ")
     node = store_of(program, "OneR4W1", 5)
     outvoted = dict.fromkeys(shelves(4), ((900, "c1"), "on three")) | {"n3": ((900, "c2"), "on one")}
     for answers in (*with_the_newest_anywhere(4), outvoted):
         operation = node.invoke("read")
         tell(node, **answers)
-        got, wanted = node.outcome(operation), ("ok", max(answers.values())[1])
-        expect(
-            got == wanted,
-            f"R = 4: the replies were {list(answers.values())}; the outcome of the read is {got}, expected "
-            f"{wanted}",
-        )
+        expect_newest(node, operation, answers, "R = 4: ")
 
 
 @checks(
@@ -303,11 +354,7 @@ def answers_are_replicas(program):
         "R = 3: the read completed after three replies from n4 and one from n2",
     )
     tell(node, n5=NEW)
-    expect(
-        node.outcome(operation) == ("ok", "new"),
-        f"R = 3: n4, n2 and n5 replied; the outcome of the read is {node.outcome(operation)}, expected "
-        "('ok', 'new')",
-    )
+    expect_result(node, operation, "new", f"R = 3: n4 and n2 replied {OLD}, and n5 replied {NEW}")
 
 
 @checks(
@@ -331,6 +378,7 @@ def reads_are_apart(program):
             kept == sorted(told),
             f"{', '.join(sorted(told))} replied, but self.replies contains "
             f"{', '.join(kept) or 'no replica'}; a write needs all of these replies to choose its tag",
+            rule=STORES_REPLIES,
         )
     node.invoke("read")
     tell(node, n1=NEW)
@@ -368,13 +416,7 @@ def written(node, **found):
     return node.sent_to("n1", Update)
 
 
-@checks(
-    "5.3",
-    "the new tag's number exceeds every known number",
-    points=2,
-    source=GIFFORD,
-    look_at="how you compute the number",
-)
+@checks("5.3", "the new tag's number exceeds every known number", points=2, look_at="how you compute the number")
 def tag_outbids(program):
     for answers in (
         {"n1": OLD, "n2": NEW},
@@ -391,7 +433,7 @@ def tag_outbids(program):
             f"c1 received the tags {[tag for tag, _ in answers.values()]} and chose {tag}; expected a "
             f"number above {highest[0]}",
             look_at="whether you compare numbers as integers: as a string, '10' sorts before '9'"
-            if highest[0] == 10
+            if highest[0] == tag[0] == 10
             else "",
         )
     node = store_of(program, "ManyR4W2", 5)
@@ -405,13 +447,7 @@ def tag_outbids(program):
         confirm(node, "n1", "n2")
 
 
-@checks(
-    "5.3",
-    "concurrent writers choose different tags",
-    points=2,
-    source="Lynch & Shvartsman 1997",
-    look_at="the writer id in the tag",
-)
+@checks("5.3", "a tag contains the id of its writer", points=2, look_at="the second element of the tag")
 def tags_differ_by_writer(program):
     for answers in ({"n1": OLD, "n2": NEW}, {"n1": (NO_TAG, None), "n2": (NO_TAG, None)}):
         for id in ("c1", "c2", "c11"):
@@ -444,7 +480,11 @@ def tag_outbids_its_own(program):
     )
     node.invoke("write", None, "next")
     tag = written(node, n3=((40, "c2"), "by c2")).tag
-    expect(tag[0] > 40, f"c1 received the tag (40, 'c2') and chose {tag}; expected a number above 40")
+    expect(
+        tag[0] > 40,
+        f"c1 received the tag (40, 'c2') and chose {tag}; expected a number above 40",
+        rule=tag_outbids,
+    )
     node.fire()
     node.invoke("write", None, "last")
     later = written(node, n2=OLD).tag
@@ -472,11 +512,16 @@ def repeated_writes(node):
         tell(node, **replies)
         update = next((message for _, message in node.sent[before:] if isinstance(message, Update)), None)
         highest = max(used, *(tag[0] for tag, _ in replies.values()))
+        situation = f"{last}; for a write of {value!r}, it received {list(replies.values())} and sent"
         expect(
-            update is not None and update.value == value and update.tag[0] > highest and update.tag[1] == "c1",
-            f"{last}; for a write of {value!r}, it received {list(replies.values())} and sent "
-            f"{update or 'no update'}, expected that value with its own id and a number above {highest}",
-            look_at="the tag: every write needs a new one, whatever the values and tags in the replies",
+            update is not None and update.value == value,
+            f"{situation} {update or 'no update'}, expected an update with that value",
+            rule=SENDS_VALUE,
+        )
+        expect(
+            update.tag[0] > highest and update.tag[1] == "c1",
+            f"{situation} {update}, expected its own id and a number above {highest}",
+            rule=NEW_TAG,
         )
         for replica in draw.sample(shelves(3), draw.randint(0, 3)):
             held[replica] = max(held[replica], (update.tag, value), key=lambda pair: pair[0])
@@ -502,12 +547,13 @@ class Shared(Calls):
 
     def _expect_tag(self, sent, newest):
         updates = [message for _, message in sent if isinstance(message, Update)]
-        expect(updates, f"{self._said()}; c1 sent no update, expected one")
+        expect(updates, f"{self._said()}; c1 sent no update, expected one", rule=SENDS_VALUE)
         tag, highest = updates[0].tag, max(newest[0][0], self.used)
         expect(
             tag[0] > highest and tag[1] == "c1",
             f"{self._said()}, and c1 had already used the number {self.used}; it chose {tag}, expected its "
             f"own id and a number above {highest}",
+            rule=NEW_TAG,
         )
         self.used = tag[0]
         self._ask()
@@ -521,12 +567,19 @@ def repairs(node, since):
     return {to: (m.tag, m.value) for to, m in node.sent[since:] if isinstance(m, Update)}
 
 
+def repair_rule(got, stale, newest):
+    """The rule that the repairs in `got` break, or None if they are correct but perhaps incomplete."""
+    if not set(got) <= set(stale):
+        return REPAIRS_ONLY_STALE
+    return REPAIRS_UNCHANGED if any(pair != newest for pair in got.values()) else None
+
+
 @checks(
     "5.4",
     "stale replicas receive the newest tag and value",
     points=2,
     source=f"{DYNAMO}, section 5",
-    look_at="which tags you compare",
+    look_at="how you find the newest reply and the outdated ones, and whether you repair each of those",
 )
 def repair_brings_up_to_date(program):
     for answers, lagging in (
@@ -544,17 +597,21 @@ def repair_brings_up_to_date(program):
         before = len(node.sent)
         tell(node, **answers)
         got, newest = repairs(node, before), max(answers.values())
+        other = [message for _, message in node.sent[before:] if not isinstance(message, Update)]
+        expect(not other, f"c1 sent {other} as a repair", rule=Requirement("a repair is an Update message"))
+        rule = repair_rule(got, lagging, newest)
         expect(
             got == dict.fromkeys(lagging, newest),
-            f"the newest reply is {newest}, and the stale replicas are "
-            f"{', '.join(sorted(lagging)) or 'none'}; c1 sent these repairs: {got or 'none'}",
-            look_at="the tag of the repair: it repeats an existing write, so the tag must not change"
-            if newest not in got.values() and got
+            f"the replies were {answers}; c1 sent these repairs: {got or 'none'}, expected "
+            f"{dict.fromkeys(sorted(lagging), newest) or 'none'}",
+            look_at=""
+            if rule
             else "the empty string, which is a valid value"
             if newest[1] == ""
             else "values that this client wrote itself, which also need repair"
             if newest[0][1] == "c1"
             else "",
+            rule=rule,
         )
     node = store_of(program, "R3W2")
     for number in (4, 5):  # the same text, written twice
@@ -568,9 +625,25 @@ def repair_brings_up_to_date(program):
             f"n1 replied {OLD}, and the others replied {newest}; c1 sent these repairs: {got or 'none'}, "
             "expected one to n1",
             look_at="what you remember about earlier repairs: this value has a new tag"
-            if number == 5
+            if number == 5 and not got
             else "",
+            rule=repair_rule(got, ["n1"], newest),
         )
+
+
+@checks("5.4", "a repair uses the phase REPAIR", points=1, look_at="the phase of the update")
+def repair_is_nobodys_phase(program):
+    node = store_of(program, "R2W2")
+    first = node.invoke("read")
+    tell(node, n1=OLD, n2=NEW)
+    expect_result(node, first, "new", f"R = 2: n1 replied {OLD}, and n2 replied {NEW}", rule=ENDS_AT_QUORUM)
+    sent = node.all_sent_to("n1", Update)
+    expect(
+        sent and all(m.phase == REPAIR for m in sent),
+        f"c1 sent {sent} to n1; expected an Update with the phase REPAIR, so that its acknowledgement does "
+        "not count towards another operation",
+        rule=None if sent else REPAIRS_ALL,
+    )
 
 
 @checks(
@@ -578,18 +651,14 @@ def repair_brings_up_to_date(program):
     "late replies also trigger repairs",
     points=2,
     source=f"{DYNAMO}, section 5",
-    look_at="whether you consider every reply in self.replies",
+    look_at="which replies you consider, and the conditions under which you skip a repair",
 )
 def repair_of_latecomers(program):
     for early, late, lagging in ((NEW, OLD, "n3"), (OLD, NEW, "n1")):
         node = store_of(program, "R1W2")
         operation = node.invoke("read")
         tell(node, n1=early)
-        expect(
-            node.outcome(operation) == ("ok", early[1]),
-            f"R = 1: n1 replied; the outcome of the read is {node.outcome(operation)}, expected ('ok', "
-            f"{early[1]!r})",
-        )
+        expect_result(node, operation, early[1], f"R = 1: n1 replied {early}", rule=ENDS_AT_QUORUM)
         before = len(node.sent)
         tell(node, n3=late)
         got = repairs(node, before)
@@ -597,6 +666,7 @@ def repair_of_latecomers(program):
             got == {lagging: NEW},
             f"n1 replied {early}, and later n3 replied {late}; c1 sent these repairs: {got or 'none'}, "
             f"expected {NEW} to {lagging}",
+            rule=repair_rule(got, [lagging], NEW),
         )
     node = store_of(program, "R1W2")
     node.invoke("read")
@@ -609,6 +679,7 @@ def repair_of_latecomers(program):
         got == {"n1": NEW, "n2": NEW},
         f"n1 had no value, n2 replied {OLD}, and then n3 replied {NEW}; c1 sent these repairs: "
         f"{got or 'none'}, expected {NEW} to n1 and n2",
+        rule=repair_rule(got, ["n1", "n2"], NEW),
     )
     node = store_of(program, "R2W2")
     for told, lagging in (({"n1": NEW, "n2": OLD}, ["n2"]), ({"n2": OLD, "n3": OLD}, [])):
@@ -620,6 +691,7 @@ def repair_of_latecomers(program):
             sorted(got) == lagging,
             f"the replies to this read were {told}; c1 sent these repairs: {got or 'none'}, expected "
             f"repairs to {lagging or 'no replica'}",
+            rule=repair_rule(got, lagging, max(told.values())) or REPAIRS_ALL,
         )
     node = store_of(program, "R2W2", 5)
     for turn, order in enumerate(sorted(set(permutations((0, 1, 2, 2, 2))))):
@@ -637,11 +709,16 @@ def expect_repairs(node, pairs):
         newest, sent = max(replies.values()), node.sent[before:]
         stale = [id for id in replies if replies[id] != newest and node.outcome(operation)]
         repaired = {(to, (m.tag, m.value)) for to, m in node.sent if isinstance(m, Update)}
-        expect(
-            all(to in stale and m.phase == REPAIR for to, m in sent)
-            and all((id, newest) in repaired for id in stale),
+        what = (
             f"the replies so far are {replies}; after the last one, c1 sent {sent or 'nothing'}, expected "
-            f"{Update(REPAIR, *newest)} to {stale or 'no replica'}",
+            f"{Update(REPAIR, *newest)} to {stale or 'no replica'}"
+        )
+        expect(all(to in stale for to, _ in sent), what, rule=REPAIRS_ONLY_STALE)
+        expect(all(m.phase == REPAIR for _, m in sent), what, rule=repair_is_nobodys_phase)
+        expect(
+            all((id, newest) in repaired for id in stale),
+            what,
+            rule=repair_rule(repairs(node, before), stale, newest) or REPAIRS_ALL,
         )
 
 
@@ -672,24 +749,8 @@ class Repairs(Shared):
             got.keys() <= lagging and {(one, newest) for one in lagging} <= self.repaired,
             f"{self._said()}; c1 sent these repairs: {got or 'none'}, expected {newest} to "
             f"{sorted(lagging) or 'no replica'}",
+            rule=repair_rule(got, lagging, newest) or REPAIRS_ALL,
         )
-
-
-@checks("5.4", "the read does not wait for its repairs", points=1, look_at="the phase of the update")
-def repair_is_nobodys_phase(program):
-    node = store_of(program, "R2W2")
-    first = node.invoke("read")
-    tell(node, n1=OLD, n2=NEW)
-    expect(
-        node.outcome(first) == ("ok", "new"),
-        f"R = 2: n1 and n2 replied; the outcome of the read is {node.outcome(first)}, expected ('ok', 'new')",
-    )
-    sent = node.all_sent_to("n1", Update)
-    expect(
-        sent and all(m.phase == REPAIR for m in sent),
-        f"c1 sent {sent} to n1; expected an Update with the phase REPAIR, so that its acknowledgement does "
-        "not count towards another operation",
-    )
 
 
 # -- 5.5 Which R and W? --------------------------------------------------------------------------
@@ -707,8 +768,9 @@ def planned(program, n, a, b):
     if answer is None:
         return None
     expect(
-        len(answer) == 2 and all(type(part) is int for part in answer),
+        hasattr(answer, "__len__") and len(answer) == 2 and all(type(part) is int for part in answer),
         f"choose_quorums({n}, {a}, {b}) returned {answer!r}, expected (r, w) or None",
+        rule=Requirement("choose_quorums returns a pair of integers, or None"),
     )
     return tuple(answer)
 
@@ -717,8 +779,7 @@ def planned(program, n, a, b):
     "5.5",
     "every read quorum intersects every write quorum",
     points=2,
-    source=GIFFORD,
-    look_at="the comparison of r + w with n",
+    look_at="how r + w compares with n for the sizes that you return",
 )
 def quorums_meet(program):
     for n, a, b in plans(6):
@@ -729,6 +790,7 @@ def quorums_meet(program):
         expect(
             1 <= r <= n and 1 <= w <= n,
             f"choose_quorums({n}, {a}, {b}) returned {chosen}, expected both sizes to be between 1 and {n}",
+            rule=Requirement("both quorum sizes are between 1 and n"),
         )
         apart = next(
             (
@@ -741,8 +803,8 @@ def quorums_meet(program):
         )
         expect(
             apart is None,
-            f"choose_quorums({n}, {a}, {b}) returned {chosen}; the write quorum {apart and apart[1]} does "
-            f"not intersect the read quorum {apart and apart[0]}",
+            f"choose_quorums({n}, {a}, {b}) returned {chosen}; the write quorum {apart and list(apart[1])} does "
+            f"not intersect the read quorum {apart and list(apart[0])}",
         )
 
 
@@ -750,7 +812,6 @@ def quorums_meet(program):
     "5.5",
     "the quorums tolerate the required number of failures",
     points=2,
-    source=GIFFORD,
     look_at="how many replicas remain after the failures",
 )
 def quorums_survive(program):
@@ -759,14 +820,15 @@ def quorums_survive(program):
         possible = any(r + w > n for r in range(1, n - a + 1) for w in range(1, n - b + 1))
         expect(
             possible or chosen is None,
-            f"choose_quorums({n}, {a}, {b}) returned {chosen}, expected None: no sizes meet these "
-            "requirements",
+            f"choose_quorums({n}, {a}, {b}) returned {chosen}, expected None: no quorums that intersect also let "
+            f"a read complete with {a} and a write with {b} of {n} replicas down",
         )
         if possible:
             expect(
                 chosen is not None,
                 f"choose_quorums({n}, {a}, {b}) returned None, but ({n - a}, {n - b}) meets the requirements",
-                look_at="when you return None: only if even the largest allowed quorums do not intersect",
+                look_at="the condition under which you return None",
+                rule=Requirement("choose_quorums returns None only if no sizes work"),
             )
             expect(
                 chosen[0] <= n - a,
@@ -837,7 +899,6 @@ MEETING = ((3, 2, 2), (3, 1, 3), (3, 3, 1), (5, 2, 4), (5, 3, 3))
     "with R + W > N, the register is regular under random message orders",
     points=3,
     source=LAMPORT,
-    look_at="how many replies reads and writes wait for",
     not_shown="atomicity: a later read may still return an older value (see part b)",
 )
 def regular_in_any_order(program):
@@ -860,7 +921,6 @@ def regular_in_any_order(program):
     "with R + W > N, the register is regular under loss, partitions and delays",
     points=3,
     source=LAMPORT,
-    look_at="the tag that a write chooses, and the contents of a repair",
 )
 def regular_through_faults(program):
     link = Link(delay_ms=(1, 30), loss=0.05, duplication=0.1, tail=0.1, tail_ms=300)
@@ -889,13 +949,7 @@ APART = ((3, 1, 1), (3, 1, 2), (3, 2, 1), (5, 2, 3), (5, 1, 1))
 """(N, R, W) with R + W <= N."""
 
 
-@checks(
-    "5.Q",
-    "with R + W <= N, a read can return quickly with a stale value",
-    points=2,
-    source=GIFFORD,
-    look_at="whether the client waits for more than R or W replies",
-)
+@checks("5.Q", "with R + W <= N, a read can return quickly with a stale value", points=2)
 def stale_where_quorums_are_apart(program):
     for n, r, w in APART:
 
@@ -905,8 +959,7 @@ def stale_where_quorums_are_apart(program):
             expect(
                 irregular(run.history),
                 f"N = {n}, R = {r}, W = {w}: the replicas near the reader did not have the new value, but "
-                "no read returned a stale value within 120 ms; the client waits for more replies than it "
-                "needs",
+                "no read returned a stale value within 120 ms",
             )
 
         scenarios(program, shop(f"OneR{r}W{w}", n, "w", "rrr"), play, runs=2)
@@ -925,8 +978,7 @@ def far_apart(run, n, r, w):
     "5.Q",
     "a read completes with R live replicas and a write with W, but not with fewer",
     points=3,
-    source=GIFFORD,
-    look_at="what you count, and when you complete the operation",
+    invariants=REGULAR,
 )
 def available_while_enough_live(program):
     for n, r, w in ((3, 1, 3), (3, 2, 2), (5, 2, 4), (5, 4, 2), (3, 1, 1)):
@@ -955,13 +1007,7 @@ def some_of(run, count):
     return [rest.pop(chance.below(len(rest))) for _ in range(count)]
 
 
-@checks(
-    "5.Q",
-    "read repair makes the replicas converge",
-    points=2,
-    source=f"{DYNAMO}, section 5",
-    look_at="which replicas you repair, and when",
-)
+@checks("5.Q", "read repair makes the replicas converge", points=2, source=f"{DYNAMO}, section 5")
 def reads_repair_replicas(program):
     def play(run):
         chance = Stream(run.seed, "missed")

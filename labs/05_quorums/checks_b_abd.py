@@ -5,10 +5,19 @@ from __future__ import annotations
 from contextlib import suppress
 from itertools import product
 
-from checks import Calls, Shared, repeated_writes, with_the_newest_anywhere
+from checks import (
+    SENDS_VALUE,
+    STORES_REPLIES,
+    Calls,
+    Shared,
+    expect_newest,
+    expect_result,
+    repeated_writes,
+    with_the_newest_anywhere,
+)
 from given import NO_TAG, RETRY_MS, TRIES_MAX, Handoff, Query, QueryReply, Update, UpdateReply, majority
 
-from labkit import Link, System, Walk, by_hand, checks, expect, linearizable, questions, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, linearizable, questions, scenarios, walks
 from labkit.consistency.models import Register
 from labkit.judging.verdict import Broken
 from labkit.nodes.facts import Violation
@@ -16,16 +25,63 @@ from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
 ABD = "Attiya, Bar-Noy & Dolev 1995"
-LYNCH = "Lynch & Shvartsman 1997"
 PATIENCE_MS = TRIES_MAX * RETRY_MS
 HOSTILE = Link(delay_ms=(1, 30), loss=0.1, duplication=0.15, tail=0.1, tail_ms=250)
+
+APPLIES_NEWER = Requirement("an update with a higher tag replaces both self.tag and self.value")
+ACKNOWLEDGES_SENDER = Requirement(
+    "an update's sender gets exactly one UpdateReply, with the update's phase",
+    look_at="each call to self.send, and its arguments",
+)
+KEEPS_TIMER = Requirement(
+    "the retry timer stays set until the operation ends",
+    look_at="where you cancel the timer",
+)
+NO_NEW_ATTEMPT = Requirement(
+    "only a timeout starts another attempt",
+    look_at="what you do with a reply besides storing and counting it",
+)
+CALLS_ON_MAJORITY = Requirement(
+    "a phase ends with a call to self.on_majority()",
+    look_at="what you call when a majority has replied",
+)
+ATTEMPTS = Requirement(
+    "the client gives up when attempt TRIES_MAX of a phase times out, neither earlier nor later",
+    look_at="how you count the attempts of a phase, and the condition under which you call self.give_up",
+)
+SAME_REQUEST = Requirement("a retransmission repeats self.request unchanged", look_at="the message that you send")
+SETS_TIMER = Requirement(
+    "after a retransmission, the timer \"retry\" is set to RETRY_MS again",
+    look_at="the call to self.set_timer",
+)
+STOPS = Requirement(
+    "a client that gives up sends nothing more and sets no timer",
+    look_at="what runs before and after self.give_up",
+)
+NOTHING_PENDING = Requirement("a client that has given up has no pending operation", look_at="self.pending")
+STARTS_UPDATE = Requirement(
+    "after its query, an operation that has not completed starts an update phase",
+    look_at="the conditions under which you call self.update",
+)
+NUMBERS_RISE = Requirement(
+    "a write's number exceeds that of every earlier write by the same client",
+    look_at="what you remember between writes, for example in self.number",
+)
+ATOMIC = {
+    "the register is atomic": Requirement("the register is atomic", source="linearizability: Herlihy & Wing 1990"),
+    "an operation without a majority has an unknown outcome": Requirement(
+        "an operation without a majority has an unknown outcome"
+    ),
+    "there is one value for the tag": Requirement("a tag is never used for two different values"),
+}
+"""The rules that a run can break, by the name of the invariant."""
 
 
 # -- 5.6 The replica -----------------------------------------------------------------------------
 
 
 def replica_of(program):
-    return by_hand(program, "Replica", "n1", peers=("n2", "n3"), clients=("c1", "c2"))
+    return by_hand(program, "Replica", "n1", peers=("n2", "n3"), clients=("c1", "c2", "c9", "c10"))
 
 
 def asked(node, client="c2"):
@@ -39,7 +95,6 @@ def asked(node, client="c2"):
     "5.6",
     "a replica keeps the highest tag, in any order of updates",
     points=2,
-    source=ABD,
     look_at="the comparison of the tags",
 )
 def replica_keeps_the_newest(program):
@@ -49,48 +104,30 @@ def replica_keeps_the_newest(program):
         tag = number, "c2" if number < 9 else "c1"
         value = "" if number > 9 else f"value {number}"  # an empty text is a value, written twice here
         node.deliver("c1", Update(number, tag, value))
+        before, is_newer = newest, tag > newest[0]
         newest = max(newest, (tag, value))
         got = asked(node)
         expect(
             got == newest,
-            f"after an update with tag {tag}, n1 has {got}, expected {newest}",
+            f"n1 had {before} and received an update with {(tag, value)}; it now has {got}, expected {newest}",
+            look_at="the condition under which you apply an update, and what you assign" if is_newer else "",
+            rule=APPLIES_NEWER if is_newer else None,
         )
     for client, phase, tag in (("c2", 1, (14, "c10")), ("c2", 0, (14, "c9")), ("c1", 50, (14, "c10"))):
         node.deliver(client, Update(phase, tag, f"by {tag[1]}"))
-        newest, got = max(newest, (tag, f"by {tag[1]}")), asked(node)
+        before, newest, got = newest, max(newest, (tag, f"by {tag[1]}")), asked(node)
         expect(
             got == newest,
-            f"after an update from {client} in phase {phase} with tag {tag}, n1 has {got}, expected {newest}",
+            f"n1 had {before} and received an update from {client} in phase {phase} with tag {tag}; it now has "
+            f"{got}, expected {newest}",
+            rule=replica_compares_writers if tag[0] == before[0][0] else APPLIES_NEWER,
         )
-
-
-@checks(
-    "5.6",
-    "the writer id breaks ties between equal numbers",
-    points=1,
-    source=LYNCH,
-    look_at="whether you compare the whole tag",
-)
-def replica_compares_writers(program):
-    for order in (("c1", "c2"), ("c2", "c1")):
-        node = replica_of(program)
-        for writer in order:
-            node.deliver(writer, Update(1, (5, writer), {"c1": "tea", "c2": "cake"}[writer]))
-        got = asked(node)
-        expect(
-            got == ((5, "c2"), "cake"),
-            f"n1 received the tags (5, {order[0]!r}) and then (5, {order[1]!r}); it has {got}, expected "
-            "((5, 'c2'), 'cake') in either order",
-        )
-        node.restart()
-        expect(asked(node) == got, f"n1 acknowledged {got}, but after a restart it has {asked(node)}")
 
 
 @checks(
     "5.6",
     "every update is acknowledged, even an outdated one",
     points=2,
-    source=ABD,
     look_at="the conditions under which you reply",
 )
 def replica_answers_all(program):
@@ -101,55 +138,47 @@ def replica_answers_all(program):
         got = node.sent[before:]
         expect(
             got == [("c2", UpdateReply(phase))],
-            f"n1 responded to c2's update {pair} with {got}, expected one UpdateReply({phase}) to c2; "
-            "otherwise a client with an outdated value would wait forever",
+            f"n1 responded to c2's update {pair} with {got or 'nothing'}, expected one UpdateReply({phase}) to c2",
+            rule=ACKNOWLEDGES_SENDER if got else None,
         )
 
 
-@checks(
-    "5.6",
-    "an update is persisted atomically before it is acknowledged",
-    points=2,
-    source=ABD,
-    look_at="the order of save and send",
-)
+@checks("5.6", "an update is persisted atomically before it is acknowledged", points=2)
 def replica_saves_first(program):
     node = replica_of(program)
     for number in (1, 2, 3):  # the third writes the second one's value again
         tag, value, old = (number, "c1"), f"value {min(number, 2)}", _pair(node.storage)
         node.deliver("c1", Update(number, tag, value))
+        kinds = [effect[0] for effect in node.effects]
+        if "save" in kinds and "send" in kinds:
+            expect(
+                _pair(node.storage) == (tag, value),
+                f"n1 acknowledged the update {(tag, value)}, but its disk holds {node.storage}; a restart would "
+                f"recover {_pair(node.storage)}",
+                rule=replica_survives,
+            )
         for stored, answered in _crash_points(node.effects, old):
             expect(
                 stored in (old, (tag, value)),
                 f"a crash during the update with tag {tag} would leave {stored} on disk, a tag and a value "
-                "from different writes; persist both in a single save",
+                "from different writes",
+                look_at="how many times you call self.storage.save",
             )
             expect(
                 not answered or stored == (tag, value),
                 f"n1 acknowledges the update with tag {tag} while its disk holds {stored}; a crash at that "
                 "moment would lose an acknowledged write",
+                look_at="the order of save and send"
+                if "save" in kinds
+                else "whether you save every update that you apply",
             )
-
-
-def _pair(storage):
-    return storage.get("tag", NO_TAG), storage.get("value")
-
-
-def _crash_points(effects, old):
-    """What the disk holds, and whether the reply has left, after each effect of a handler."""
-    stored, answered = dict(zip(("tag", "value"), old, strict=True)), False
-    for effect in effects:
-        if effect[0] == "save":
-            stored.update(effect[1])
-        answered = answered or effect[0] == "send"
-        yield (stored["tag"], stored["value"]), answered
 
 
 @checks(
     "5.6",
-    "a replica recovers its newest value after a restart",
+    "a replica recovers its newest tag and value after a restart",
     points=1,
-    look_at="the names under which you save the tag and the value",
+    look_at="what you save, and under which names",
 )
 def replica_survives(program):
     node = replica_of(program)
@@ -170,7 +199,49 @@ def replica_survives(program):
         got == "value 9",
         "n1 received value 1, then value 9 through a Handoff (part c), then the older value 5; it has "
         f"{got!r}, expected 'value 9'",
+        look_at="any copy of the tag that you keep besides self.tag",
+        rule=Requirement("an update is applied only if its tag is higher than self.tag"),
     )
+
+
+@checks(
+    "5.6",
+    "the writer id breaks ties between equal numbers",
+    points=1,
+    look_at="whether you compare the whole tag",
+)
+def replica_compares_writers(program):
+    for order in (("c1", "c2"), ("c2", "c1")):
+        node = replica_of(program)
+        for writer in order:
+            node.deliver(writer, Update(1, (5, writer), {"c1": "tea", "c2": "cake"}[writer]))
+        got = asked(node)
+        expect(
+            got == ((5, "c2"), "cake"),
+            f"n1 received the tags (5, {order[0]!r}) and then (5, {order[1]!r}); it has {got}, expected "
+            "((5, 'c2'), 'cake') in either order",
+        )
+        node.restart()
+        expect(
+            asked(node) == got,
+            f"n1 acknowledged {got}, but after a restart it has {asked(node)}",
+            look_at="whether you save every update that you apply",
+            rule=replica_survives,
+        )
+
+
+def _pair(storage):
+    return storage.get("tag", NO_TAG), storage.get("value")
+
+
+def _crash_points(effects, old):
+    """What the disk holds, and whether the reply has left, after each effect of a handler."""
+    stored, answered = dict(zip(("tag", "value"), old, strict=True)), False
+    for effect in effects:
+        if effect[0] == "save":
+            stored.update(effect[1])
+        answered = answered or effect[0] == "send"
+        yield (stored["tag"], stored["value"]), answered
 
 
 # -- 5.7, 5.8 Phases -----------------------------------------------------------------------------
@@ -188,14 +259,19 @@ def writer_of(program, count=3):
 def answer(node, *replicas):
     """These replicas answer the last update that the client sent them."""
     for replica in replicas:
-        is_over = node.attributes()["pending"] is None
-        try:
-            node.deliver(replica, UpdateReply(node.sent_to(replica, Update).phase))
-        except Broken as broken:
-            told = (
-                f"a reply arrived after c1's operation had ended, when self.pending was None; {broken.what}"
-            )
-            raise Broken(told if is_over else broken.what) from None
+        deliver_reply(node, replica, UpdateReply(node.sent_to(replica, Update).phase))
+
+
+def deliver_reply(node, replica, reply):
+    """Deliver a reply. If the handler fails after the operation has ended, the failure says so."""
+    is_over = node.attributes()["pending"] is None
+    try:
+        node.deliver(replica, reply)
+    except Broken as broken:
+        if not is_over:
+            raise
+        what = f"a reply arrived after c1's operation had ended, when self.pending was None; {broken.what}"
+        raise Broken(what, rule=replies_after_the_end) from None
 
 
 class Writes(Calls):
@@ -214,15 +290,18 @@ class Tries(Writes):
         self.node.fire()
         got = sorted(to for to, message in self.node.sent[before:] if message == self.requests[-1])
         if self.tries == TRIES_MAX:
-            self._expect_end(("info", None))
+            self._expect_end(("info", None), ATTEMPTS if self.node.outcome(self.operation) is None else None)
             expect(
-                not self.node.timers and not got, "c1 gave up, but it still retransmits or has a timer set"
+                not self.node.timers and not got,
+                "c1 gave up, but it still retransmits or has a timer set",
+                rule=STOPS,
             )
         else:
             silent = [sign for sign in signs(3) if sign not in self.told]
             expect(
                 got == silent,
                 f"{self._said()}; after timeout {self.tries}, c1 retransmitted to {got}, expected {silent}",
+                rule=retransmission_rule(self.node, self.requests[-1], self.node.sent[before:]),
             )
 
     time_out_again = time_out
@@ -240,8 +319,7 @@ class Tries(Writes):
     "5.7",
     "a phase ends as soon as a majority has replied",
     points=2,
-    source=ABD,
-    look_at="how many replies you wait for",
+    look_at="which replies you store, and how many you wait for",
 )
 def majority_ends_the_phase(program):
     for count in (1, 2, 3, 4, 5, 6, 7):
@@ -256,10 +334,7 @@ def majority_ends_the_phase(program):
                 "client's majority need not include any of them",
             )
             answer(node, order[needed - 1])
-            expect(
-                node.outcome(operation) == ("ok", None),
-                f"a majority ({needed} of {count} replicas) replied, but c1 is still waiting",
-            )
+            expect_result(node, operation, None, f"a majority ({needed} of {count} replicas) replied")
             answer(node, *order[needed:])
     with suppress(Unwritten):  # a second attempt needs exercise 5.8
         for attempt in range(1, TRIES_MAX + 1):
@@ -284,24 +359,31 @@ def replies_during_attempt(program, attempt):
             ("n1", reply, "a duplicate reply"),
         ):
             if message is not None:
-                node.deliver(replica, message)
+                deliver_reply(node, replica, message)
                 tries, sent = node.observe()["tries"], node.sent[before:]
+                expect(
+                    what != "a duplicate reply" or not sent or node.observe()["phase"] == reply.phase,
+                    f"c1 ended phase {reply.phase} after two replies from n1 alone, out of three replicas",
+                    rule=copies_count_once,
+                )
                 expect(
                     tries == seen["tries"] and not sent,
                     f"{what} arrived {when}; self.tries is {tries} and c1 sent {sent or 'nothing'}, expected "
                     f"self.tries to remain {seen['tries']} and nothing to be sent",
-                    look_at="self.tries: only a timeout starts another attempt",
+                    rule=NO_NEW_ATTEMPT,
                 )
-        node.deliver("n2", reply)
+        deliver_reply(node, "n2", reply)
         seen = node.observe()
         expect(
             seen["phase"] > reply.phase or node.outcome(operation) == ("ok", None),
             f"a majority (n1 and n2) replied {when}, but c1 is still waiting",
+            look_at="the conditions under which you ignore a reply",
         )
         expect(
             node.outcome(operation) or seen["tries"] == 1,
             f"c1 started phase 2 with self.tries = {seen['tries']}, expected 1",
             look_at="what you change after on_majority, which has already started the next phase",
+            rule=Requirement("each phase starts with self.tries = 1"),
         )
 
 
@@ -319,16 +401,41 @@ def copies_count_once(program):
         node.outcome(operation) is None,
         "c1 treated four replies from n4 and two from n2 as a majority of 5 replicas",
     )
-    expect(
-        node.timers,
-        "c1 cancelled its timer after replies from only 2 of 5 replicas",
-        look_at="when you cancel the timer",
-    )
+    expect(node.timers, "c1 cancelled its timer after replies from only 2 of 5 replicas", rule=KEEPS_TIMER)
     answer(node, "n1")
     expect(
         node.outcome(operation) == ("ok", None),
         "a majority (n4, n2 and n1) replied, but c1 is still waiting",
     )
+
+
+@checks(
+    "5.7",
+    "replies are ignored after the operation has ended",
+    points=1,
+    look_at="the value of self.pending after an operation",
+)
+def replies_after_the_end(program):
+    node = writer_of(program)
+    node.invoke("write", None, "first")
+    answer(node, "n1", "n2")
+    sent = len(node.sent)
+    answer(node, "n2", "n1", "n3", "n1")
+    expect(
+        len(node.sent) == sent and not node.timers,
+        "after a reply that arrived when the operation had already ended, c1 sent "
+        f"{node.sent[sent:] or 'nothing'} and has the timers {list(node.timers)}; expected neither",
+    )
+    operation = node.invoke("write", None, "second")
+    answer(node, "n2", "n3")
+    expect(
+        node.outcome(operation) == ("ok", None),
+        f"the outcome of the next write is {node.outcome(operation)}, expected ('ok', None)",
+    )
+    with suppress(Unwritten):  # giving up needs exercise 5.8
+        node.invoke("write", None, "third")
+        let_it_give_up(node)
+        answer(node, *signs(3))  # on_majority raises an error if no operation is pending
 
 
 @checks(
@@ -348,14 +455,18 @@ def stale_replies_do_not_count(program):
         node.outcome(second) is None,
         "c1 counted delayed replies to phase 1 towards the majority of phase 2",
     )
-    expect(node.timers, "delayed replies to phase 1 made c1 cancel its timer in phase 2")
+    expect(node.timers, "delayed replies to phase 1 made c1 cancel its timer in phase 2", rule=KEEPS_TIMER)
     answer(node, "n3")
     expect(
         node.outcome(second) is None,
         "c1 ended phase 2 after a reply from n3 alone; the other replies belonged to phase 1",
     )
     answer(node, "n1")
-    expect(node.outcome(second) == ("ok", None), "n3 and n1 replied in phase 2, but c1 is still waiting")
+    expect(
+        node.outcome(second) == ("ok", None),
+        "n3 and n1 replied in phase 2, but c1 is still waiting",
+        rule=majority_ends_the_phase,
+    )
     with suppress(Unwritten):  # without exercise 5.8 nobody gives up
         node = writer_of(program)
         node.invoke("write", None, "given up")
@@ -368,15 +479,22 @@ def stale_replies_do_not_count(program):
             got is None,
             "n1 replied to a write that timed out, and only n2 replied to the next write; its outcome is "
             f"{got}, expected it to be pending",
+            look_at="any count of replies that you keep besides self.replies",
         )
     node = by_hand(program, "TwoPhaseWriter", "c1", peers=signs(3))
     operation = node.invoke("write", None, "value")
     tell(node, n3=OLD, n1=NEW)
+    expect(
+        "quorum" in node.observe(),
+        "n3 and n1 replied to the query of a write, but c1 did not call on_majority",
+        rule=CALLS_ON_MAJORITY,
+    )
     got = list(node.observe().get("quorum", ()))
     expect(
         got == ["n1", "n3"],
         f"n3 and n1 replied to a query; on_majority saw replies from {got or 'no replica'}, expected n1 and n3",
-        look_at="the order of your steps: store the reply before you call on_majority",
+        look_at="what self.replies holds when you call on_majority",
+        rule=STORES_REPLIES,
     )
     tell(node, n2=OLD)
     answer(node, "n3")
@@ -385,40 +503,17 @@ def stale_replies_do_not_count(program):
         got == ["n3"] and node.outcome(operation) is None,
         f"all replicas replied to the query, and only n3 to the update that followed; self.replies contains "
         f"{got} and the outcome is {node.outcome(operation)}, expected only n3 and a pending operation",
+        rule=None if "n2" in got or node.outcome(operation) else STORES_REPLIES,
     )
-    expect(node.timers, "c1 started its second phase, but has no timer set", look_at="when you cancel the timer")
+    expect(node.timers, "c1 started its second phase, but has no timer set", rule=KEEPS_TIMER)
     answer(node, "n1")
     got = node.outcome(operation)
-    expect(got == ("ok", None), f"n3 and n1 replied in both phases; the outcome is {got}, expected ('ok', None)")
+    expect(
+        got == ("ok", None),
+        f"n3 and n1 replied in both phases; the outcome is {got}, expected ('ok', None)",
+        rule=majority_ends_the_phase,
+    )
     questions(program, Writes)
-
-
-@checks(
-    "5.7",
-    "replies are ignored after the operation has ended",
-    points=1,
-    look_at="the value of self.pending after an operation",
-)
-def replies_after_the_end(program):
-    node = writer_of(program)
-    node.invoke("write", None, "first")
-    answer(node, "n1", "n2")
-    sent = len(node.sent)
-    answer(node, "n2", "n1", "n3", "n1")
-    expect(
-        len(node.sent) == sent and not node.timers,
-        "c1 sent a message or set a timer for a reply that arrived after the operation had ended",
-    )
-    operation = node.invoke("write", None, "second")
-    answer(node, "n2", "n3")
-    expect(
-        node.outcome(operation) == ("ok", None),
-        f"the outcome of the next write is {node.outcome(operation)}, expected ('ok', None)",
-    )
-    with suppress(Unwritten):  # giving up needs exercise 5.8
-        node.invoke("write", None, "third")
-        let_it_give_up(node)
-        answer(node, *signs(3))  # on_majority raises an error if no operation is pending
 
 
 def let_it_give_up(node):
@@ -428,50 +523,96 @@ def let_it_give_up(node):
             node.fire()
 
 
+def retransmission_rule(node, request, sent):
+    """The rule that the last timeout broke, if it should have retransmitted `request` and sent `sent` instead."""
+    if _has_ended(node):
+        return ATTEMPTS
+    return SAME_REQUEST if any(message != request for _, message in sent) else retransmits
+
+
+def _has_ended(node):
+    """Whether the last handler ended an operation."""
+    return any(effect[0] in ("ok", "fail", "info") for effect in node.effects)
+
+
+def _sends(sent):
+    """A list of (recipient, message), in words."""
+    messages = " and ".join(sorted({str(message) for _, message in sent}))
+    return f"{messages} to {sorted(to for to, _ in sent)}" if sent else "nothing"
+
+
+def _timeout(node):
+    """Fire the retry timer. Return what the client sent, and what it did, in words."""
+    before = len(node.sent)
+    with SETS_TIMER:
+        node.fire()
+    sent = node.sent[before:]
+    return sent, f"{'ended the operation and ' if _has_ended(node) else ''}sent {_sends(sent)}"
+
+
 def expect_retransmission(node, request, silent, turn):
     """Timeout number `turn` of a phase sends `request` once to each replica in `silent`."""
-    before = len(node.sent)
-    node.fire()
-    sent = node.sent[before:]
+    sent, did = _timeout(node)
     expect(
         sorted(sent, key=lambda pair: pair[0]) == [(replica, request) for replica in sorted(silent)],
-        f"after timeout {turn} of phase {request.phase}, c1 sent {sorted({str(m) for _, m in sent}) or 'nothing'} "
-        f"to {sorted(to for to, _ in sent)}, expected {request} to {sorted(silent)}",
-        look_at="self.request, self.replies and self.tries, which all belong to the current phase",
+        f"after timeout {turn} of phase {request.phase}, c1 {did}; expected {request} to {sorted(silent)}",
+        rule=retransmission_rule(node, request, sent),
     )
 
 
 @checks(
     "5.8",
-    "a timeout retransmits to the replicas that have not replied",
+    "replies to different attempts count together",
+    points=1,
+    look_at="whether a timeout changes self.replies or self.phase",
+)
+def later_tries_count(program):
+    node = writer_of(program)
+    operation = node.invoke("write", None, "value")
+    answer(node, "n1")
+    node.fire()
+    expect(
+        node.outcome(operation) in (None, ("ok", None)),
+        f"c1 ended the operation after 1 of {TRIES_MAX} attempts",
+        rule=ATTEMPTS,
+    )
+    node.deliver("n3", UpdateReply(1))
+    expect(
+        node.outcome(operation) == ("ok", None),
+        "n1 replied to the first attempt and n3 to the second, which makes a majority, but c1 is still "
+        "waiting",
+    )
+    expect(
+        not node.timers,
+        f"the operation has ended, but c1 still has the timers {list(node.timers)}",
+        rule=SETS_TIMER,
+    )
+
+
+@checks(
+    "5.8",
+    "a timeout retransmits to exactly the replicas that have not replied",
     points=2,
-    source=ABD,
-    look_at="self.replies and self.request",
+    look_at="how you choose the recipients",
 )
 def retransmits(program):
     node = writer_of(program)
     node.invoke("write", None, "value")
     first = node.sent_to("n1", Update)
     answer(node, "n2")
-    for _ in range(TRIES_MAX - 1):
-        before = len(node.sent)
-        expect(
-            node.timers,
-            "c1 is waiting without a timer, so another lost message would block it forever",
-        )
-        node.fire()
-        sent = node.sent[before:]
+    for turn in range(1, TRIES_MAX):
+        sent, did = _timeout(node)
         expect(
             sorted(sent, key=str) == [("n1", first), ("n3", first)],
-            f"only n2 has replied to {first}; after a timeout, c1 sent to "
-            f"{sorted(to for to, _ in sent) or 'no replica'}, expected the same request to n1 and n3",
-            look_at="self.replies: keep the replies across retransmissions" if "n2" in dict(sent) else "",
+            f"only n2 has replied; after timeout {turn} (TRIES_MAX is {TRIES_MAX}), c1 {did}; expected {first} to "
+            "n1 and n3",
+            rule=retransmission_rule(node, first, sent),
         )
         waits = [most_us / 1000 for _, most_us in node.timers.values()]
         expect(
             waits == [RETRY_MS],
-            f"c1 retransmitted and set its timer to {waits or 'nothing'}, expected [{RETRY_MS}] (RETRY_MS)",
-            look_at="self.set_timer",
+            f"c1 retransmitted, and its timers are set to {waits} ms; expected one timer of {RETRY_MS} ms",
+            rule=SETS_TIMER,
         )
     node = writer_of(program, 5)
     node.invoke("write", None, "value")
@@ -498,26 +639,6 @@ def retransmits(program):
 
 @checks(
     "5.8",
-    "replies to different attempts count together",
-    points=1,
-    look_at="whether a timeout clears self.replies",
-)
-def later_tries_count(program):
-    node = writer_of(program)
-    operation = node.invoke("write", None, "value")
-    answer(node, "n1")
-    node.fire()
-    node.deliver("n3", UpdateReply(1))
-    expect(
-        node.outcome(operation) == ("ok", None),
-        "n1 replied to the first attempt and n3 to the second, which makes a majority, but c1 is still "
-        "waiting",
-    )
-    expect(not node.timers, "the operation has ended, but its timer is still set")
-
-
-@checks(
-    "5.8",
     "without a majority, the outcome is unknown",
     points=2,
     look_at="the choice between complete, fail and give_up",
@@ -528,12 +649,17 @@ def silence_is_unknown(program):
         operation = node.invoke("write", None, "value")
         answer(node, *answering)
         for turn in range(1, TRIES_MAX + 1):
-            expect(node.outcome(operation) is None, f"c1 gave up after {turn - 1} of {TRIES_MAX} attempts")
-            node.fire()
+            expect(
+                node.outcome(operation) is None,
+                f"c1 gave up after {turn - 1} of {TRIES_MAX} attempts",
+                rule=ATTEMPTS,
+            )
+            _timeout(node)
         ended = node.outcome(operation)
         expect(
             ended is not None,
             f"after {TRIES_MAX} attempts without a majority, c1 has not given up",
+            rule=ATTEMPTS,
         )
         expect(
             ended[0] == "info",
@@ -544,8 +670,9 @@ def silence_is_unknown(program):
         expect(
             asked_n1 == TRIES_MAX,
             f"c1 sent the update to the silent n1 {asked_n1} times, expected {TRIES_MAX}",
+            rule=STOPS if asked_n1 > TRIES_MAX else retransmits,
         )
-        expect(not node.timers, "c1 gave up and left its timer running")
+        expect(not node.timers, "c1 gave up and left its timer running", rule=STOPS)
     for f in ("read", "write"):
         node = client_of(program)
         operation = node.invoke(f, None, "value" if f == "write" else None)
@@ -553,8 +680,9 @@ def silence_is_unknown(program):
         got = node.outcome(operation)
         expect(
             got == ("info", None),
-            f"no replica replied to the query of a {f}; its outcome is {got}, expected ('info', None), "
-            "which means unknown",
+            f"no replica replied to the query of a {f}; its outcome is {got or 'pending'}, expected "
+            "('info', None), which means unknown",
+            rule=None if got else ATTEMPTS,
         )
     node = by_hand(program, "TwoPhaseWriter", "c1", peers=signs(3))
     for f in ("read", "write"):
@@ -568,22 +696,23 @@ def silence_is_unknown(program):
         got = node.outcome(operation)
         expect(
             got == ("info", None),
-            f"no replica replied to the second phase of a {f} in {TRIES_MAX} attempts; its outcome is {got}, "
-            "expected ('info', None), which means unknown",
+            f"no replica replied to the second phase of a {f} in {TRIES_MAX} attempts; its outcome is "
+            f"{got or 'pending'}, expected ('info', None), which means unknown",
+            rule=None if got else ATTEMPTS,
         )
 
 
-@checks(
-    "5.8",
-    "after giving up, the client can run its next operation",
-    points=1,
-    look_at="the value of self.pending after you give up",
-)
+@checks("5.8", "after giving up, the client can run its next operation", points=1)
 def goes_on_after_giving_up(program):
     node = writer_of(program)
     node.invoke("write", None, "first")
     answer(node, "n1")
     let_it_give_up(node)
+    expect(
+        node.attributes()["pending"] is None,
+        f"after {TRIES_MAX} timeouts, self.pending is still set, so late replies could still complete the write",
+        rule=NOTHING_PENDING,
+    )
     for replica in ("n1", "n2", "n3"):
         node.deliver(replica, UpdateReply(1))  # the answers arrive in the end
     second = node.invoke("write", None, "second")
@@ -651,7 +780,7 @@ class RegisterCalls(Shared):
         elif is_read and got and newest[0] in self.on_majority:
             self._expect_end(("ok", newest[1]))  # there is nothing to write back
         else:
-            self._expect_end(None)
+            self._expect_end(None, read_waits_for_the_write_back if is_read else write_ends)
             if is_read:
                 self._expect_write_back(sent, newest)
             else:
@@ -659,7 +788,11 @@ class RegisterCalls(Shared):
 
     def _expect_write_back(self, sent, newest):
         got = {to: (message.tag, message.value) for to, message in sent if isinstance(message, Update)}
-        expect(got == dict.fromkeys(signs(3), newest), f"{self._said()}; c1 wrote back {got or 'nothing'}, expected {newest} to all")
+        expect(
+            got == dict.fromkeys(signs(3), newest),
+            f"{self._said()}; c1 wrote back {got or 'nothing'}, expected {newest} to all",
+            rule=read_writes_back,
+        )
         self._ask()
 
 
@@ -669,35 +802,77 @@ class RegisterReads(RegisterCalls):
     calls = ("read",)
 
 
+@checks("5.9", "a read chooses the newest value by its tag", points=2)
+def read_goes_by_tags(program):
+    for answers in (
+        {"n1": ((2, "c2"), "zzz"), "n2": ((10, "c1"), "aaa"), "n3": ((2, "c2"), "zzz")},
+        {"n1": ((4, "c1"), "by c1"), "n2": ((4, "c2"), "by c2"), "n3": ((4, "c1"), "by c1")},
+        {"n5": NEW, "n4": ((3, "c1"), "x"), "n1": (NO_TAG, None)},
+        {"n1": ((4, "c10"), "by c10"), "n2": ((4, "c9"), "by c9"), "n3": OLD},  # ids are strings
+        *with_the_newest_anywhere(4),
+    ):
+        node = client_of(program, 2 * len(answers) - 1)
+        operation = node.invoke("read")
+        tell(node, **answers)
+        answer_all(node, operation)
+        expect_newest(node, operation, answers, "")
+
+
+@checks(
+    "5.9",
+    "a read returns the common value when all replies agree, even None",
+    points=1,
+    look_at="the case in which all replies have the same tag",
+)
+def read_of_nothing(program):
+    for found, wanted in (((NO_TAG, None), None), (NEW, "new"), (((4, "c2"), ""), "")):
+        node = client_of(program)
+        operation = node.invoke("read")
+        tell(node, n2=found, n3=found)
+        answer_all(node, operation)
+        got = node.outcome(operation)
+        expect(
+            got == ("ok", wanted),
+            f"all replies were {found}; the outcome of the read is {got}, expected ('ok', {wanted!r})",
+            look_at="the empty string, which is a valid value" if wanted == "" else "",
+        )
+
+
 @checks(
     "5.9",
     "a read writes back the newest value with its original tag",
     points=2,
-    source=ABD,
-    look_at="the key by which you choose the newest reply",
+    look_at="the tag and the value that you pass to self.update",
 )
 def read_writes_back(program):
     for answers in ({"n1": OLD, "n2": NEW}, {"n3": NEW, "n1": OLD}, {"n1": (OLD[0], NEW[1]), "n2": NEW}):
         node, read = client_of(program), " and ".join(map(str, answers.values()))
-        node.invoke("read")
+        operation = node.invoke("read")
         before = len(node.sent)
         tell(node, **answers)
         sent = [(to, message) for to, message in node.sent[before:] if isinstance(message, Update)]
         expect(
             sent,
-            f"c1 received {read}, but did not write anything back",
-            look_at="self.update, which starts the write-back phase",
+            f"c1 received {read} and wrote nothing back; the outcome of the read is "
+            f"{node.outcome(operation) or 'pending'}",
+            look_at="the conditions under which you call self.update",
+            rule=read_waits_for_the_write_back if node.outcome(operation) else STARTS_UPDATE,
         )
         wrong = next((m for _, m in sent if (m.tag, m.value) != NEW), None)
         expect(wrong is None, f"c1 received {read} and sent {wrong}, expected a write-back of {NEW}")
         silent = sorted({"n1", "n2", "n3"} - {to for to, _ in sent})
-        expect(not silent, f"c1 did not write {NEW} back to {', '.join(silent)}")
+        expect(
+            not silent,
+            f"c1 did not write {NEW} back to {', '.join(silent)}",
+            look_at="self.update, which starts the write-back phase",
+            rule=Requirement("a write-back goes to every replica"),
+        )
     for count in (3, 5):
         node = client_of(program, count)
         for replies in disagreeing_replies(majority(count)):
             if (NO_TAG, None) in replies:  # impossible after an earlier write-back
                 node = client_of(program, count)
-            node.invoke("read")
+            operation = node.invoke("read")
             before = len(node.sent)
             tell(node, **dict(zip(signs(count), replies, strict=False)))
             got = {(m.tag, m.value) for _, m in node.sent[before:] if isinstance(m, Update)}
@@ -705,7 +880,10 @@ def read_writes_back(program):
                 got == {max(replies)},
                 f"{len(replies)} of {count} replicas replied {replies}; c1 wrote back {got or 'nothing'}, "
                 f"expected {max(replies)}",
-                look_at="the whole tag of every reply: skip the write-back only if a majority has the newest",
+                look_at=""
+                if got
+                else "the condition under which you skip the write-back, and the whole tag of every reply",
+                rule=read_waits_for_the_write_back if node.outcome(operation) and not got else None,
             )
             answer(node, *signs(majority(count)))
     node = client_of(program)
@@ -722,7 +900,8 @@ def read_writes_back(program):
             got >= number,
             f"c1 wrote with tag {confirmed} and later read {NEW}; self.number dropped from {number} to "
             f"{got}, so its next write could reuse a tag",
-            look_at="self.number: a read must not lower it",
+            look_at="where read_newest assigns self.number",
+            rule=Requirement("a read never lowers self.number"),
         )
 
 
@@ -730,7 +909,6 @@ def read_writes_back(program):
     "5.9",
     "a read returns only after a majority has its value",
     points=3,
-    source=ABD,
     look_at="when you complete the read",
 )
 def read_waits_for_the_write_back(program):
@@ -748,10 +926,7 @@ def read_waits_for_the_write_back(program):
         "c1 completed the read after only n2 had acknowledged the write-back",
     )
     answer(node, "n3")
-    expect(
-        node.outcome(operation) == ("ok", "new"),
-        f"the outcome of the read is {node.outcome(operation)}, expected ('ok', 'new')",
-    )
+    expect_result(node, operation, "new", "n2 and n3 acknowledged the write-back", rule=majority_ends_the_phase)
     far = client_of(program, 5)
     operation = far.invoke("read")
     tell(far, n1=NEW, n2=NEW, n3=OLD)
@@ -773,6 +948,7 @@ def read_waits_for_the_write_back(program):
             node.outcome(operation) == ("info", None),
             f"no replica acknowledged the write-back; the outcome of the read is {node.outcome(operation)}, "
             "expected ('info', None), which means unknown",
+            rule=silence_is_unknown,
         )
     for count in (2, 4, 6, 7):
         node, quorum = client_of(program, count), signs(majority(count))
@@ -798,57 +974,7 @@ def read_waits_for_the_write_back(program):
     questions(program, RegisterReads)
 
 
-@checks(
-    "5.9",
-    "a read chooses the newest value by its tag",
-    points=2,
-    source=LYNCH,
-    look_at="whether you compare tags, values or arrival order",
-)
-def read_goes_by_tags(program):
-    cases = (
-        ({"n1": ((2, "c2"), "zzz"), "n2": ((10, "c1"), "aaa"), "n3": ((2, "c2"), "zzz")}, "aaa"),
-        (
-            {"n1": ((4, "c1"), "by c1"), "n2": ((4, "c2"), "by c2"), "n3": ((4, "c1"), "by c1")},
-            "by c2",
-        ),
-        ({"n5": NEW, "n4": ((3, "c1"), "x"), "n1": (NO_TAG, None)}, "new"),
-        ({"n1": ((4, "c10"), "by c10"), "n2": ((4, "c9"), "by c9"), "n3": OLD}, "by c9"),  # ids are texts
-    )
-    cases += tuple((answers, max(answers.values())[1]) for answers in with_the_newest_anywhere(4))
-    for answers, wanted in cases:
-        node = client_of(program, 2 * len(answers) - 1)
-        operation = node.invoke("read")
-        tell(node, **answers)
-        answer_all(node, operation)
-        got = node.outcome(operation)
-        expect(
-            got == ("ok", wanted),
-            f"the replies were {list(answers.values())}; the outcome of the read is {got}, expected ('ok', "
-            f"{wanted!r})",
-        )
-
-
-@checks(
-    "5.9",
-    "a read returns the common value when all replies agree, even None",
-    points=1,
-    look_at="the case in which all replies have the same tag",
-)
-def read_of_nothing(program):
-    for found, wanted in (((NO_TAG, None), None), (NEW, "new"), (((4, "c2"), ""), "")):
-        node = client_of(program)
-        operation = node.invoke("read")
-        tell(node, n2=found, n3=found)
-        answer_all(node, operation)
-        got = node.outcome(operation)
-        expect(
-            got == ("ok", wanted),
-            f"all replies were {found}; the outcome of the read is {got}, expected ('ok', {wanted!r})",
-            look_at="the empty string, which is a valid value" if wanted == "" else "",
-        )
-
-
+@STARTS_UPDATE
 def answer_all(node, operation):
     """All replicas answer the update, if the client waits: a read of equal replies need not."""
     if node.outcome(operation) is None:
@@ -866,16 +992,16 @@ def written(node, **found):
     expect(
         updates,
         f"{node.id} received {list(found.values())} from a majority, but sent no update",
+        rule=SENDS_VALUE,
     )
     return updates[-1]
 
 
 @checks(
     "5.10",
-    "a write's tag exceeds every tag that its query returned",
+    "the number in a write's tag exceeds every number that its query returned",
     points=2,
-    source=LYNCH,
-    look_at="the number in the tag",
+    look_at="how you compute the number from self.replies",
 )
 def write_outbids(program):
     for answers in (
@@ -891,16 +1017,25 @@ def write_outbids(program):
             update.tag[0] > highest[0],
             f"c5 received the tags {[tag for tag, _ in answers.values()]} and chose {update.tag}; expected "
             f"a number above {highest[0]}, or replicas may ignore the write",
-            look_at="whether you consider all replies",
         )
-        expect(update.value == "mine", f"c5 was asked to write 'mine' and sent {update}")
+        expect(
+            update.value == "mine",
+            f"c5 was asked to write 'mine' and sent {update}",
+            look_at="the value that you pass to self.update",
+            rule=SENDS_VALUE,
+        )
     let_it_give_up(node)
     node.invoke("write", None, "")
     update = written(node, n1=OLD, n2=((7_000, "c2"), "x"))
     expect(
-        update.value == "" and update.tag[0] > 7_000,
-        f"c5 was asked to write the empty string and received the tag (7000, 'c2'); it sent {update}, "
-        "expected the value '' and a number above 7000",
+        update.value == "",
+        f"c5 was asked to write the empty string and sent {update}",
+        look_at="the empty string, which is a valid value",
+        rule=SENDS_VALUE,
+    )
+    expect(
+        update.tag[0] > 7_000,
+        f"for its second write, c5 received the tag (7000, 'c2') and chose {update.tag}; expected a number above 7000",
     )
     node = client_of(program, 7)
     for answers in with_the_newest_anywhere(4):
@@ -909,18 +1044,11 @@ def write_outbids(program):
         expect(
             tag[0] > max(tags)[0],
             f"c1 received the tags {tags} and chose {tag}; expected a number above {max(tags)[0]}",
-            look_at="whether you consider all replies",
         )
         answer_all(node, operation)
 
 
-@checks(
-    "5.10",
-    "two writers never use the same tag",
-    points=2,
-    source=LYNCH,
-    look_at="the writer id in the tag",
-)
+@checks("5.10", "a tag contains the id of its writer", points=2, look_at="the second element of the tag")
 def writers_differ(program):
     tags = {}
     for id in ("c1", "c2", "c11"):
@@ -941,8 +1069,7 @@ def writers_differ(program):
     "5.10",
     "a write completes when a majority has acknowledged it",
     points=1,
-    source=ABD,
-    look_at="which method write_newer calls",
+    look_at="what write_newer calls besides self.update",
 )
 def write_ends(program):
     node = client_of(program)
@@ -982,6 +1109,7 @@ def unfinished_tags_are_not_reused(program):
             node.outcome(operation) == ("info", None),
             f"no replica acknowledged the write; its outcome is {node.outcome(operation)}, expected "
             "('info', None), which means unknown",
+            rule=silence_is_unknown,
         )
         node.invoke("read")  # which finds nothing of that write
         tell(node, n2=OLD, n3=NEW)
@@ -990,6 +1118,7 @@ def unfinished_tags_are_not_reused(program):
     expect(
         tags == sorted(tags),
         f"c1's successive writes used the tags {tags}, expected them to increase",
+        rule=NUMBERS_RISE,
     )
     node = client_of(program)
     node.invoke("write", None, "first")
@@ -1001,6 +1130,7 @@ def unfinished_tags_are_not_reused(program):
         second[0] > first[0],
         f"c1's write with tag {first} timed out, and its next query found only {OLD[0]} and {NEW[0]}; it "
         f"chose {second}, expected a number above {first[0]}",
+        rule=NUMBERS_RISE,
     )
     questions(program, RegisterCalls)
     repeated_writes(client_of(program))
@@ -1047,8 +1177,8 @@ def is_atomic(run):
     "the register is atomic under random message orders and duplicates",
     points=3,
     source=f"{ABD}; linearizability: Herlihy & Wing 1990",
-    look_at="the write-back of a read, and the query of a write",
     not_shown="liveness: that any operation completes",
+    invariants=ATOMIC,
 )
 def atomic_in_any_order(program):
     for model in (Tries, RegisterCalls):
@@ -1073,13 +1203,7 @@ def atomic_in_any_order(program):
     )
 
 
-@checks(
-    "5.A",
-    "the register is atomic under crashes at any point",
-    points=2,
-    source=ABD,
-    look_at="what a replica has on disk when it sends its acknowledgement",
-)
+@checks("5.A", "the register is atomic under crashes at any point", points=2, invariants=ATOMIC)
 def atomic_over_crashes(program):
     for system, count in ((board(1, "ww", "rrr"), 80), (board(3, "wr", "rw", "wr"), 150)):
         limits = Walk(steps_max=90, restarts=3, cuts=3)
@@ -1093,7 +1217,7 @@ def atomic_over_crashes(program):
     "readers that use different quorums see no new-old inversion",
     points=3,
     source=f"{ABD}: the reader's second phase",
-    look_at="whether a read can return a value that the next read might miss",
+    invariants=ATOMIC,
 )
 def atomic_near_and_far(program):
     for system, writers in (
@@ -1127,9 +1251,8 @@ def near(run, chance, client, count, far_ms):
     "5.A",
     "the register is atomic under crashes, partitions and message loss",
     points=3,
-    source=ABD,
-    look_at="which delayed replies you count",
     not_shown="reconfiguration: the set of replicas is fixed",
+    invariants=ATOMIC,
 )
 def atomic_through_faults(program):
     system = board(5, "wrwrw", "rwrwr", "wrrwr")
@@ -1142,6 +1265,7 @@ def atomic_through_faults(program):
         expect(
             any(op.outcome == "ok" for op in run.history),
             "no operation completed within 12 s",
+            rule=Requirement("some operations complete despite temporary faults"),
         )
 
     needs = ("loss", "duplication", "late", "crash", "restart", "partition", "cut link", "cut")
@@ -1180,13 +1304,7 @@ def mend(run):
         run.restart(replica)
 
 
-@checks(
-    "5.A",
-    "every operation completes while a majority is reachable",
-    points=3,
-    source=f"{ABD}: any minority may fail",
-    look_at="how many replies a phase waits for, and where you retransmit",
-)
+@checks("5.A", "every operation completes while a majority is reachable", points=3, invariants=ATOMIC)
 def majority_is_enough(program):
     system = board(5, "wrwrwr", "rwrwrw", "wrrwwr")
     calls = sum(len(calls) for _, calls in system.workload)
@@ -1215,13 +1333,7 @@ def majority_is_enough(program):
     )
 
 
-@checks(
-    "5.A",
-    "retransmission recovers from lost messages",
-    points=1,
-    source=ABD,
-    look_at="what you retransmit, and to which replicas",
-)
+@checks("5.A", "retransmission recovers from lost messages", points=1, invariants=ATOMIC)
 def losses_are_repaired(program):
     system = board(3, "wrwrwrwr", "rwrwrwrw")
 
@@ -1243,8 +1355,7 @@ def losses_are_repaired(program):
     "5.A",
     "operations do not complete without a majority, and resume after the partition",
     points=2,
-    source=ABD,
-    look_at="how on_timer gives up, and what a write remembers about earlier tags",
+    invariants=ATOMIC,
 )
 def goes_on_after_a_partition(program):
     apart(
@@ -1278,12 +1389,15 @@ def apart(program, system, *sides, without):
         expect(
             not answered,
             f"an operation completed although its client could not reach a majority: {_said(answered)}",
+            rule=Requirement("an operation does not complete without a majority"),
         )
         run.run(end_ms + 20 * PATIENCE_MS)
         last = {op.client: op for op in run.history}
         stuck = [op for op in last.values() if op.outcome != "ok"]
         expect(
-            not stuck, f"an operation did not complete long after the partition had healed: {_said(stuck)}"
+            not stuck,
+            f"an operation did not complete long after the partition had healed: {_said(stuck)}",
+            rule=Requirement("operations complete again after the partition heals"),
         )
 
     link, needs = Link(delay_ms=(1, 9)), ("partition", "cut")

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from checks import DYNAMO, NEW, OLD, shelves
+from checks import DYNAMO, NEW, OLD, choice_advice, shelves
+from checks_b_abd import ACKNOWLEDGES_SENDER
 from given import (
     HANDOFF_MS,
     HOMES,
@@ -19,12 +20,32 @@ from given import (
     UpdateReply,
 )
 
-from labkit import Link, System, Walk, by_hand, checks, expect, questions, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, questions, scenarios, walks
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
 HINTS = f"{DYNAMO}, section 4.6"
+
+HOMES_STAY = Requirement(
+    "a home replica that is not suspected maps to None",
+    look_at="the entries for the healthy home replicas",
+)
+PAIRS = Requirement(
+    "each fallback maps to the home replica that it replaces, in preference-list order",
+    look_at="the values of your result, and the order in which you pair the nodes",
+)
+HANDOFF_TIMER = Requirement(
+    "the timer \"handoff\" is set to HANDOFF_MS while there are hints",
+    look_at="where you set or cancel the timer",
+)
+HINT_PER_OWNER = Requirement(
+    "self.hints holds the newest (tag, value) for each owner",
+    look_at="what you store under which key, and what you compare the update's tag with",
+)
+HANDS_OFF = Requirement("a node keeps each owner's newest hint until that owner acknowledges it, and no longer")
+READ_ONLY = Requirement("a query does not modify any state", look_at="what newest_held assigns or deletes")
+DURABLE = {"the newest acknowledged write is not lost": Requirement("the newest acknowledged write is not lost")}
 
 
 # -- 5.11 Whom to ask ----------------------------------------------------------------------------
@@ -34,8 +55,7 @@ HINTS = f"{DYNAMO}, section 4.6"
     "5.11",
     "without failures, requests go to the home replicas",
     points=1,
-    source=HINTS,
-    look_at="the first HOMES entries of self.peers",
+    look_at="which nodes you return if self.suspects is empty",
 )
 def homes_first(program):
     for count in (3, 5, 7):
@@ -56,6 +76,7 @@ def homes_first(program):
                 sorted(sent) == ["n1", "n2", "n3"] and not hinted,
                 f"no replica is suspected; c1 wrote to {sorted(sent)} with hints to {sorted(hinted)}, "
                 "expected n1, n2 and n3 without hints",
+                rule=HOMES_STAY,
             )
             for home in ("n1", "n2"):
                 node.deliver(home, UpdateReply(node.sent_to(home, Update).phase))
@@ -74,12 +95,19 @@ def answers(node, *replicas):
     return any(isinstance(message, Update | HintedUpdate) for _, message in node.sent[before:])
 
 
+def targets_rule(got, wanted):
+    """The rule that the targets in `got` break, or None if the fallbacks are the wrong nodes."""
+    if any(owner is None and got.get(node, node) is not None for node, owner in wanted.items()):
+        return HOMES_STAY
+    return PAIRS if got.keys() == wanted.keys() else None
+
+
 @checks(
     "5.11",
     "each suspected home replica is replaced by the next healthy fallback",
     points=3,
     source=HINTS,
-    look_at="how you pair fallbacks with home replicas, and in which order",
+    look_at="which nodes you choose as fallbacks, and how many",
 )
 def stand_ins_in_order(program):
     for count, down, wanted in (
@@ -94,9 +122,7 @@ def stand_ins_in_order(program):
             got == wanted,
             f"with {', '.join(down)} down out of {count} replicas, c1 wrote to {got} (replica: owner), "
             f"expected {wanted}",
-            look_at=""
-            if set(wanted.values()) <= set(got.values())
-            else "the suspected home replicas: each needs a fallback from the rest of the preference list",
+            rule=targets_rule(got, wanted),
         )
     node = by_hand(program, "SafeStore", "c1", peers=shelves(6))
     for down, wanted in ((("n1", "n4"), {"n2": None, "n3": None, "n5": "n1"}), (("n2",), {"n1": None, "n3": None, "n4": "n2"})):
@@ -105,6 +131,7 @@ def stand_ins_in_order(program):
             got == wanted,
             f"during this write, {', '.join(down)} did not reply; c1 wrote to {got} (replica: owner), "
             f"expected {wanted}",
+            rule=targets_rule(got, wanted),
         )
     peers = ("n10", "n11", "n2", "n30", "n4", "n5", "n7")
     node = by_hand(program, "SafeStore", "c1", peers=peers)
@@ -120,6 +147,7 @@ def stand_ins_in_order(program):
             f"the preference list is {peers}, and {', '.join(down) or 'no replica'} timed out; c1 wrote to "
             f"{got} (replica: owner), expected {wanted}",
             look_at="the order of self.peers, which need not be the numeric order of the ids",
+            rule=targets_rule(got, wanted),
         )
     node = by_hand(program, "SloppyStore", "c1", peers=shelves(6))
     node.invoke("write", None, "mine")
@@ -128,7 +156,8 @@ def stand_ins_in_order(program):
     answers(node, "n4")
     node.deliver("n5", _answer(node.sent_to("n5", HintedUpdate)))
     before = len(node.sent)
-    node.fire()
+    with Requirement(stand_ins_run_out.title):  # three home replicas are now suspected, and two fallbacks remain
+        node.fire()
     got = {to: getattr(message, "owner", None) for to, message in node.sent[before:]}
     wanted = {"n5": "n1", "n6": "n2"}
     expect(
@@ -136,14 +165,14 @@ def stand_ins_in_order(program):
         f"n2 and n3 timed out, and later n1 and n4 did too; c1 then wrote to {got} (replica: owner), "
         f"expected {wanted}",
         look_at="the pairs: they follow the preference list, not the order in which replicas were suspected",
+        rule=PAIRS,
     )
 
 
 @checks(
     "5.11",
-    "with fewer than N healthy replicas, all of them are used",
+    "if the fallbacks run out, the remaining home replicas are not replaced",
     points=1,
-    source=HINTS,
     look_at="what happens when you run out of fallbacks",
 )
 def stand_ins_run_out(program):
@@ -159,6 +188,7 @@ def stand_ins_run_out(program):
             got == wanted,
             f"with {', '.join(down)} down out of {count} replicas, c1 wrote to {got} (replica: owner), "
             f"expected {wanted}",
+            rule=targets_rule(got, wanted),
         )
 
 
@@ -180,7 +210,8 @@ def chosen(program, count, down, node=None):
     expect(
         again is None,
         f"{again and again[0]} timed out and is in self.suspects, but c1 sent it the request again",
-        look_at="self.suspects: skip suspected fallbacks as well as suspected home replicas",
+        look_at="self.suspects, and the keys of your result, which are the nodes to contact",
+        rule=Requirement("suspected nodes are not contacted"),
     )
     updates = [(to, message) for to, message in node.sent if isinstance(message, Update | HintedUpdate)]
     return {to: getattr(message, "owner", None) for to, message in updates if to not in down}
@@ -201,7 +232,11 @@ def handed_off(node):
     """What the stand-in sends home when its timer fires: {owner: (tag, value)}."""
     before = len(node.sent)
     if node.timers:
-        node.fire("handoff")
+        with HANDOFF_TIMER:
+            node.fire("handoff")
+    else:
+        hints = dict(node.observe()["hints"])
+        expect(not hints, f"{node.id} holds the hints {hints}, but has no timer set", rule=HANDOFF_TIMER)
     return {to: (m.tag, m.value) for to, m in node.sent[before:] if isinstance(m, Handoff)}
 
 
@@ -223,14 +258,22 @@ class Hints:
         self.node.deliver("c1", HintedUpdate(self.number, (number, "c1"), f"value {number}", owner))
         self.hints[owner] = max(self.hints.get(owner, (NO_TAG, None)), ((number, "c1"), f"value {number}"))
         got = self.node.sent_to("c1")
-        expect(got == UpdateReply(self.number), f"n4 replied {got}, expected UpdateReply({self.number})")
+        expect(
+            got == UpdateReply(self.number),
+            f"n4 replied {got}, expected UpdateReply({self.number})",
+            rule=hints_are_answered,
+        )
 
     keep_more = keep
 
     def send_home(self, _draw):
         """The timer fires, if it is set: it must be while there are hints."""
         got = handed_off(self.node)
-        expect(got == self.hints, f"n4 handed off {got or 'nothing'}, expected {self.hints or 'nothing'}")
+        expect(
+            got == self.hints,
+            f"n4 handed off {got or 'nothing'}, expected {self.hints or 'nothing'}",
+            rule=HANDS_OFF,
+        )
         self.sent += [(owner, tag) for owner, (tag, _) in got.items()]
 
     send_home_again = send_home
@@ -262,6 +305,7 @@ class Holding(Hints):
         expect(
             (got.tag, got.value) == wanted,
             f"n4 holds {self.own} and the hints {self.hints}; it replied {got}, expected {wanted}",
+            rule=answers_with_the_newest,
         )
 
     ask_again = ask
@@ -289,6 +333,7 @@ def hints_are_apart(program):
     expect(
         got == wanted,
         f"n4 received hints for n1 and n2; when its timer fired, it handed off {got}, expected {wanted}",
+        rule=HINT_PER_OWNER,
     )
     node, write = stand_in(program), ((5, "c1"), "one write")
     node.deliver("c1", Update(1, *write))
@@ -299,17 +344,11 @@ def hints_are_apart(program):
         got == {"n1": write, "n2": write},
         f"n4 received the same write for itself, for n1 and for n2; it handed off {got or 'nothing'}, "
         "expected a handoff to both n1 and n2",
-        look_at="what you compare the hint with: the current hint for this owner, not the replica's own tag",
+        rule=HINT_PER_OWNER,
     )
 
 
-@checks(
-    "5.12",
-    "only the newest hint for each owner is kept",
-    points=2,
-    source=HINTS,
-    look_at="which tags you compare",
-)
+@checks("5.12", "only the newest hint for each owner is kept", points=2, look_at="which tags you compare")
 def newer_hints_stay(program):
     for numbers in ((1, 3, 2), (9, 10), (3, 3)):
         node = stand_in(program)
@@ -339,6 +378,7 @@ def newer_hints_stay(program):
         got == wanted,
         "n4 received hint 5 for n1, hint 9 for n2, and hint 7 for n1 with an empty string; it handed off "
         f"{got}, expected {wanted}",
+        look_at="which tag you compare the update with, and the empty string, which is a valid value",
     )
 
 
@@ -346,7 +386,6 @@ def newer_hints_stay(program):
     "5.12",
     "every hinted update is acknowledged, even an outdated one",
     points=1,
-    source=HINTS,
     look_at="the conditions under which you reply",
 )
 def hints_are_answered(program):
@@ -359,45 +398,46 @@ def hints_are_answered(program):
             got == [("c2", UpdateReply(phase))],
             f"c2 sent a hinted update with a tag from c1; n4 replied {got or 'nothing'}, expected one "
             f"UpdateReply({phase}) to c2",
-            look_at="the first argument of self.send" if got else "",
+            rule=ACKNOWLEDGES_SENDER if got else None,
         )
         other = [(to, m) for to, m in node.sent[before:] if to != "c2" and not isinstance(m, Handoff)]
         expect(
             not other,
             f"n4 received a hint and sent {other} in addition to its acknowledgement",
             look_at="what else you send: the timer takes care of the handoff",
+            rule=Requirement("a hint goes to its owner only as a Handoff"),
         )
 
 
-@checks(
-    "5.12",
-    "a hint is persisted before it is acknowledged",
-    points=2,
-    source=HINTS,
-    look_at="the order of save_hints and send",
-)
+@checks("5.12", "a hint is persisted before it is acknowledged", points=2)
 def hints_survive(program):
     node = stand_in(program)
     for number in (1, 2):
         node.deliver("c1", HintedUpdate(number, (number, "c1"), f"value {number}", "n3"))
         kinds = [effect[0] for effect in node.effects]
-        expect("save" in kinds, f"n4 acknowledged a hint for n3 without saving it; its effects were {kinds}")
+        expect(
+            "save" in kinds,
+            "n4 received a hint for n3, and did not save it",
+            look_at="the conditions under which you call self.save_hints()",
+        )
         waits = [most_us / 1000 for _, most_us in node.timers.values()]
         expect(
             waits == [HANDOFF_MS],
             f"n4 holds a hint, and its timers are set to {waits or 'nothing'}; expected one timer of "
             f"{HANDOFF_MS} ms",
-            look_at="self.set_timer",
+            rule=HANDOFF_TIMER,
         )
         expect(
             kinds.index("save") < kinds.index("send"),
             "n4 acknowledged a hint before persisting it; a crash at that moment would lose the write",
+            look_at="the order of self.save_hints() and self.send",
         )
     node.restart()
     got = handed_off(node)
     expect(
         got == {"n3": ((2, "c1"), "value 2")},
         f"n4 acknowledged two hints for n3 and restarted; it handed off {got}, expected the newer hint",
+        look_at="what self.hints holds when you call self.save_hints()",
     )
     node.deliver("c1", HintedUpdate(3, (1, "c1"), "value 1", "n3"))  # a copy, late
     got = handed_off(node)
@@ -405,6 +445,8 @@ def hints_survive(program):
         got == {"n3": ((2, "c1"), "value 2")},
         f"after a restart, n4 received a duplicate of an old hint; it handed off {got}, expected the newer "
         "hint",
+        look_at="any state besides self.hints that you compare with: a restart loses it",
+        rule=newer_hints_stay,
     )
     with suppress(Unwritten):  # without exercise 5.13 no hint is let go
         node = stand_in(program)
@@ -415,6 +457,7 @@ def hints_survive(program):
                 got,
                 f"n4 held no hints and then received hint {number}; it handed off nothing, expected that "
                 "hint",
+                rule=HINT_PER_OWNER,
             )
             node.deliver("n3", HandoffReply((number, "c1")))
             handed_off(node)
@@ -426,6 +469,7 @@ def hints_survive(program):
                 f"n4 delivered hint 2 to n3, and then received hint {number} for {owner}; it handed off "
                 f"{got or 'nothing'}, expected that hint",
                 look_at="what you remember about delivered hints: other owners may still need the write",
+                rule=HINT_PER_OWNER,
             )
             node.deliver(owner, HandoffReply((number, "c1")))
     node, wanted = stand_in(program), {}
@@ -436,13 +480,15 @@ def hints_survive(program):
     ):  # fmt: skip
         node.deliver("c1", HintedUpdate(1, tag, f"by {tag[1]}", owner))
         wanted[owner] = max(wanted.get(owner, (NO_TAG, None)), (tag, f"by {tag[1]}"))
+        was_held = dict(node.observe()["hints"]) == wanted
         node.restart()
         got = handed_off(node)
         expect(
             got == wanted,
             f"n4 acknowledged a hint for {owner} with tag {tag} and restarted; it handed off {got}, expected "
             f"{wanted}",
-            look_at="which hints you keep, and whether you save after every change",
+            look_at="whether you save after every change" if was_held else "",
+            rule=None if was_held else HINT_PER_OWNER,
         )
     questions(program, Hints)
 
@@ -459,32 +505,31 @@ def with_hints(program):
     return node
 
 
-@checks(
-    "5.13",
-    "an acknowledgement deletes only that owner's hint",
-    points=2,
-    source=HINTS,
-    look_at="which hint you delete",
-)
+@checks("5.13", "an acknowledgement deletes that owner's hint, and no other", points=2)
 def confirmed_hints_go(program):
     node = with_hints(program)
     got = handed_off(node)
     expect(
         sorted(got) == ["n1", "n2"],
         f"no owner has acknowledged a handoff; n4 handed off {got}, expected both hints",
+        rule=HANDS_OFF,
     )
     node.deliver("n2", HandoffReply((5, "c1")))
     got = handed_off(node)
     expect(
         got == {"n1": ((5, "c1"), "for n1")},
-        f"only n2 has acknowledged its handoff; n4 handed off {got}, expected only the hint for n1",
+        f"n4 held hints with the tag (5, 'c1') for n1 and n2, and only n2 has acknowledged that tag; n4 handed off "
+        f"{got or 'nothing'}, expected only the hint for n1",
+        look_at="the condition under which you delete a hint" if "n2" in got else "which hints you delete",
     )
     node.deliver("n1", HandoffReply((5, "c1")))
     got = handed_off(node)
     expect(not got, f"both owners have acknowledged their handoffs, but n4 still handed off {got}")
     got = pair_of(node)
     expect(
-        got == (NO_TAG, None), f"n4 only received hints for other replicas, but its own pair changed to {got}"
+        got == (NO_TAG, None),
+        f"n4 only received hints for other replicas, but its own pair changed to {got}",
+        rule=Requirement("an acknowledgement leaves the node's own tag and value unchanged"),
     )
     for number in (6, 7):
         node.deliver("c1", HintedUpdate(number, (number, "c1"), "", "n1"))
@@ -504,7 +549,6 @@ def confirmed_hints_go(program):
     "5.13",
     "an acknowledgement of an older tag does not delete a newer hint",
     points=2,
-    source=HINTS,
     look_at="the comparison of reply.tag with the hint's tag",
 )
 def older_confirmations_free_nothing(program):
@@ -522,26 +566,20 @@ def older_confirmations_free_nothing(program):
         )
         node.deliver("n1", HandoffReply(newer))
         got = handed_off(node)
-        expect(not got, f"n1 acknowledged {older} and then {newer}; n4 handed off {got}, expected nothing")
+        expect(
+            not got,
+            f"n1 acknowledged {older} and then {newer}; n4 handed off {got}, expected nothing",
+            look_at="what you remember about earlier acknowledgements",
+            rule=confirmed_hints_go,
+        )
 
 
 @checks(
-    "5.13", "duplicate acknowledgements are harmless", points=1, look_at="owners for which there is no hint"
+    "5.13",
+    "a deleted hint stays deleted after a restart",
+    points=1,
+    look_at="whether you call self.save_hints() after every deletion",
 )
-def confirmations_come_twice(program):
-    node = with_hints(program)
-    for owner in ("n1", "n1", "n3"):
-        node.deliver(owner, HandoffReply((5, "c1")))
-    got = handed_off(node)
-    expect(
-        got == {"n2": ((5, "c1"), "for n2")},
-        f"n1 acknowledged twice, and n3 acknowledged a hint that n4 never held; n4 handed off {got}, "
-        "expected only the hint for n2",
-    )
-    questions(program, Hints)
-
-
-@checks("5.13", "a deleted hint stays deleted after a restart", points=1, look_at="save_hints")
 def removals_are_saved(program):
     node = with_hints(program)
     node.deliver("n1", HandoffReply((5, "c1")))
@@ -566,16 +604,26 @@ def removals_are_saved(program):
     )
 
 
+@checks(
+    "5.13", "duplicate acknowledgements are harmless", points=1, look_at="owners for which there is no hint"
+)
+def confirmations_come_twice(program):
+    node = with_hints(program)
+    for owner in ("n1", "n1", "n3"):
+        node.deliver(owner, HandoffReply((5, "c1")))
+    got = handed_off(node)
+    expect(
+        got == {"n2": ((5, "c1"), "for n2")},
+        f"n1 acknowledged twice, and n3 acknowledged a hint that n4 never held; n4 handed off {got}, "
+        "expected only the hint for n2",
+    )
+    questions(program, Hints)
+
+
 # -- 5.14 Answering for others -------------------------------------------------------------------
 
 
-@checks(
-    "5.14",
-    "a query returns the newest of the replica's own value and its hints",
-    points=3,
-    source=HINTS,
-    look_at="whether you consider the replica's own pair and every hint",
-)
+@checks("5.14", "a query returns the newest of the replica's own value and its hints", points=3)
 def answers_with_the_newest(program):
     for own, hints, wanted in (
         (None, {}, (NO_TAG, None)),
@@ -603,18 +651,20 @@ def answers_with_the_newest(program):
             got == wanted,
             f"n4 holds {own or 'no value'} and {hints or 'no hints'}; it replied to a query with {got}, "
             f"expected {wanted}",
-            look_at=""
-            if wanted[1]
-            else "what you compare: use only the tags, because a value may be an empty string",
+            look_at=choice_advice([own or (NO_TAG, None), *hints.values()], reply.value)
+            if reply.value != wanted[1]
+            else "",
         )
         expect(
             pair_of(node) == (own or (NO_TAG, None)),
             f"a query changed n4's own pair from {own or (NO_TAG, None)} to {pair_of(node)}",
+            rule=READ_ONLY,
         )
         kept = handed_off(node)
         expect(
             kept == hints,
             f"n4 held {hints or 'no hints'}, but after a query it handed off {kept or 'nothing'}",
+            rule=READ_ONLY,
         )
     node = stand_in(program)
     node.deliver("c1", HintedUpdate(1, (9, "c1"), "for n1", "n1"))
@@ -626,6 +676,7 @@ def answers_with_the_newest(program):
         got.tag == NO_TAG,
         f"the owner acknowledged n4's only hint; n4 then replied to a query with {got}, expected the tag "
         f"{NO_TAG}",
+        look_at="any state that you keep between queries",
     )
     for message in (
         HintedUpdate(2, (10, "c1"), "ten", "n2"),
@@ -692,7 +743,7 @@ def away(run, begin_ms, end_ms, homes):
     "reads and writes complete while most home replicas are unreachable",
     points=3,
     source=HINTS,
-    look_at="which replicas you contact after a home replica times out",
+    invariants=DURABLE,
 )
 def available_without_homes(program):
     def play(run):
@@ -717,7 +768,7 @@ def available_without_homes(program):
     "during a stable partition, a client reads its own writes",
     points=2,
     source=HINTS,
-    look_at="what a fallback returns for a query",
+    invariants=DURABLE,
 )
 def reads_its_writes(program):
     def play(run):
@@ -740,8 +791,8 @@ def reads_its_writes(program):
     "hinted writes reach their owners after the partition heals",
     points=3,
     source=HINTS,
-    look_at="when you delete a hint, and what you persist",
     not_shown="that a replica recovers a missed write for which no hint exists",
+    invariants=DURABLE,
 )
 def hints_reach_home(program):
     questions(program, Holding, nodes=20, longest=60)
@@ -784,16 +835,14 @@ def expect_home(run):
                 f"partition healed, {hint.owner} still has the tag {owner.get('tag')}",
             )
     kept = {id: hints for id in run.system.node_ids if (hints := run.observe(id)["hints"])}
-    expect(not kept, f"long after the partition healed, these hints remain: {kept}")
+    expect(
+        not kept,
+        f"long after the partition healed, these hints remain: {kept}",
+        rule=Requirement("a hint is deleted once its owner has acknowledged it"),
+    )
 
 
-@checks(
-    "5.H",
-    "the newest acknowledged write survives crashes at any point",
-    points=3,
-    source=HINTS,
-    look_at="what is on disk when you acknowledge a hint, and when you delete one",
-)
+@checks("5.H", "the newest acknowledged write survives crashes at any point", points=3, source=HINTS)
 def confirmed_writes_survive(program):
     for system, restarts in ((ring(4, "www", "wr"), 2), (ring(6, "wwww", "wrw"), 4)):
         limits = Walk(steps_max=160, restarts=restarts, cuts=restarts, timers=12, demotions=14)

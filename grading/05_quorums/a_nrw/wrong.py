@@ -1,6 +1,6 @@
 """Lab 05, part a: wrong answers, each what a learner would type, named after the misconception behind it."""
 
-from grading.answers import answer
+from grading.answers import answer, edit
 
 # -- 5.1 -------------------------------------------------------------------------------------------
 
@@ -207,7 +207,7 @@ def choose_tag(self, known):
 @answer(
     "5.3",
     misconception="asked once, it can count by itself from then on",
-    rejected_by="what the client itself wrote last is known, too",
+    rejected_by="tag_outbids",
 )
 def choose_tag(self, known):
     if not hasattr(self, "mine"):
@@ -492,3 +492,11 @@ def choose_tag(self, known):
     newest = max(self.replies.values(), key=lambda r: r.tag)
     same = newest.value == self.pending.value and newest.tag > self.last
     return max(known)[0] + (not same), self.id
+
+
+edit(
+    "5.1",
+    misconception="completing the operation is all that self.end() does",
+    rejected_by="write_waits_for_w",
+    replace=[("self.end()", "self.complete(self.pending)")],
+)

@@ -5,10 +5,11 @@ Ids, values, orders and faults are drawn from the trial's seed, so nothing can b
 
 from __future__ import annotations
 
-from checks_b_abd import is_atomic, tags_name_values
+from checks import SENDS_VALUE
+from checks_b_abd import ACKNOWLEDGES_SENDER, ATOMIC, ATTEMPTS, KEEPS_TIMER, STOPS, is_atomic, tags_name_values
 from given import NO_TAG, RETRY_MS, TRIES_MAX, Query, QueryReply, Update, UpdateReply, majority
 
-from labkit import Link, System, Walk, by_hand, checks, dice, expect, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, dice, expect, scenarios, walks
 from labkit.runs.network import Stream
 
 PATIENCE_MS = TRIES_MAX * RETRY_MS
@@ -30,6 +31,7 @@ def replica_is_a_maximum(program):
         expect(
             sent == [(client, UpdateReply(step))],
             f"the replica responded to {client}'s update with {sent}, expected one UpdateReply({step})",
+            rule=ACKNOWLEDGES_SENDER,
         )
         if draw.random() < 0.15:
             node.restart()
@@ -65,7 +67,11 @@ def phases_count_replicas(program):
                 node.outcome(operation) == ("ok", None),
                 f"{len(heard)} of {count} replicas replied, but c7 is still waiting",
             )
-            expect(not node.timers, "the operation has ended, but a timer is still set")
+            expect(
+                not node.timers,
+                "the operation has ended, but a timer is still set",
+                rule=Requirement("no timer remains after an operation has ended"),
+            )
             for _ in range(draw.randrange(4)):
                 node.deliver(draw.choice(signs(count)), UpdateReply(draw.randint(0, asked)))
 
@@ -85,7 +91,7 @@ def last_reply_belongs_to_its_phase(program):
             f"{first} replied 'old' and {last} replied 'new'; c7 sent {update}, expected a write-back of "
             "'new'",
         )
-        expect(node.timers, "c7 started its second phase, but has no timer set")
+        expect(node.timers, "c7 started its second phase, but has no timer set", rule=KEEPS_TIMER)
         node.deliver(other, UpdateReply(update.phase))
         expect(
             node.outcome(operation) is None,
@@ -134,6 +140,7 @@ def phases_have_their_own_tries(program):
         node.outcome(operation) == ("info", None),
         f"after {TRIES_MAX} attempts without a reply, the outcome is {node.outcome(operation)}, expected "
         "('info', None)",
+        rule=ATTEMPTS,
     )
 
 
@@ -150,6 +157,7 @@ def only_the_silent_are_asked(program):
             expect(
                 node.outcome(operation) is None,
                 f"c7 ended its operation after replies from only {len(heard)} of 7 replicas",
+                rule=ATTEMPTS,
             )
             node.fire()
             if node.outcome(operation) is None:
@@ -162,8 +170,9 @@ def only_the_silent_are_asked(program):
         expect(
             node.outcome(operation) == ("info", None),
             f"c7 never reached a majority; the outcome is {node.outcome(operation)}, expected ('info', None)",
+            rule=ATTEMPTS,
         )
-        expect(not node.timers, "the operation has ended, but a timer is still set")
+        expect(not node.timers, "the operation has ended, but a timer is still set", rule=STOPS)
 
 
 def _some_answer(node, draw, request, room):
@@ -266,11 +275,13 @@ def tags_rise(program):
             expect(
                 len(updates) == 1,
                 f"{id} received the tags {told} and sent {len(updates)} different updates, expected one",
+                rule=SENDS_VALUE,
             )
             (update,) = updates
             expect(
                 update.value == f"{id}.{turn}",
                 f"{id} was asked to write '{id}.{turn}' and sent {update}",
+                rule=SENDS_VALUE,
             )
             expect(update.tag not in taken, f"{id} wrote two values with the tag {update.tag}")
             expect(
@@ -288,6 +299,7 @@ def tags_rise(program):
             expect(
                 node.outcome(operation),
                 "the write reached a majority or ran out of attempts, but did not end",
+                rule=Requirement("a write ends when it has a majority or runs out of attempts"),
             )
 
 
@@ -317,7 +329,7 @@ def _calls(client, turns):
     ]
 
 
-@checks("5.A", "the register is atomic with one, three and five replicas", points=2)
+@checks("5.A", "the register is atomic with one, three and five replicas", points=2, invariants=ATOMIC)
 def five_in_any_order(program):
     rough, busy = (
         Walk(steps_max=60, restarts=3, cuts=3),
@@ -332,7 +344,7 @@ def five_in_any_order(program):
         walks(program, system, count=80, limits=limits, derive=[tags_name_values], judge=is_atomic)
 
 
-@checks("5.A", "the register is atomic when a write reaches only one replica", points=2)
+@checks("5.A", "the register is atomic when a write reaches only one replica", points=2, invariants=ATOMIC)
 def stuck_writes(program):
     """The writer reaches one replica and is then cut off; its value may count, for all or for nobody."""
     system = board(3, "wwwwww", "r" * 16, "r" * 16, "rw" * 6)
@@ -371,7 +383,7 @@ def nearest(run, chance, client):
         run.network.set_link(client, replica, delay_ms=(60, 200) if replica == far else (1, 4))
 
 
-@checks("5.A", "the register survives repeated crashes of all replicas at once", points=2)
+@checks("5.A", "the register survives repeated crashes of all replicas at once", points=2, invariants=ATOMIC)
 def power_cuts(program):
     system = board(3, "wrwrwr", "rwrwrw", "rrrrrr")
 
@@ -387,7 +399,11 @@ def power_cuts(program):
         run.run(40 * PATIENCE_MS)
         last = {op.client: op for op in run.history}
         stuck = [str(op) for op in last.values() if op.outcome != "ok"]
-        expect(not stuck, f"these operations did not complete long after the last crash: {', '.join(stuck)}")
+        expect(
+            not stuck,
+            f"these operations did not complete long after the last crash: {', '.join(stuck)}",
+            rule=Requirement("operations complete again after all replicas have restarted"),
+        )
 
     needs = ("crash", "crash within a handler", "restart", "late")
     link = Link(delay_ms=(1, 15), duplication=0.1, tail=0.1, tail_ms=2 * RETRY_MS)
@@ -403,7 +419,7 @@ def power_cuts(program):
     )
 
 
-@checks("5.A", "operations complete when any minority fails permanently", points=2)
+@checks("5.A", "operations complete when any minority fails permanently", points=2, invariants=ATOMIC)
 def any_minority(program):
     def play(run):
         chance, ids = Stream(run.seed, "minority"), list(run.system.node_ids)

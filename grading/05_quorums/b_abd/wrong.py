@@ -241,7 +241,7 @@ def on_reply(self, source, reply):
         self.on_majority()
 
 
-@answer("5.7", misconception="a late reply shows that the timer is not needed", rejected_by="a late reply to an earlier phase does not count")
+@answer("5.7", misconception="a late reply shows that the timer is not needed", rejected_by=("copies_count_once", "stale_replies_do_not_count"))
 def on_reply(self, source, reply):
     self.cancel_timer("retry")
     if self.pending is None or reply.phase != self.phase:
@@ -495,7 +495,7 @@ def on_timer(self, name):
 @answer(
     "5.8",
     misconception="its own count of tries goes on in the next operation",
-    rejected_by="after giving up, it goes on with the next operation",
+    rejected_by="retransmits",
 )
 def on_timer(self, name):
     self.tried = getattr(self, "tried", 1)
@@ -688,7 +688,7 @@ def write_newer(self):
     self.update((self.number, writer or self.id), self.pending.value)
 
 
-@answer("5.10", misconception="time tells what is newer", rejected_by="a write that was given up keeps its tag for itself")
+@answer("5.10", misconception="time tells what is newer", rejected_by=("write_outbids", "unfinished_tags_are_not_reused"))
 def write_newer(self):
     self.update((round(self.now_ms) + 1_000, self.id), self.pending.value)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from checks_c_sloppy import (
+    DURABLE,
     away,
     chosen,
     expect_home,
@@ -15,7 +16,7 @@ from checks_c_sloppy import (
 )
 from given import HANDOFF_MS, HOMES, NO_TAG, HandoffReply, HintedUpdate, Query, QueryReply, Update
 
-from labkit import Link, Walk, checks, dice, expect, scenarios, walks
+from labkit import Link, Requirement, Walk, checks, dice, expect, scenarios, walks
 from labkit.runs.network import Stream
 
 
@@ -66,7 +67,11 @@ def any_hints(program):
             model[owner] = max(model.get(owner, (NO_TAG, None)), pair, key=lambda pair: pair[0])
         if draw.random() < 0.15:
             node.restart()
-        expect(pair_of(node) == own, f"at step {step}, n4's own pair is {pair_of(node)}, expected {own}")
+        expect(
+            pair_of(node) == own,
+            f"at step {step}, n4's own pair is {pair_of(node)}, expected {own}",
+            rule=Requirement("hints are stored separately from the replica's own value"),
+        )
         got = handed_off(node)
         expect(got == model, f"at step {step}, n4 handed off {got}, expected {model}")
 
@@ -115,7 +120,12 @@ def any_newest(program):
         )
 
 
-@checks("5.H", "hints reach their owners through repeated partitions and crashes of all fallbacks", points=3)
+@checks(
+    "5.H",
+    "hints reach their owners through repeated partitions and crashes of all fallbacks",
+    points=3,
+    invariants=DURABLE,
+)
 def cut_after_cut(program):
     def play(run):
         chance = Stream(run.seed, "cuts")

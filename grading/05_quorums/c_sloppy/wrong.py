@@ -493,7 +493,7 @@ def keep_hint(self, source, update):
 @answer(
     "5.13",
     misconception="a second acknowledgement from an owner is a duplicate",
-    rejected_by="older_confirmations_free_nothing",
+    rejected_by="confirmed_hints_go",
 )
 def on_handoff_reply(self, source, reply):
     self.heard = getattr(self, "heard", set())
