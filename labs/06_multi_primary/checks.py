@@ -20,7 +20,7 @@ from given import (
     joined,
 )
 
-from labkit import Link, System, Walk, checks, dice, expect, scenarios, walks
+from labkit import Link, Requirement, System, Walk, checks, dice, expect, scenarios, walks
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 from labkit.runs.network import Stream
@@ -33,13 +33,45 @@ VALUES = ("milk", "", (), None)
 EPOCH_MS = 1_700_000_000_000
 HOSTILE = Link(delay_ms=(1, 20), loss=0.15, duplication=0.2, tail=0.1, tail_ms=120)
 
+ONE_OF_THE_TWO = Requirement("merge returns one of the two writes, unchanged", look_at="the value that you return")
+NO_NEW_VERSIONS = Requirement(
+    "merge returns only versions of the two states, unchanged",
+    look_at="what you put into the result",
+)
+
 
 def call(program, value, method, *given, kind=None):
     """The learner's method of a given value; what comes back must be of the same kind."""
     got = program.call("call_method", value, method, *given)
     kind = kind or type(value)
-    expect(isinstance(got, kind), f"{method} returned {got!r}, expected a value of type {kind.__name__}")
+    expect(
+        isinstance(got, kind),
+        f"{method} returned {got!r}, expected a value of type {kind.__name__}",
+        rule=Requirement(f"{method} returns a value of type {kind.__name__}"),
+    )
     return got
+
+
+class Scenario:
+    """A sequence of calls to one method, whose failure names the first call that returned a wrong result.
+
+    `expect_correct(state, *arguments, result)` judges one call. It runs only after an assertion has failed,
+    so a check does not fail for a mistake that its own assertions do not depend on.
+    """
+
+    def __init__(self, program, method, expect_correct):
+        self.program, self.method, self.expect_correct, self.calls = program, method, expect_correct, []
+
+    def call(self, state, *arguments):
+        result = call(self.program, state, self.method, *arguments)
+        self.calls.append((state, *arguments, result))
+        return result
+
+    def expect(self, condition, what):
+        if not condition:
+            for one in self.calls:
+                self.expect_correct(*one)
+        expect(condition, what)
 
 
 def expect_laws(program, values, count):
@@ -52,18 +84,21 @@ def expect_laws(program, values, count):
         expect(
             ab == ba,
             f"merge is not commutative: merging {a} with {b} gives {ab}, but the opposite order gives {ba}",
+            rule=Requirement("merge is commutative"),
         )
         for one in (a, b):
             again = call(program, ab, "merge", one)
             expect(
                 again == ab,
                 f"merge is not idempotent: {ab} already includes {one}, but merging it again gives {again}",
+                rule=Requirement("merge is idempotent"),
             )
         left, right = call(program, ab, "merge", c), call(program, a, "merge", call(program, b, "merge", c))
         expect(
             left == right,
             f"merge is not associative: for {a}, {b} and {c}, one grouping gives {left} and the other "
             f"gives {right}",
+            rule=Requirement("merge is associative"),
         )
 
 
@@ -88,12 +123,18 @@ def later_time_wins(program):
                 expect(
                     got == two,
                     f"merging {a} with {b} gave {got}, expected the write with the later timestamp, {late}",
+                    rule=None if got in (a, b) else ONE_OF_THE_TWO,
                 )
     for old, new in product(VALUES, repeat=2):
         one, two = Stamped(EPOCH_MS, "n2", old), Stamped(EPOCH_MS + 1, "n1", new)
         for a, b in ((one, two), (two, one), (two, two), (Stamped(), two)):
             got = call(program, a, "merge", b)
-            expect(got == two, f"merging {a} with {b} gave {got}, expected the later write, {two}")
+            expect(
+                got == two,
+                f"merging {a} with {b} gave {got}, expected the later write, {two}",
+                look_at="where your code uses the values: only time_ms and writer decide" if got in (a, b) else "",
+                rule=None if got in (a, b) else ONE_OF_THE_TWO,
+            )
 
 
 @checks(
@@ -113,12 +154,11 @@ def ties_go_to_the_writer(program):
                     got == two,
                     f"merging {a} with {b} gave {got}; every replica must pick the same winner in "
                     f"either order, and {higher!r} > {lower!r} as strings",
+                    rule=None if got in (a, b) else ONE_OF_THE_TWO,
                 )
 
 
-@checks(
-    "6.1", "merging timestamped values is commutative, associative and idempotent", points=1, source=SHAPIRO
-)
+@checks("6.1", "merging timestamped values is commutative, associative and idempotent", points=1)
 def stamps_merge_lawfully(program):
     values = [stamped(time_ms, writer) for time_ms in range(8) for writer in REPLICAS]
     expect_laws(program, values, 60)
@@ -140,18 +180,29 @@ def siblings(*versions):
     return Siblings(frozenset(versions))
 
 
+def versions_text(versions):
+    """Format versions for a failure message."""
+    return f"[{'; '.join(sorted(f'{v.value!r} with vector {dict(v.vector.counts)}' for v in versions))}]"
+
+
 def expect_merge(program, one, two, wanted, why):
-    is_one_way = [call(program, a, "merge", b) == wanted for a, b in ((one, two), (two, one))] in ([True, False], [False, True])
-    for a, b in ((one, two), (two, one)):
-        got = call(program, a, "merge", b)
-        expect(
-            got == wanted,
-            f"merging {list(a.values())} with {list(b.values())} gave {list(got.values())}, expected "
-            f"{list(wanted.values())}: {why}",
-            look_at="both directions: a version in self may dominate one in other, and vice versa"
-            if is_one_way
-            else "",
+    """Both orders of the merge give `wanted`. A failure names the rule that the result breaks."""
+    results = [(a, b, call(program, a, "merge", b)) for a, b in ((one, two), (two, one))]
+    is_one_way = any(got == wanted for _, _, got in results)
+    for a, b, got in results:
+        if got == wanted:
+            continue
+        what = (
+            f"merging {versions_text(a.versions)} with {versions_text(b.versions)} gave "
+            f"{versions_text(got.versions)}, expected {versions_text(wanted.versions)}: {why}"
         )
+        lost = wanted.versions - set(got.versions)
+        expect(set(got.versions) <= a.versions | b.versions, what, rule=NO_NEW_VERSIONS)
+        expect(not lost or a != b, what, rule=copies_change_nothing)
+        both_ways = "whether you treat the versions of self and other alike" if is_one_way else ""
+        mutual = "" if got.versions else "whether a version can dominate itself, or two versions each other"
+        expect(not lost, what, look_at=both_ways or mutual, rule=concurrent_versions_stay)
+        expect(False, what, look_at=both_ways, rule=covered_versions_go)
 
 
 OLD_AND_NEW = (
@@ -165,10 +216,21 @@ OLD_AND_NEW = (
 
 @checks(
     "6.2",
+    "a version that no other version dominates is kept, even if both states have it",
+    points=1,
+    look_at="versions with equal vectors",
+)
+def copies_change_nothing(program):
+    for some in (siblings(), siblings(version(n1=2)), siblings(version(n1=2), version(n1=1, n2=1))):
+        expect_merge(program, some, siblings(), some, "one of the two states is empty")
+        expect_merge(program, some, some, some, "the two states are equal")
+
+
+@checks(
+    "6.2",
     "a dominated version is discarded",
     points=2,
-    source=PARKER,
-    look_at="the definition of dominance: no counter is lower, and a missing replica counts as 0",
+    look_at="your test for dominance, and which pairs of versions you apply it to",
 )
 def covered_versions_go(program):
     for old, new in OLD_AND_NEW:
@@ -206,10 +268,9 @@ def covered_versions_go(program):
 
 @checks(
     "6.2",
-    "concurrent versions are both kept",
+    "a version that no other version dominates is kept",
     points=2,
-    source=PARKER,
-    look_at="whether every counter is at least as high",
+    look_at="the conditions under which you drop a version, and replicas that only one vector has",
 )
 def concurrent_versions_stay(program):
     for one, two in (
@@ -236,13 +297,6 @@ def concurrent_versions_stay(program):
     expect_merge(program, siblings(*many[:7]), siblings(*many[5:]), siblings(*many), why)
 
 
-@checks("6.2", "merging with an empty state or a duplicate changes nothing", points=1, source=SHAPIRO)
-def copies_change_nothing(program):
-    for some in (siblings(), siblings(version(n1=2)), siblings(version(n1=2), version(n1=1, n2=1))):
-        expect_merge(program, some, siblings(), some, "one of the two states is empty")
-        expect_merge(program, some, some, some, "the two states are equal")
-
-
 def random_siblings(draw, count):
     """Versions as they come about: each rests on some earlier ones, and counts up at one replica."""
     known, states, numbers = [], [siblings()], {}
@@ -265,7 +319,7 @@ def is_covered(old, new):
     return old.vector.join(new.vector) == new.vector
 
 
-@checks("6.2", "merging siblings is commutative, associative, idempotent", points=2, source=SHAPIRO)
+@checks("6.2", "merging siblings is commutative, associative, idempotent", points=2)
 def siblings_merge_lawfully(program):
     draw = dice()
     for _ in range(trial().count(8)):
@@ -283,50 +337,73 @@ def put(program, state, replica, context, value):
     return call(program, state, "put", replica, context, value, 1_000)
 
 
+def expect_correct_put(before, replica, context, value, _time_ms, after):
+    """Compare one put with the docstring, one requirement at a time."""
+    number = before.context().of(replica) + 1
+    kept = {version for version in before.versions if not version.is_known_to(context)}
+    new = [version for version in after.versions if version not in before.versions]
+    did = (
+        f"{replica} had {described(before.versions)}, and a client with context {dict(context.counts)} "
+        f"wrote {value!r}"
+    )
+    expect(
+        [version.value for version in new] == [value],
+        f"{did}; the new versions are {described(new)}, expected one with that value",
+        look_at="whether every write, whatever its value, gets a version of its own with that value",
+        rule=dots_are_unique,
+    )
+    expect(
+        (new[0].replica, new[0].number) == (replica, number),
+        f"{did}; the new version has the dot {new[0].replica}:{new[0].number}, expected {replica}:{number}",
+        rule=dots_are_unique,
+    )
+    expect(
+        new[0].past == context,
+        f"{did}; the new version's past is {dict(new[0].past.counts)}, expected {dict(context.counts)}",
+        rule=past_is_what_was_read,
+    )
+    lost, stale = kept - set(after.versions), set(after.versions) - kept - set(new)
+    expect(
+        not lost,
+        f"{did}; put discarded {described(lost)}, which the context does not include",
+        rule=same_replica_siblings,
+    )
+    expect(not stale, f"{did}; put kept {described(stale)}, which the context includes", rule=read_versions_go)
+
+
 @checks(
     "6.3",
-    "concurrent writes become siblings, even at the same replica",
+    "a version that the writer had not read stays as a sibling, even at the same replica",
     points=2,
-    source=DOTS,
     look_at="which versions you keep",
 )
 def same_replica_siblings(program):
-    for read in (DottedSiblings(), put(program, DottedSiblings(), "n1", vector(), "old")):
+    puts = Scenario(program, "put", expect_correct_put)
+    for read in (DottedSiblings(), puts.call(DottedSiblings(), "n1", vector(), "old", 1_000)):
         context = read.context()
         for written in (["ana's", "ben's"], ["milk", "milk"], [None, "milk"]):
-            state = put(program, read, "n1", context, written[0])
-            state = put(program, state, "n1", context, written[1])
-            kept = "old" in state.values()
-            expect(
+            state = puts.call(read, "n1", context, written[0], 1_000)
+            state = puts.call(state, "n1", context, written[1], 1_000)
+            puts.expect(
                 sorted(state.values(), key=str) == written,
                 f"Ana and Ben both read {list(read.values())} and then wrote {written} at n1, which "
-                f"now has {list(state.values())}; "
-                + (
-                    "both had read 'old', so it must be discarded"
-                    if kept
-                    else "neither had read the other's write, so both must be kept"
-                ),
+                f"now has {list(state.values())}",
             )
 
 
-@checks(
-    "6.3",
-    "a write replaces the versions in its context",
-    points=2,
-    source=DOTS,
-    look_at="is_known_to(context)",
-)
+@checks("6.3", "a write replaces the versions in its context", points=2, look_at="which versions you discard")
 def read_versions_go(program):
-    ana = put(program, DottedSiblings(), "n1", vector(), "ana's")
-    both = put(program, ana, "n1", vector(), "ben's")
+    puts = Scenario(program, "put", expect_correct_put)
+    ana = puts.call(DottedSiblings(), "n1", vector(), "ana's", 1_000)
+    both = puts.call(ana, "n1", vector(), "ben's", 1_000)
     for context, wanted in (
         (both.context(), ["new"]),
         (ana.context(), ["ben's", "new"]),
         (vector(), ["ana's", "ben's", "new"]),
         (vector(n2=5), ["ana's", "ben's", "new"]),
     ):
-        got = put(program, both, "n1", context, "new")
-        expect(
+        got = puts.call(both, "n1", context, "new", 1_000)
+        puts.expect(
             sorted(got.values()) == wanted,
             f"n1 had {list(both.values())}, and a client with context {context} wrote 'new'; n1 now "
             f"has {sorted(got.values())}, expected {wanted}",
@@ -341,9 +418,9 @@ def read_versions_go(program):
             ({first, second, third}, "n10", vector(n1=3, n10=1, n2=3), 2, {first, third}),
             ({first, second, third}, "n5", vector(n1=11, n10=1, n2=4, n4=2), 1, set()),
         ):
-            got = put(program, DottedSiblings(frozenset(versions)), replica, context, value).versions
+            got = puts.call(DottedSiblings(frozenset(versions)), replica, context, value, 1_000).versions
             wanted = kept | {Dotted(replica, number, context, value)}
-            expect(
+            puts.expect(
                 got == wanted,
                 f"{replica} had {described(versions)}, and a client with context {dict(context.counts)} wrote "
                 f"{value!r}; {replica} now has {described(got)}, expected {described(wanted)}",
@@ -358,10 +435,9 @@ def described(versions):
 
 @checks(
     "6.3",
-    "every write gets a unique dot",
+    "every write adds one version, with the next dot of its replica",
     points=2,
-    source=DOTS,
-    look_at="how you find the highest counter used so far",
+    look_at="the new version's replica and number, and which counters you consider",
 )
 def dots_are_unique(program):
     state, used = DottedSiblings(), set()
@@ -376,6 +452,7 @@ def dots_are_unique(program):
             len(new) == 1,
             f"after put({value!r}), {replica} has {len(new)} new versions with that value, expected "
             "1; a deletion (None) is a version too",
+            look_at="whether every write, whatever its value, gets a version of its own with that value",
         )
         dot = new[0].replica, new[0].number
         expect(dot[0] == replica, f"a write at {replica} got the dot {dot}, which belongs to another replica")
@@ -392,13 +469,7 @@ def dots_are_unique(program):
         used.add(dot)
 
 
-@checks(
-    "6.3",
-    "a version's past is exactly the writer's context",
-    points=2,
-    source=DOTS,
-    look_at="the past of the new version",
-)
+@checks("6.3", "a version's past is exactly the writer's context", points=2, look_at="the past of the new version")
 def past_is_what_was_read(program):
     there = put(program, DottedSiblings(), "n2", vector(n3=1), "n2's")
     for context in (vector(), vector(n3=1), there.context()):
@@ -433,12 +504,7 @@ def history_of_puts(program, draw, steps):
         yield id, states[id], sorted(wanted)
 
 
-@checks(
-    "6.3",
-    "random writes and merges keep exactly the versions that were not overwritten",
-    points=2,
-    source=DOTS,
-)
+@checks("6.3", "random writes and merges keep exactly the versions that were not overwritten", points=2)
 def dotted_histories(program):
     for number in range(trial().count(20)):
         for id, state, wanted in history_of_puts(program, dice(number), 14):
@@ -460,6 +526,43 @@ def pairs(**numbers):
     return as_pairs(numbers)
 
 
+def expect_resolved(program, key, values, wanted):
+    """The siblings resolve to `wanted`. A failure names the rule that the result breaks."""
+    got = resolved(program, key, *values)
+    if got == wanted:
+        return
+    what = f"the siblings {list(values)} of {key!r} were resolved to {got}, expected {wanted}"
+    is_pairs = all(isinstance(pair, tuple) and len(pair) == 2 for pair in got)
+    expect(
+        is_pairs and sorted(got, key=str) != sorted(wanted, key=str),
+        what,
+        rule=Requirement("the result is a tuple of (name, number) pairs, sorted by name", look_at="as_pairs"),
+    )
+    by_prefix = "how you tell a cart from an account: only the start of the key counts" if key.count("/") > 1 else ""
+    if key.startswith("cart/"):
+        expect(dict(wanted).keys() <= dict(got).keys(), what, look_at=by_prefix, rule=carts_unite)
+        expect(False, what, look_at=by_prefix, rule=carts_take_the_highest)
+    expect(False, what, look_at=by_prefix or _account_advice(got, wanted), rule=accounts_unite)
+
+
+def _account_advice(got, wanted):
+    wrong = [amount for id, amount in wanted if (id, amount) not in got]
+    if wrong and max(wrong) <= 0:
+        return "amounts that are zero or negative, which must be kept too"
+    if dict(got).keys() == dict(wanted).keys():
+        return "transactions that appear in several siblings"
+    return "which transactions you leave out: a transaction is identified by its id alone"
+
+
+def without_deletions(values):
+    return [value for value in values if value is not None]
+
+
+CART_WITH_DELETION = pairs(milk=9, tea=2), pairs(egg=2, milk=100), pairs(milk=10), None
+ACCOUNT_WITH_DELETION = pairs(t5=-1), None, pairs(t4=0), pairs(), pairs(t3=7, t5=-1), pairs(t2=7), pairs(t1=-9)
+CART_KEYS, ACCOUNT_KEYS = ("cart/ben", "cart/account/ben"), ("account/ana", "account/cart/ana")
+
+
 @checks(
     "6.4",
     "a resolved cart contains the items of every sibling",
@@ -473,15 +576,12 @@ def carts_unite(program):
         ((pairs(), pairs(tea=1), pairs(milk=4)), pairs(milk=4, tea=1)),
         ((pairs(milk=3),), pairs(milk=3)),
     ):
-        got = resolved(program, "cart/ana", *values)
-        expect(
-            got == wanted, f"the siblings {list(values)} of a cart were resolved to {got}, expected {wanted}"
-        )
+        expect_resolved(program, "cart/ana", values, wanted)
 
 
 @checks(
     "6.4",
-    "a cart keeps the highest quantity of each item, not the sum",
+    "a cart keeps the highest quantity that each item has in any sibling",
     points=1,
     look_at="items that appear in several siblings",
 )
@@ -492,25 +592,14 @@ def carts_take_the_highest(program):
         ((pairs(milk=1), pairs(milk=1), pairs(milk=1)), pairs(milk=1)),
         *(
             (order, pairs(egg=2, milk=100, tea=2))
-            for order in permutations((pairs(milk=9, tea=2), pairs(egg=2, milk=100), pairs(milk=10), None))
+            for order in permutations(without_deletions(CART_WITH_DELETION))
         ),
     ):
-        for key in ("cart/ben", "cart/account/ben"):  # the beginning of the key says what it is
-            got = resolved(program, key, *values)
-            expect(
-                got == wanted,
-                f"the siblings {list(values)} of {key!r} were resolved to {got}, expected {wanted}; "
-                "siblings may have inherited the same items from a common ancestor, so take the "
-                "highest quantity",
-            )
+        for key in CART_KEYS:
+            expect_resolved(program, key, values, wanted)
 
 
-@checks(
-    "6.4",
-    "a resolved account contains every transaction once",
-    points=2,
-    look_at="what identifies a transaction: its id, not its amount",
-)
+@checks("6.4", "a resolved account contains every transaction once, with its amount", points=2)
 def accounts_unite(program):
     for values, wanted in (
         ((pairs(t1=100, t2=-30), pairs(t1=100, t3=-80)), pairs(t1=100, t2=-30, t3=-80)),
@@ -519,24 +608,37 @@ def accounts_unite(program):
         ((pairs(t1=-5), pairs(t1=-5, t2=-5), pairs()), pairs(t1=-5, t2=-5)),
         ((pairs(t9=1, t8=2),), pairs(t8=2, t9=1)),
         ((pairs(t2=50), pairs(t10=-50)), pairs(t10=-50, t2=50)),
-        (
-            (pairs(t5=-1), None, pairs(t4=0), pairs(), pairs(t3=7, t5=-1), pairs(t2=7), pairs(t1=-9)),
-            pairs(t1=-9, t2=7, t3=7, t4=0, t5=-1),
-        ),
+        (without_deletions(ACCOUNT_WITH_DELETION), pairs(t1=-9, t2=7, t3=7, t4=0, t5=-1)),
     ):
-        for key in ("account/ana", "account/cart/ana"):
+        for key in ACCOUNT_KEYS:
+            expect_resolved(program, key, values, wanted)
+
+
+@checks(
+    "6.4",
+    "a deleted sibling counts as empty, and no siblings resolve to ()",
+    points=1,
+    look_at="siblings that are None, and the case in which nothing is left",
+)
+def deletions_are_empty(program):
+    for key, some in (("cart/x", pairs(milk=1)), ("account/x", pairs(t1=-1))):
+        for values, wanted in (((None, some), some), ((some, None), some), ((None,), ()), ((), ())):
             got = resolved(program, key, *values)
-            lost = [amount for id, amount in wanted if id not in dict(got)]
             expect(
                 got == wanted,
-                f"the siblings {list(values)} of {key!r} were resolved to {got}, expected {wanted}",
-                look_at="amounts that are zero or negative, which must be kept too"
-                if lost and max(lost) <= 0
-                else "",
+                f"the siblings {list(values)} of {key} were resolved to {got}, expected {wanted}",
             )
+    carts = product(CART_KEYS, permutations(CART_WITH_DELETION))
+    accounts = product(ACCOUNT_KEYS, [ACCOUNT_WITH_DELETION])
+    for key, values in (*carts, *accounts):
+        got, wanted = resolved(program, key, *values), resolved(program, key, *without_deletions(values))
+        expect(
+            got == wanted,
+            f"the siblings {list(values)} of {key!r} were resolved to {got}, but without the None to {wanted}",
+        )
 
 
-@checks("6.4", "resolution does not depend on order, grouping or duplicates", points=2, source=SHAPIRO)
+@checks("6.4", "resolution does not depend on order, grouping or duplicates", points=2)
 def resolving_is_lawful(program):
     draw = dice()
     for _ in range(trial().count(30)):
@@ -558,17 +660,6 @@ def resolving_is_lawful(program):
 
 CARTS = (None, pairs(), pairs(milk=1), pairs(milk=2, tea=1), pairs(tea=3), pairs(egg=6, milk=1))
 ACCOUNTS = (None, pairs(), pairs(t1=10), pairs(t1=10, t2=-4), pairs(t3=-90), pairs(t2=-4, t4=10))
-
-
-@checks("6.4", "a deleted sibling counts as empty, and no siblings resolve to ()", points=1, look_at="None")
-def deletions_are_empty(program):
-    for key, some in (("cart/x", pairs(milk=1)), ("account/x", pairs(t1=-1))):
-        for values, wanted in (((None, some), some), ((some, None), some), ((None,), ()), ((), ())):
-            got = resolved(program, key, *values)
-            expect(
-                got == wanted,
-                f"the siblings {list(values)} of {key} were resolved to {got}, expected {wanted}",
-            )
 
 
 # -- Part C: conflicts ---------------------------------------------------------------------------
@@ -623,7 +714,7 @@ def all_agree(run):
         have = held(run, key)
         first = next(iter(have.values()))
         if any(sorted(values) != sorted(first) for values in have.values()):
-            return Violation("replicas converge", f"their values for {key!r} are {have}")
+            return Violation("replicas converge", f"the replicas' values for {key!r} are {have}")
         _, never, written = fate_of(run.history, key)
         wrong = sorted(never & set(first)) or sorted(set(first) - written)
         if wrong:
@@ -666,7 +757,9 @@ def ending(play, judge):
     def whole(run):
         play(run)
         found = None if run.violation else judge(run)
-        expect(found is None, f"expected that {found.rule}, but {found.what}" if found else "")
+        if found:
+            check = trial().check
+            expect(False, found.what, rule=Requirement(found.rule, check.look_at, check.source))
 
     return whole
 
@@ -695,6 +788,7 @@ def calm(run):
 
 
 STORM = ("loss", "duplication", "crash", "restart", "partition", "cut")
+DISCARDS = {"overwritten versions are discarded": Requirement("overwritten versions are discarded")}
 
 
 @checks(
@@ -702,8 +796,9 @@ STORM = ("loss", "duplication", "crash", "restart", "partition", "cut")
     "no acknowledged write is lost, in random schedules",
     points=3,
     source=DOTS,
-    look_at="which versions put keeps, and the past of the new version",
+    look_at="exercise 6.3",
     not_shown="that the replicas ever converge",
+    invariants=DISCARDS,
 )
 def no_write_is_lost(program):
     limits = Walk(steps_max=70, restarts=1, duplicates=True, timers=4)
@@ -740,7 +835,7 @@ def last_writer_won(run):
     """A judge for the end, where clocks agree: one value, and no earlier one than the last confirmed."""
     have = set(held(run, "k").values())
     if len(have) != 1:
-        return Violation("replicas converge", f"they have {held(run, 'k')}")
+        return Violation("replicas converge", f"the replicas have {held(run, 'k')}")
     (values,) = have
     by_value = {op.value: op for op in run.history if op.f == "put"}
     if len(values) != 1 or values[0] not in by_value:
@@ -771,7 +866,7 @@ def nothing_bought_is_lost(run):
     for key in dict.fromkeys(op.key for op in run.history):
         have, asked = held(run, key), [op for op in run.history if op.key == key]
         if len(set(have.values())) != 1:
-            return Violation("replicas converge", f"their values for {key!r} are {have}")
+            return Violation("replicas converge", f"the replicas' values for {key!r} are {have}")
         found = {}
         for value in next(iter(have.values())):
             for name, number in value or ():
@@ -792,7 +887,7 @@ def nothing_bought_is_lost(run):
     "every add to a cart or an account takes effect exactly once",
     points=3,
     source="DeCandia et al. 2007, section 4.4",
-    look_at="exercise 6.4: siblings that share entries",
+    look_at="exercises 6.3 and 6.4",
 )
 def nothing_bought_vanishes(program):
     work = {

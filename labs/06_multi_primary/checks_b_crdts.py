@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from itertools import product
 
-from checks import HOSTILE, SHAPIRO, STORM, VALUES, call, ending, expect_laws, pairs, stormy
+from checks import HOSTILE, SHAPIRO, STORM, VALUES, Scenario, call, ending, expect_laws, pairs, stormy
 from given import (
     START,
     Ask,
@@ -19,7 +19,7 @@ from given import (
     VersionVector,
 )
 
-from labkit import System, Walk, checks, dice, expect, scenarios, walks
+from labkit import Requirement, System, Walk, checks, dice, expect, scenarios, walks
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 
@@ -81,6 +81,7 @@ def expect_strong_convergence(program, empty, change, wanted, *, lives, steps):
             expect(
                 got == right,
                 f"{id} has received the updates {life.told(id)} and reads {got!r}, expected {right!r}",
+                rule=Requirement("a replica reads the combined effect of the updates that it has received"),
             )
         yield life
 
@@ -93,20 +94,29 @@ def reachable(program, empty, change, wanted, *, lives, steps):
 
 # -- 6.5 Counters --------------------------------------------------------------------------------
 
+SORTED_COUNTER = Requirement("both fields of a counter are tuples of pairs, sorted by replica", look_at="as_pairs")
+
 
 def expect_counter(program, one, two, wanted, why):
     for a, b in ((one, two), (two, one)):
         got = call(program, a, "merge", b)
-        expect(got == wanted, f"merging {a} with {b} gave {got}, expected {wanted}: {why}")
+        if got == wanted:
+            continue
+        for field in ("added", "taken"):
+            entries, right = getattr(got, field), getattr(wanted, field)
+            what = f"merging {a} with {b} gave {field} = {entries}, expected {right}"
+            is_complete = dict(right).keys() <= dict(entries).keys()
+            expect(
+                dict(entries) == dict(right),
+                f"{what}: {why}",
+                look_at=f"how you combine two entries of `{field}` for the same replica"
+                if is_complete
+                else f"which replicas get an entry in `{field}`",
+            )
+            expect(entries == right, what, rule=SORTED_COUNTER)
 
 
-@checks(
-    "6.5",
-    "merge keeps the higher entry for each replica",
-    points=2,
-    source=SHAPIRO,
-    look_at="how two entries for the same replica are related",
-)
+@checks("6.5", "merge keeps the higher entry for each replica", points=2)
 def counters_take_the_higher(program):
     for one, two, wanted in (
         (pairs(n1=3), pairs(n1=5), pairs(n1=5)),
@@ -120,7 +130,7 @@ def counters_take_the_higher(program):
         expect_counter(program, Counter(one), Counter(two), Counter(wanted), why)
 
 
-@checks("6.5", "increments and decrements are merged separately", points=2, source=SHAPIRO)
+@checks("6.5", "added and taken each keep the higher entry for each replica", points=2)
 def counters_merge_both_halves(program):
     for one, two, wanted in (
         (Counter(pairs(n1=5), pairs(n1=2)), Counter(pairs(n1=3), pairs(n1=4)), Counter(pairs(n1=5), pairs(n1=4))),
@@ -148,7 +158,7 @@ def total(life, heard):
     return sum(life.changes[number][3] for number in heard)
 
 
-@checks("6.5", "counters with the same updates are equal, despite duplicates", points=3, source=SHAPIRO)
+@checks("6.5", "counters with the same updates are equal, despite duplicates", points=3)
 def counters_converge(program):
     reachable(program, Counter(), counting, total, lives=12, steps=25)
 
@@ -160,14 +170,45 @@ def change(program, state, replica, f, value, key=None, time_ms=0):
     return call(program, state, "change", replica, f, key, value, time_ms)
 
 
-def merged(program, one, two):
-    return call(program, one, "merge", two)
-
-
 EMPTY_SET = ObservedRemoveSet()
 
 
-KNOWN = "self.known.join(other.known): a removed tag is gone from tags, but must remain in known"
+def set_text(state):
+    """Format a set for a failure message."""
+    return f"(tags [{', '.join(sorted(map(tag_text, state.tags)))}], known {dict(state.known.counts)})"
+
+
+def tag_text(tag):
+    return f"{tag.element!r} {tag.replica}:{tag.number}"
+
+
+def expect_correct_merge(one, two, got):
+    """Compare one merge of two sets with the docstring, one requirement at a time."""
+    did, either = f"merging {set_text(one)} with {set_text(two)}", one.tags | two.tags
+    expect(
+        all(tag in either for tag in got.tags),
+        f"{did} gave the tags {got.tags}",
+        rule=Requirement("the merged set has only tags of the two sets"),
+    )
+    for tag in sorted(either, key=tag_text):
+        is_shared = tag in one.tags and tag in two.tags
+        side, lacking = ("second", two) if tag in one.tags else ("first", one)
+        if is_shared:
+            expect(
+                tag in got.tags,
+                f"{did} lost the tag {tag_text(tag)}, which both sets have",
+                look_at="tags that both sets have",
+                rule=unseen_adds_survive,
+            )
+        elif tag.is_known_to(lacking.known):
+            what = f"{did} kept the tag {tag_text(tag)}, which the {side} set has observed and removed"
+            expect(tag not in got.tags, what, rule=removed_stays_removed)
+        else:
+            what = f"{did} lost the tag {tag_text(tag)}, which the {side} set has never observed"
+            expect(tag in got.tags, what, rule=unseen_adds_survive)
+    wanted = one.known.join(two.known)
+    what = f"{did} gave known = {dict(got.known.counts)}, expected {dict(wanted.counts)}"
+    expect(got.known == wanted, what, rule=knowledge_is_joined)
 
 
 def counts(state):
@@ -175,40 +216,34 @@ def counts(state):
     return ", ".join(f"{replica} up to {count}" for replica, count in state.known.counts) or "nothing"
 
 
-@checks(
-    "6.6",
-    "a removed element stays removed",
-    points=2,
-    source=BIENIUSA,
-    look_at="tags that only one of the sets has",
-)
+@checks("6.6", "a removed element stays removed", points=2, look_at="tags that only one of the sets has")
 def removed_stays_removed(program):
+    merges = Scenario(program, "merge", expect_correct_merge)
     there = change(program, EMPTY_SET, "n1", "add", "milk")
-    here = merged(program, EMPTY_SET, there)
-    expect(
+    here = merges.call(EMPTY_SET, there)
+    merges.expect(
         here.known == there.known,
         f"after merging an empty set with one that has observed {counts(there)}, known is "
         f"{counts(here)}; a removed tag could come back",
-        KNOWN,
     )
     removed = change(program, here, "n2", "remove", "milk")
-    for one, two in ((removed, there), (there, removed), (removed, merged(program, removed, there))):
-        got = merged(program, one, two)
-        expect(
+    for one, two in ((removed, there), (there, removed), (removed, merges.call(removed, there))):
+        got = merges.call(one, two)
+        merges.expect(
             got.read() == (),
             f"n2 saw n1's milk and removed it; merging {one} with {two} reads {got.read()}, expected "
             "(): one side has observed the tag but does not have it, so it was removed",
         )
     both = change(program, there, "n1", "add", "tea")
-    got = merged(program, *(change(program, both, id, "remove", what) for id, what in (("n1", "milk"), ("n2", "tea"))))
-    expect(
+    got = merges.call(*(change(program, both, id, "remove", what) for id, what in (("n1", "milk"), ("n2", "tea"))))
+    merges.expect(
         got.read() == (),
         "n1 removed milk and n2 removed tea, after both had seen both; the merged set reads "
         f"{got.read()}, expected ()",
     )
     bread = change(program, removed, "n2", "add", "bread")
-    got = merged(program, there, bread)
-    expect(
+    got = merges.call(there, bread)
+    merges.expect(
         got.read() == ("bread",),
         f"n2 removed milk and added bread; merged with an old state, the set reads {got.read()}, "
         "expected ('bread',)",
@@ -217,18 +252,18 @@ def removed_stays_removed(program):
 
 @checks(
     "6.6",
-    "a remove cancels only the adds that it has observed",
+    "a tag stays unless one of the sets has observed and removed it",
     points=2,
-    source=SHAPIRO,
     look_at="whether the set that lacks a tag has ever observed it",
 )
 def unseen_adds_survive(program):
+    merges = Scenario(program, "merge", expect_correct_merge)
     there = change(program, EMPTY_SET, "n1", "add", "milk")
-    here = change(program, merged(program, EMPTY_SET, there), "n2", "remove", "milk")
+    here = change(program, merges.call(EMPTY_SET, there), "n2", "remove", "milk")
     again = change(program, there, "n1", "add", "milk")
     for one, two in ((here, again), (again, here)):
-        got = merged(program, one, two)
-        expect(
+        got = merges.call(one, two)
+        merges.expect(
             got.read() == ("milk",),
             "n2 removed milk while n1 concurrently added it again; the merged set reads "
             f"{got.read()}, expected ('milk',), because n2 never saw the second add",
@@ -236,16 +271,16 @@ def unseen_adds_survive(program):
     adds = [change(program, EMPTY_SET, id, "add", "milk") for id in ("n1", "n2")]
     adds[1] = change(program, adds[1], "n2", "add", "milk")  # n2's second, which is no newer than n1's first
     for seen in adds:
-        removed = change(program, merged(program, EMPTY_SET, seen), "n3", "remove", "milk")
-        got = merged(program, merged(program, *adds), removed)
-        expect(
+        removed = change(program, merges.call(EMPTY_SET, seen), "n3", "remove", "milk")
+        got = merges.call(merges.call(*adds), removed)
+        merges.expect(
             got.read() == ("milk",),
             "n1 and n2 added milk concurrently, and n3 removed it after seeing only one of the adds; "
             f"the merged set reads {got.read()}, expected ('milk',)",
         )
     lone = change(program, EMPTY_SET, "n3", "add", "tea")
-    got = merged(program, here, lone)
-    expect(
+    got = merges.call(here, lone)
+    merges.expect(
         got.read() == ("tea",),
         f"n3 added tea, which n2 has never seen; the merged set reads {got.read()}, expected ('tea',)",
     )
@@ -254,16 +289,16 @@ def unseen_adds_survive(program):
         tags = {Tag(elements[n], f"n{n + 2}", n + 2): fate for n, fate in enumerate(fates)}
         one, two = (set_with({tag: fate[side] for tag, fate in tags.items()}) for side in (0, 1))
         for a, b in ((one, two), (two, one)):
-            got = merged(program, a, b)
+            got = merges.call(a, b)
             for tag, (here, there) in tags.items():
                 stays = "has" in (here, there) and "has removed" not in (here, there)
-                expect(
+                merges.expect(
                     (tag in got.tags) == stays,
                     f"one set {here} {tag}, and the other {there} it; merging {a} with {b} "
                     f"{'lost' if stays else 'kept'} this tag, expected it to be {'kept' if stays else 'gone'}",
                 )
             wanted = a.known.join(b.known)
-            expect(got.known == wanted, f"merging {a} with {b} gave known = {got.known}, expected {wanted}", KNOWN)
+            merges.expect(got.known == wanted, f"merging {a} with {b} gave known = {got.known}, expected {wanted}")
 
 
 def set_with(fates):
@@ -275,27 +310,26 @@ def set_with(fates):
 
 @checks(
     "6.6",
-    "the merged set has observed every add that either set had observed",
+    "known includes exactly the adds that either set has observed",
     points=2,
-    source=BIENIUSA,
-    look_at="known",
+    look_at="how you compute known: a removed tag is gone from tags, but it has been observed",
 )
 def knowledge_is_joined(program):
+    merges = Scenario(program, "merge", expect_correct_merge)
     one = ObservedRemoveSet(frozenset({Tag("milk", "n1", 3)}), VersionVector(pairs(n1=3)))
     two = ObservedRemoveSet(frozenset({Tag("tea", "n2", 1)}), VersionVector(pairs(n1=1, n2=4)))
     three = ObservedRemoveSet(one.tags, VersionVector(pairs(n1=3, n2=4)))  # the same tags, and knows of more
     wanted = VersionVector(pairs(n1=3, n2=4))
     for a, b in ((one, two), (two, one), (one, three), (three, one)):
-        got = merged(program, a, b)
-        expect(
+        got = merges.call(a, b)
+        merges.expect(
             got.known == wanted,
             f"one set has observed {counts(a)}, and the other {counts(b)}; the merged set has "
             f"observed {counts(got)}, expected n1 up to 3, n2 up to 4",
-            KNOWN,
         )
     late = ObservedRemoveSet(frozenset({Tag("egg", "n2", 2)}), VersionVector(pairs(n2=2)))
-    got = merged(program, merged(program, one, two), late)
-    expect(
+    got = merges.call(merges.call(one, two), late)
+    merges.expect(
         "egg" not in got.read(),
         f"egg was n2's second add and had been removed, but merging an old state brought it back: {got}",
     )
@@ -315,12 +349,18 @@ def still_there(life, heard):
     }))  # fmt: skip
 
 
-@checks("6.6", "sets with the same updates are equal, despite duplicates", points=3, source=SHAPIRO)
+@checks("6.6", "sets with the same updates are equal, despite duplicates", points=3)
 def sets_converge(program):
     reachable(program, EMPTY_SET, shopping, still_there, lives=16, steps=30)
 
 
 # -- 6.7 The map ---------------------------------------------------------------------------------
+
+NEW_ENTRY = Requirement(
+    "the new entry is a Stamped with the given writer and value",
+    look_at="the entry that you store for the key",
+)
+SORTED_MAP = Requirement("the entries are a tuple of (key, Stamped) pairs, sorted by key")
 
 
 def put(program, state, key, value, time_ms, writer="n1"):
@@ -331,50 +371,68 @@ def entries(state):
     return dict(state.entries)
 
 
+def expect_correct_put(before, key, value, now_ms, writer, after):
+    """Compare one put into a map with the docstring, one requirement at a time."""
+    old, new = entries(before), entries(after)
+    did = f"the map was {old}, and {writer} wrote {value!r} to {key!r} at clock time {now_ms}"
+    changed = sorted(name for name in old.keys() | new.keys() if name != key and old.get(name) != new.get(name))
+    expect(not changed, f"{did}; the entries of {changed} changed too: the map is now {new}", rule=other_keys_stay)
+    wanted = Stamped(max(now_ms, old[key].time_ms + 1) if key in old else now_ms, writer, value)
+    got = new.get(key)
+    what = f"{did}; its entry is {'missing' if got is None else got}, expected {wanted}"
+    expect(value is not None or got == wanted, what, rule=deletions_stay)
+    expect(isinstance(got, Stamped), what, rule=NEW_ENTRY)
+    expect(
+        got.time_ms == wanted.time_ms,
+        what,
+        look_at="" if key in old else "the timestamp for a key that has no entry yet",
+        rule=writes_are_later,
+    )
+    expect(got == wanted, what, rule=NEW_ENTRY)
+    names = [name for name, _ in after.entries]
+    expect(names == sorted(new), f"{did}; the keys are in the order {names}, expected {sorted(new)}", rule=SORTED_MAP)
+
+
 @checks("6.7", "put changes only the entry of its key", points=1, look_at="the other entries")
 def other_keys_stay(program):
+    puts = Scenario(program, "put", expect_correct_put)
     state = LastWriterMap()
     for number, key in enumerate(("tea", "milk", "egg", "tea", "apple", "k2", "k10", "Zinc", ""), 1):
         before, value = entries(state), f"value {number}" if number != 3 else ""  # an empty text is no deletion
-        state = put(program, state, key, value, 100 * number, "n2")
+        state = puts.call(state, key, value, 100 * number, "n2")
         wanted = {**before, key: Stamped(100 * number, "n2", value)}
-        expect(
+        puts.expect(
             entries(state) == wanted,
             f"after put({key!r}, ...) the map is {entries(state)}, expected {wanted}",
         )
         names = [name for name, _ in state.entries]
-        expect(names == sorted(set(names)), f"the entries are in the order {names}; sort them by key")
+        puts.expect(names == sorted(set(names)), f"the entries are in the order {names}; sort them by key")
 
 
 @checks(
     "6.7",
-    "a write gets a later timestamp than the entry it replaces, whatever the clock says",
+    "a write's timestamp is now_ms, raised if necessary to one more than that of the key's entry",
     points=2,
-    source="Kulkarni et al. 2014",
-    look_at="the timestamp of the entry that is replaced",
+    look_at="how you compare now_ms with the timestamp of this key's entry",
 )
 def writes_are_later(program):
+    puts = Scenario(program, "put", expect_correct_put)
     for old, now, wanted in (
         (500, 600, 600), (500, 20, 501), (500, 500, 501), (500, 501, 501), (500, 499, 501), (0, -5, 1), (-9, -9, -8)
     ):  # fmt: skip
-        state = put(program, LastWriterMap(), "milk", "old", old, "n1")
+        state = puts.call(LastWriterMap(), "milk", "old", old, "n1")
         first = entries(state)["milk"]
-        expect(
+        puts.expect(
             first.time_ms == old,
             f"the first write of milk, at clock time {old}, produced {first}, expected timestamp {old}",
         )
         state = put(program, put(program, state, "tea", "other", 9_000), "egg", None, 9_000)
         for writer in ("n1", "n2"):
-            got = entries(put(program, state, "milk", "new", now, writer))["milk"]
-            expect(
+            got = entries(puts.call(state, "milk", "new", now, writer))["milk"]
+            puts.expect(
                 got == Stamped(wanted, writer, "new"),
                 f"n1 wrote milk at time {old}, and then {writer} wrote it at clock time {now}; the "
                 f"entry is {got}, expected {Stamped(wanted, writer, 'new')}",
-                look_at=""
-                if got.time_ms != wanted
-                else "the writer of the new entry"
-                if got.writer != writer
-                else "the value",
             )
     egg, tea = ("egg", Stamped(9_000, "n3", None)), ("tea", Stamped(1, "n3", ""))
     for old, value in product(VALUES, repeat=2):
@@ -383,30 +441,36 @@ def writes_are_later(program):
             (state, 20, "n3", 501), (state, 500, "n2", 501), (state, 600, "n10", 600),
             (LastWriterMap((egg, tea)), 0, "n1", 0),
         ):  # fmt: skip
-            got = put(program, before, "milk", value, now, writer)
+            got = puts.call(before, "milk", value, now, writer)
             wanted = LastWriterMap((egg, ("milk", Stamped(time_ms, writer, value)), tea))
-            expect(
+            puts.expect(
                 got == wanted,
                 f"the map was {entries(before)}, and {writer} wrote {value!r} to milk at clock time {now}; "
                 f"the entries are now {got.entries}, expected {wanted.entries}",
             )
 
 
-@checks("6.7", "a deletion leaves a tombstone, which merges like any other write", points=2, look_at="None")
+@checks(
+    "6.7",
+    "a deletion is stored as a tombstone, with a timestamp like any other write",
+    points=2,
+    look_at="what you do if the value is None",
+)
 def deletions_stay(program):
-    old = put(program, put(program, LastWriterMap(), "milk", "2", 100), "tea", "1", 100)
+    puts = Scenario(program, "put", expect_correct_put)
+    old = puts.call(puts.call(LastWriterMap(), "milk", "2", 100, "n1"), "tea", "1", 100, "n1")
     for now_ms, writer in ((100, "n0"), (50, "n2")):
-        gone = put(program, old, "milk", None, now_ms, writer)
+        gone = puts.call(old, "milk", None, now_ms, writer)
         for one, two in ((gone, old), (old, gone)):
             got = call(program, one, "merge", two)
-            expect(
+            puts.expect(
                 got.read() == (("tea", "1"),),
                 f"{writer} read milk and deleted it; merged with an old state, the map reads "
                 f"{got.read()}, expected only tea",
             )
-    again = put(program, gone, "milk", "3", 60, "n3")
+    again = puts.call(gone, "milk", "3", 60, "n3")
     got = call(program, gone, "merge", again).read()
-    expect(
+    puts.expect(
         got == (("milk", "3"), ("tea", "1")),
         f"milk was written again after its deletion; the map reads {got}, expected milk '3' and tea '1'",
     )
@@ -430,7 +494,7 @@ def highest_stamps(life, heard):
     return tuple((key, newest[key]) for key in sorted(newest) if newest[key] is not None)
 
 
-@checks("6.7", "maps with the same updates are equal, despite duplicates", points=3, source=SHAPIRO)
+@checks("6.7", "maps with the same updates are equal, despite duplicates", points=3)
 def maps_converge(program):
     reachable(program, LastWriterMap(), mapping, highest_stamps, lives=12, steps=25)
 
@@ -464,14 +528,46 @@ def listed(text):
     return "; ".join(shown) + ("; ..." if len(cells) > len(shown) else "")
 
 
-def expect_text(program, text, wanted, why):
+def expect_text(program, text, wanted):
     got = call(program, text, "order", kind=tuple)
     characters = {cell.id: cell.character for cell in text.cells}
-    expect(all(id in characters for id in got), f"order returned {got}, expected only ids of cells")
+    expect_cell_ids(text, got)
     read = "".join(characters[id] for id in got)
+    if read != wanted:
+        fail_order(text, got, f"the text reads {read!r}, expected {wanted!r}")
+
+
+def expect_cell_ids(text, got):
+    ids = [cell.id for cell in text.cells]
     expect(
-        read == wanted, f"the text reads {read!r}, expected {wanted!r}: {why}. The cells are {listed(text)}"
+        all(id in ids for id in got),
+        f"order returned {got[:9]}, expected only ids of cells. The cells are {listed(text)}",
+        look_at="START, which is not a cell" if START in got else "",
+        rule=Requirement("order returns the ids of cells"),
     )
+
+
+def fail_order(text, got, what):
+    """Fail with the first requirement of the docstring that the wrong order `got` breaks."""
+    expect_cell_ids(text, got)
+    deleted = f", and the deleted ones are {sorted(text.deleted)}" if text.deleted else ""
+    what = f"{what}. The cells are {listed(text)}{deleted}"
+    expect(not text.deleted & set(got), what, look_at="where you use self.deleted", rule=deleted_hold_their_place)
+    expect(not text.deleted, what, rule=deleted_hold_their_place)
+    expect(
+        sorted(got) == sorted(cell.id for cell in text.cells),
+        what,
+        rule=Requirement("every cell that is not deleted appears exactly once"),
+    )
+    place = {id: index for index, id in enumerate((START, *got))}
+    expect(
+        all(place[cell.after] < place[cell.id] for cell in text.cells),
+        what,
+        rule=Requirement("every cell comes later than its parent"),
+    )
+    siblings = [(a.id, b.id) for a, b in product(text.cells, repeat=2) if a.after == b.after and a.id > b.id]
+    expect(all(place[high] < place[low] for high, low in siblings), what, rule=newest_first)
+    expect(False, what, rule=words_stay_together)
 
 
 A, B, C = (1, "n1"), (2, "n1"), (3, "n1")
@@ -479,31 +575,22 @@ A, B, C = (1, "n1"), (2, "n1"), (3, "n1")
 
 @checks(
     "6.8",
-    "of several inserts at the same place, the newest comes first",
+    "of two cells with the same parent, the one with the higher id comes first",
     points=2,
-    source=ROH,
-    look_at="the order of siblings",
+    look_at="how you order the children of a cell: ids compare as whole tuples",
 )
 def newest_first(program):
-    why = "of the cells inserted after the same cell, the one with the highest id comes first"
-    expect_text(program, text_of((1, "n1", START, "a"), (2, "n1", A, "c"), (3, "n1", A, "b")), "abc", why)
-    expect_text(program, text_of((1, "n1", START, "c"), (2, "n2", START, "b"), (10, "n1", START, "a")), "abc", why)
+    expect_text(program, text_of((1, "n1", START, "a"), (2, "n1", A, "c"), (3, "n1", A, "b")), "abc")
+    expect_text(program, text_of((1, "n1", START, "c"), (2, "n2", START, "b"), (10, "n1", START, "a")), "abc")
     for low, high in (("n1", "n2"), ("n10", "n9"), ("a", "b"), ("n2", "n3"), ("x", "y"), ("p", "q"), ("c", "d")):
         for first, second in (("x", "y"), ("y", "x"), ("p", "q"), ("q", "p")):
-            text = text_of((4, low, START, first), (4, high, START, second))
-            expect_text(
-                program,
-                text,
-                second + first,
-                f"the counters are equal and {high!r} > {low!r}, so the cell of {high} comes first",
-            )
+            expect_text(program, text_of((4, low, START, first), (4, high, START, second)), second + first)
 
 
 @checks(
     "6.8",
     "a cell is followed by all of its descendants before its next sibling",
     points=2,
-    source=ROH,
     look_at="what comes directly after each cell",
 )
 def words_stay_together(program):
@@ -514,24 +601,16 @@ def words_stay_together(program):
             after = (number, replica)
         return cells
 
-    why = (
-        "the word whose first letter has the higher id comes first, and the letters of each word "
-        "stay together"
-    )
-    expect_text(program, text_of(*word("n1", "milk"), *word("n2", "bread")), "breadmilk", why)
-    expect_text(program, text_of((1, "n1", START, "-"), *word("n1", "ab", A), *word("n2", "xyz", A)), "-xyzab", why)
-    chain = text_of(*word("n1", "abcdefghijklmnopqrstuvwxyz" * 4))
-    expect_text(
-        program, chain, "abcdefghijklmnopqrstuvwxyz" * 4, "each letter was inserted after the previous one"
-    )
+    expect_text(program, text_of(*word("n1", "milk"), *word("n2", "bread")), "breadmilk")
+    expect_text(program, text_of((1, "n1", START, "-"), *word("n1", "ab", A), *word("n2", "xyz", A)), "-xyzab")
+    expect_text(program, text_of(*word("n1", LETTERS * 4)), LETTERS * 4)
 
 
 @checks(
     "6.8",
-    "a deleted cell is hidden, but its descendants keep their place",
+    "deleting a cell hides only that cell, and all others keep their order",
     points=2,
-    source=ROH,
-    look_at="cells that were inserted after a deleted one",
+    look_at="what happens to the other cells when you skip a deleted one",
 )
 def deleted_hold_their_place(program):
     x, y = (4, "n2"), (5, "n2")
@@ -539,9 +618,8 @@ def deleted_hold_their_place(program):
     for deleted, wanted in (
         ((), "axybc"), ((B,), "axyc"), ((A,), "xybc"), ((A, B), "xyc"), ((x,), "aybc"), ((A, B, C, x, y), "")
     ):  # fmt: skip
-        why = f"the deleted cells are {list(deleted)}, and all other cells keep their order"
-        expect_text(program, text_of(*cells, deleted=deleted), wanted, why)
-    expect_text(program, Text(), "", "the text has no cells")
+        expect_text(program, text_of(*cells, deleted=deleted), wanted)
+    expect_text(program, Text(), "")
     ids = (1, "n2"), (2, "n1"), (9, "n10"), (10, "n9")
     for parents in product(*((START, *ids[:count]) for count in range(len(ids)))):  # every tree of four cells
         order = [START]
@@ -552,11 +630,8 @@ def deleted_hold_their_place(program):
             text = text_of(*cells, deleted=deleted)
             got = call(program, text, "order", kind=tuple)
             wanted = tuple(id for id in order[1:] if id not in deleted)
-            expect(
-                got == wanted,
-                f"the cells are {listed(text)}, and the deleted ones are {list(deleted)}; order returned "
-                f"{got}, expected {wanted}",
-            )
+            if got != wanted:
+                fail_order(text, got, f"order returned {got}, expected {wanted}")
 
 
 def typing(life):
@@ -573,7 +648,7 @@ def as_written(life, heard):
     return next(reference(state) for state, other in reversed(life.sent) if other == heard)
 
 
-@checks("6.8", "a local edit takes effect at the requested position", points=2, source=ROH)
+@checks("6.8", "a local edit takes effect at the requested position", points=2)
 def typed_where_it_was_typed(program):
     draw = dice()
     for _ in range(trial().count(8)):
@@ -596,7 +671,7 @@ def typed_where_it_was_typed(program):
             )
 
 
-@checks("6.8", "texts with the same updates are equal, despite duplicates", points=3, source=SHAPIRO)
+@checks("6.8", "texts with the same updates are equal, despite duplicates", points=3)
 def texts_converge(program):
     reachable(program, Text(), typing, as_written, lives=10, steps=30)
 
@@ -641,7 +716,6 @@ def strongly_convergent(run):
     "strong convergence holds in random schedules with duplicates",
     points=3,
     source=SHAPIRO,
-    look_at="whether merge is commutative, associative and idempotent",
     not_shown="that the common state is correct",
 )
 def same_changes_same_state(program):

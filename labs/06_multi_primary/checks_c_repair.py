@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import lru_cache
 from itertools import product
+from textwrap import shorten
 
 from checks import HOSTILE, as_pairs, call, ending, stormy
 from checks_b_crdts import all_typed, judged
@@ -22,12 +23,12 @@ from given import (
     repair_cost,
 )
 
-from labkit import Link, System, by_hand, checks, dice, expect, scenarios
+from labkit import Link, Requirement, System, by_hand, checks, dice, expect, scenarios
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
+from labkit.nodes.plain import counted
 from labkit.runs.network import Stream
 
-ELLIS = "Ellis & Gibbs 1989"
 JUPITER = "Nichols et al. 1995"
 MERKLE = "Merkle 1987; DeCandia et al. 2007, section 4.7"
 
@@ -45,7 +46,11 @@ def said(edit):
 
 def transformed(program, edit, other):
     got = call(program, edit, "transform", other, kind=object)
-    expect(got is None or isinstance(got, Edit), f"transform returned {got!r}, expected an Edit or None")
+    expect(
+        got is None or isinstance(got, Edit),
+        f"transform returned {got!r}, expected an Edit or None",
+        rule=Requirement("transform returns an Edit or None"),
+    )
     return got
 
 
@@ -56,6 +61,11 @@ def applied(edit, text):
 def expect_edit(program, edit, other, wanted, why):
     got = transformed(program, edit, other)
     expect(
+        got is None or got.moved(edit.position - got.position) == edit,
+        f"transforming {edit} against {other} gave {got}",
+        rule=Requirement("transform changes only the position of this edit", look_at="which edit you return"),
+    )
+    expect(
         got == wanted,
         f"transforming [{said(edit)}] against [{said(other)}] gave [{said(got)}], expected "
         f"[{said(wanted)}]. {why}",
@@ -64,10 +74,9 @@ def expect_edit(program, edit, other, wanted, why):
 
 @checks(
     "6.9",
-    "an edit is shifted by edits to its left, but not by edits to its right",
+    "an edit keeps its place among the characters when the other edit is at a different position",
     points=2,
-    source=ELLIS,
-    look_at="which of the two positions is lower",
+    look_at="the kind of the other edit, and which of the two positions is lower",
 )
 def positions_move(program):
     for mine in (insert(4, "x", "n1"), delete(4, "n1")):
@@ -90,10 +99,9 @@ def positions_move(program):
 
 @checks(
     "6.9",
-    "an insert and a delete at the same position both take effect",
+    "an insert and a delete at the same position both keep their intended effect",
     points=2,
-    source=ELLIS,
-    look_at="equal positions",
+    look_at="the case of equal positions and different kinds",
 )
 def insert_beside_delete(program):
     for at, (one, two) in product((2, 0), (("n1", "n2"), ("n2", "n1"))):
@@ -106,7 +114,6 @@ def insert_beside_delete(program):
     "6.9",
     "of two inserts at the same position, the one from the lower site goes first",
     points=2,
-    source=ELLIS,
     look_at="two inserts at the same position",
 )
 def sites_break_ties(program):
@@ -123,7 +130,6 @@ def sites_break_ties(program):
     "6.9",
     "a character that both sites delete is deleted only once",
     points=1,
-    source=ELLIS,
     look_at="two deletes at the same position",
 )
 def deleted_once(program):
@@ -156,7 +162,6 @@ def expect_tp1(program, text, one, two):
     "6.9",
     "TP1: two concurrent edits give the same text in either order",
     points=3,
-    source=f"{ELLIS}; all pairs of edits on texts up to 4 characters",
     not_shown="convergence of three editors, which also requires TP2",
 )
 def tp1_holds(program):
@@ -191,7 +196,7 @@ def carried(program, edit, others):
     return edit, past
 
 
-@checks("6.9", "two editors converge after several concurrent edits each", points=2, source=JUPITER)
+@checks("6.9", "two editors converge after several concurrent edits each", points=2)
 def tp1_of_sequences(program):
     draw = dice()
     for _ in range(trial().count(120)):
@@ -215,6 +220,8 @@ def tp1_of_sequences(program):
 
 # -- 6.10 The tree -------------------------------------------------------------------------------
 
+TREE_SHAPE = Requirement("the tree is a tuple of DEPTH + 1 tuples of hashes, from the root to the leaves")
+
 
 def shelf_of(count, **changes):
     """Many keys; some versions changed, or with 0 the key left out."""
@@ -224,16 +231,24 @@ def shelf_of(count, **changes):
 
 def tree(program, shelf):
     got = program.call("call_method", shelf, "tree")
+    is_nested = isinstance(got, tuple) and all(isinstance(level, tuple) for level in got)
+    expect(is_nested, f"tree returned {str(got)[:150]}, expected a tuple of tuples of hashes", rule=TREE_SHAPE)
     shape = [len(level) for level in got]
     expect(
         shape == [2**level for level in range(DEPTH + 1)],
         f"the levels have {shape} hashes, expected 2 ** k on level k, from the root (level 0) to the "
         f"leaves (level {DEPTH})",
+        rule=TREE_SHAPE,
     )
     return got
 
 
-@checks("6.10", "each leaf is the hash of its bucket", points=2, source=MERKLE, look_at="the lowest level")
+@checks(
+    "6.10",
+    "each leaf is the hash of its bucket",
+    points=2,
+    look_at="the strings that you pass to digest, and which items they come from",
+)
 def leaves_hash_buckets(program):
     for shelf in (Shelf(), shelf_of(1), shelf_of(40), shelf_of(700), shelf_of(0, k=120, k472=9, **{"É": 10})):
         leaves = tree(program, shelf)[DEPTH]
@@ -243,6 +258,7 @@ def leaves_hash_buckets(program):
                 leaves[place] == wanted,
                 f"bucket {place} holds {list(items)}; its leaf is {leaves[place]}, expected {wanted}, "
                 "the digest of its key=version strings",
+                look_at="" if shelf.items else "the hash of a bucket without items",
             )
 
 
@@ -250,8 +266,7 @@ def leaves_hash_buckets(program):
     "6.10",
     "each inner node is the hash of its two children",
     points=2,
-    source=MERKLE,
-    look_at="the children of position p, which are 2p and 2p + 1",
+    look_at="which hashes you pass to digest, in which order, and whether they are separate arguments",
 )
 def nodes_hash_children(program):
     for shelf in (Shelf(), shelf_of(300)):
@@ -262,11 +277,10 @@ def nodes_hash_children(program):
                 levels[level][place] == digest(*below),
                 f"the hash at position {place} of level {level} is not the digest of its children, "
                 f"which are at positions {2 * place} and {2 * place + 1} of level {level + 1}",
-                look_at="digest(left, right), with the two child hashes as its only arguments",
             )
 
 
-@checks("6.10", "changing one key changes only the hashes on its path to the root", points=2, source=MERKLE)
+@checks("6.10", "changing one key changes only the hashes on its path to the root", points=2)
 def changes_show_on_their_path(program):
     whole = tree(program, shelf_of(500))
     for changes in ({"key 7": 99}, {"key 311": 0}, {"brand new": 1}, {"key 42": 2}):
@@ -283,6 +297,22 @@ def changes_show_on_their_path(program):
 
 
 # -- 6.11 The descent ----------------------------------------------------------------------------
+
+REPLIES = Requirement(
+    "a message with a hash that differs always gets a reply",
+    look_at="when you return without replying, and any state that you keep between messages",
+)
+REPLIES_ONCE = Requirement(
+    "the reply is a single message, to the sender of the hashes",
+    look_at="each call to self.send, and its recipient",
+)
+REPLY_KIND = Requirement(
+    "the reply is a Hashes message for the next level, or an Items message if the level is DEPTH",
+)
+CURRENT_DATA = Requirement(
+    "the reply describes this replica's current data",
+    look_at="any tree, buckets or replies that you keep between messages",
+)
 
 
 def store(program, shelf, id="n1", peers=("n2", "n3")):
@@ -312,8 +342,7 @@ def reference_tree(shelf):
     "6.11",
     "matching hashes get no reply",
     points=2,
-    source=MERKLE,
-    look_at="the case in which no hash differs",
+    look_at="how you find the positions that differ, and what you do if there are none",
 )
 def equals_are_silent(program):
     shelf = shelf_of(200)
@@ -322,7 +351,7 @@ def equals_are_silent(program):
         sent = answer(node, hashes(levels, level, places))
         expect(
             sent == [],
-            f"all received hashes of level {level} matched its own, but n1 sent {sent}, expected nothing",
+            f"all received hashes of level {level} matched its own, but n1 sent {brief(sent)}, expected nothing",
         )
 
 
@@ -330,93 +359,119 @@ def equals_are_silent(program):
     "6.11",
     "the reply contains the children of exactly the nodes that differ",
     points=3,
-    source=MERKLE,
-    look_at="which children you send",
+    look_at="which positions you treat as different, and which children you send for each",
 )
 def children_are_compared(program):
     mine, theirs = shelf_of(300, **{"key 9": 99}), shelf_of(300, **{"key 5": 77, "key 123": 88, "new": 3})
-    own, other, node = reference_tree(mine), reference_tree(theirs), store(program, shelf_of(300))
+    other, node = reference_tree(theirs), store(program, shelf_of(300))
     answer(node, hashes(other, 0, [0]))
     node.deliver("n2", Items((bucket_of("key 9"),), (("key 9", 99),), False))  # since then, its tree is another one
     for level in reversed(range(DEPTH)):
         places = range(0, 2**level, 2) if level % 3 == 2 else range(2**level)
-        differ = [place for place in places if own[level][place] != other[level][place]]
-        below = [place for at in differ for place in (2 * at, 2 * at + 1)]
-        for source, time in (("n2", ""), ("n2", " again, because the reply was lost"), ("n3", "")):
-            wanted = [(source, hashes(own, level + 1, below))] if differ else []
-            sent = answer(node, hashes(other, level, places), source)
-            astray = [to for to, _ in sent if to != source]
-            expect(
-                not astray,
-                f"{source} sent its hashes of level {level}, but n1 replied to {', '.join(astray)}",
-                look_at="the destination of the reply: `source`",
-            )
-            got = [place for _, message in sent if isinstance(message, Hashes) for place, _ in message.hashes]
-            did = f"hashes at {got}" if got and got != below else brief(sent)
-            hint = "the children of position p, which are 2p and 2p + 1" if got != below else ""
-            expect(
-                sent == wanted,
-                f"{source} sent {len(list(places))} hashes of level {level}{time}, and those at "
-                f"positions {differ} differ; n1 sent {did}, expected its own hashes of level "
-                f"{level + 1} at {below}",
-                look_at="repeated requests: a reply may be lost, so reply every time"
-                if time and not sent
-                else hint,
-            )
+        for source, story in (
+            ("n2", "n1 has stored key 9=99 since its first reply"),
+            ("n2", "n1's reply was lost, so n2 repeats its message"),
+            ("n3", "n1 has already replied to n2"),
+        ):
+            expect_reply(node, mine, source, hashes(other, level, places), story, earlier=[shelf_of(300)])
     node, other = store(program, mine, peers=("n2", "n3", "n4", "n10")), reference_tree(Shelf())
     for level, places in ((5, range(32)), (DEPTH - 1, range(128)), (DEPTH - 1, [127]), (2, [0]), (4, [])):
         expect_reply(node, mine, "n10", hashes(other, level, places), "n1 has 300 keys, and n10 has none")
 
 
-def expect_reply(node, shelf, source, message, story):
-    """Deliver `message` to a replica whose data is `shelf`, and compare its reply with the correct one."""
+def correct_reply(shelf, message):
+    """The positions that differ for a replica whose data is `shelf`, and its reply, or None."""
     own, level = reference_tree(shelf), message.level
     differ = tuple(place for place, hash in message.hashes if own[level][place] != hash)
+    if not differ:
+        return differ, None
     if level < DEPTH:
-        reply = hashes(own, level + 1, [child for at in differ for child in (2 * at, 2 * at + 1)])
-    else:
-        reply = Items(differ, tuple(item for item in shelf.items if bucket_of(item[0]) in differ), True)
-    sent, wanted = answer(node, message, source), [(source, reply)] if differ else []
+        return differ, hashes(own, level + 1, [child for at in differ for child in (2 * at, 2 * at + 1)])
+    return differ, Items(differ, tuple(item for item in shelf.items if bucket_of(item[0]) in differ), True)
+
+
+def expect_reply(node, shelf, source, message, story, earlier=()):
+    """Deliver `message` to a replica whose data is `shelf`, and compare its reply with the correct one.
+
+    `earlier` lists the data that the replica had before, so that a failure can point to an outdated copy.
+    """
+    sent, (differ, wanted) = answer(node, message, source), correct_reply(shelf, message)
+    if sent == ([(source, wanted)] if differ else []):
+        return
+    did = (
+        f"{story}. {source} sent {counted(len(message.hashes), 'hash')} of level {message.level}, and the "
+        f"positions that differ are {excerpt(differ)}"
+    )
+    what = f"{did}; n1 sent {brief(sent)}, expected {brief([(source, wanted)] if differ else [])}"
+    got = sent[0][1] if sent else None
+    is_outdated = got is not None and got != wanted and any(got == correct_reply(old, message)[1] for old in earlier)
+    expect(not is_outdated, what, rule=CURRENT_DATA)
+    expect(differ, what, rule=equals_are_silent)
+    expect(sent, what, rule=REPLIES)
+    recipients = [to for to, _ in sent]
+    expect(recipients == [source], f"{did}; n1 sent messages to {excerpt(recipients)}", rule=REPLIES_ONCE)
+    expect(type(got) is type(wanted), what, rule=REPLY_KIND)
+    (_expect_hashes if message.level < DEPTH else _expect_items)(got, wanted, did)
+    expect(False, what)
+
+
+def _expect_hashes(got, wanted, did):
+    what = f"{did}; the reply has level {got.level}, expected {wanted.level}"
+    expect(got.level == wanted.level, what, rule=REPLY_KIND)
+    places, right = ([place for place, _ in reply.hashes] for reply in (got, wanted))
+    what = f"{did}; the reply has the positions {excerpt(places)}, expected {excerpt(right)}"
+    expect(sorted(places) == right, f"{what}{_difference(places, right)}", rule=children_are_compared)
+    expect(places == right, what, rule=Requirement("the hashes in a reply are sorted by position"))
+    for (place, hash), (_, own) in zip(got.hashes, wanted.hashes, strict=True):
+        expect(
+            hash == own,
+            f"{did}; at position {place}, the reply has the hash {hash}, expected {own}",
+            look_at="which tree, level and position you take each hash from",
+            rule=Requirement("the reply contains this replica's current hashes of the next level"),
+        )
+
+
+def _expect_items(got, wanted, did):
+    for field, look_at in (
+        ("buckets", "which buckets you list"),
+        ("items", "which items you collect, and from which data"),
+    ):
+        have, right = getattr(got, field), getattr(wanted, field)
+        what = f"{did}; the reply has {field} = {excerpt(have)}, expected {excerpt(right)}"
+        is_same_set = sorted(have, key=str) == sorted(right, key=str)
+        expect(is_same_set, f"{what}{_difference(have, right)}", look_at=look_at, rule=leaves_send_items)
+        expect(have == right, what, rule=Requirement("the buckets are sorted by number, and the items by key"))
     expect(
-        sent == wanted,
-        f"{story}. {source} sent {len(message.hashes)} hashes of level {level}, of which {len(differ)} "
-        f"differ from n1's current ones; n1 sent {brief(sent)}, expected {brief(wanted)}",
+        got.back,
+        f"{did}; the reply has back={got.back}, so the other replica will not send its newer items",
+        rule=Requirement("the Items reply has back=True"),
     )
 
 
+def excerpt(values):
+    """The first few values, for a failure message."""
+    return f"[{', '.join(map(repr, values[:8]))}{f', ... ({len(values)} in all)' if len(values) > 8 else ''}]"
+
+
+def _difference(got, wanted):
+    missing, extra = [one for one in wanted if one not in got], [one for one in got if one not in wanted]
+    return "".join(f"; {name}: {excerpt(some)}" for name, some in (("missing", missing), ("extra", extra)) if some)
+
+
 def brief(sent):
-    return [f"{to}: {str(message)[:150]}" for to, message in sent] or "nothing"
+    shown = [f"{shorten(str(message), 150, placeholder=' ...')} to {to}" for to, message in sent[:3]]
+    return " and ".join(shown) + (" and more" if len(sent) > 3 else "") or "nothing"
 
 
-@checks(
-    "6.11",
-    "at the leaves, the reply contains the items of the buckets that differ",
-    points=2,
-    source=MERKLE,
-    look_at="the last level",
-)
+@checks("6.11", "at the leaves, the reply contains the items of the buckets that differ", points=2)
 def leaves_send_items(program):
     theirs = shelf_of(300, **{"key 5": 77, "key 123": 88})
     for mine in (shelf_of(300, extra=2), shelf_of(0)):
         own, other, node = reference_tree(mine), reference_tree(theirs), store(program, mine)
         differ = [place for place in range(256) if own[DEPTH][place] != other[DEPTH][place]]
-        items = tuple(sorted(item for place in differ for item in mine.buckets()[place]))
-        for time in ("", " again, because the reply was lost"):
-            sent = answer(node, hashes(other, DEPTH, range(256)), "n3")
-            expect(
-                sent == [("n3", Items(tuple(differ), items, True))],
-                f"n3 sent its leaf hashes{time}, and buckets {differ} differ; n1 sent {brief(sent)}, "
-                f"expected one Items message to n3 with these buckets, its {len(items)} items in "
-                "them, and back=True",
-            )
-        last = differ[-1]
-        sent = answer(node, hashes(other, DEPTH, [last]), "n2")
-        expect(
-            sent == [("n2", Items((last,), tuple(sorted(mine.buckets()[last])), True))],
-            f"after n1 had sent buckets {differ} to n3, n2 sent a different hash for bucket {last} "
-            f"only; n1 sent {brief(sent)}, expected only the items of bucket {last}",
-            look_at="state that is left over from an earlier exchange",
-        )
+        for story in (f"n1 has {len(mine.items)} keys", "n1's reply was lost, so n3 repeats its message"):
+            expect_reply(node, mine, "n3", hashes(other, DEPTH, range(256)), story)
+        expect_reply(node, mine, "n2", hashes(other, DEPTH, differ[-1:]), "n1 has already sent other buckets to n3")
     for levels in ((DEPTH, 4, 0), (0, DEPTH, 4), (4, 0, DEPTH)):
         expect_current_replies(program, levels)
 
@@ -425,7 +480,7 @@ def expect_current_replies(program, levels):
     """Send one replica the same hashes of these levels after each change to its data."""
     data = dict(shelf_of(20).items)
     old, new = reference_tree(shelf_of(20)), reference_tree(shelf_of(20, **{"key 3": 50}))
-    node, story = store(program, shelf_of(20)), "n1 had 20 keys"
+    node, story, earlier = store(program, shelf_of(20)), "n1 had 20 keys", []
     for event, key, version in (
         ("start", "", 0), ("put", "key 3", 40), ("repair", "key 3", 50), ("put", "key 3", 60),
         ("repair", "new", 1), ("restart", "", 0),
@@ -440,8 +495,10 @@ def expect_current_replies(program, levels):
         if key:
             data[key] = version
             story += f", then stored {key}={version}"
+        shelf = Shelf(as_pairs(data))
         for level, theirs in product(levels, (old, new)):
-            expect_reply(node, Shelf(as_pairs(data)), "n2", hashes(theirs, level, range(2**level)), story)
+            expect_reply(node, shelf, "n2", hashes(theirs, level, range(2**level)), story, earlier)
+        earlier.append(shelf)
 
 
 def repaired(program, mine, theirs):
@@ -456,11 +513,12 @@ def repaired(program, mine, theirs):
     expect(
         len(sent) < 40,
         f"the exchange has not ended after {len(sent)} messages; still in flight: {brief(waiting)}",
+        rule=Requirement("an anti-entropy exchange ends"),
     )
     return nodes, sent
 
 
-@checks("6.11", "one anti-entropy exchange makes two replicas equal", points=2, source=MERKLE)
+@checks("6.11", "one anti-entropy exchange makes two replicas equal", points=2)
 def one_repair_is_enough(program):
     mine = shelf_of(200, **{"key 1": 50, "only mine": 3, "key 33": 0})
     theirs = shelf_of(200, **{"key 2": 60, "only theirs": 4, "key 44": 0})
@@ -476,12 +534,7 @@ def one_repair_is_enough(program):
         )
 
 
-@checks(
-    "6.11",
-    "the cost of an exchange depends on the differences, not on the number of keys",
-    points=3,
-    source=MERKLE,
-)
+@checks("6.11", "the cost of an exchange depends on the differences, not on the number of keys", points=3)
 def cost_follows_differences(program):
     for keys, count in ((100, 1), (900, 1), (900, 4), (300, 0)):
         changes = {f"key {7 * n}": 100 + n for n in range(count)}
@@ -494,8 +547,8 @@ def cost_follows_differences(program):
         most = 1 + 2 * DEPTH * count
         expect(
             hashed <= most and items <= 2 * inside,
-            f"with {keys} keys, of which {count} differ, the replicas sent {hashed} hashes and "
-            f"{items} items, expected at most {most} hashes and {2 * inside} items",
+            f"with {keys} keys and {counted(count, 'difference')}, the replicas sent {counted(hashed, 'hash')} and "
+            f"{counted(items, 'item')}, expected at most {counted(most, 'hash')} and {2 * inside} items",
         )
 
 
@@ -557,7 +610,7 @@ def highest_versions(history, result):
     "every replica has the newest version of every key once the faults end",
     points=3,
     source=MERKLE,
-    look_at="exercise 6.11",
+    look_at="exercises 6.10 and 6.11",
 )
 def stores_are_repaired(program):
     works = {
@@ -581,7 +634,11 @@ def repair_stays_cheap(program):
             run.partition(["n1", "c1"], ["n2", "c2"])
             run.at(60 + chance.below(20), run.heal).run(260)
             views = [dict(run.observe(id).get("items", ())) for id in run.system.node_ids]
-            expect(views[0] == views[1], "n1 and n2 still differ about 200 ms after the partition healed")
+            expect(
+                views[0] == views[1],
+                "n1 and n2 still differ about 200 ms after the partition healed",
+                rule=Requirement("replicas converge soon after a partition heals"),
+            )
             cost = repair_cost(run)
             expect(
                 (cost["hashes"] <= 150 and cost["items"] <= 80),

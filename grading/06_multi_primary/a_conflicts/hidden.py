@@ -6,6 +6,7 @@ Ids, values, schedules and faults are derived from the trial's seed, so results 
 from __future__ import annotations
 
 from checks import (
+    DISCARDS,
     HOSTILE,
     all_agree,
     antichain,
@@ -100,7 +101,7 @@ def crowd(draw, role, replicas, clients, calls, keys=("k",)):
     return System.of(replicas, role, client="Writer", workload=work, gap_ms=12)
 
 
-@checks("6.C", "no acknowledged write is lost, with random workloads and schedules", points=3)
+@checks("6.C", "no acknowledged write is lost, with random workloads and schedules", points=3, invariants=DISCARDS)
 def any_crowd(program):
     limits = Walk(steps_max=90, restarts=2, duplicates=True, timers=5)
     for number, replicas in enumerate((1, 2, 4)):

@@ -60,7 +60,7 @@ def merge(self, other):
     return Siblings(frozenset(v for v in both if size[v] == max(size.values())))
 
 
-@answer("6.2", misconception="one higher count makes it newer", rejected_by="of two concurrent versions, both stay")
+@answer("6.2", misconception="one higher count makes it newer", rejected_by=("covered_versions_go", "concurrent_versions_stay"))
 def merge(self, other):
     def newer(new, old):
         return any(new.vector.of(id) > old.vector.of(id) for id in new.vector.replicas())
@@ -208,14 +208,14 @@ def put(self, replica, context, value, time_ms):
     return DottedSiblings(frozenset(unread | {Dotted(replica, number, context, value)}))
 
 
-@answer("6.3", misconception="a writer who has read something has read everything", rejected_by="what the writer had read goes")
+@answer("6.3", misconception="a writer who has read something has read everything", rejected_by="same_replica_siblings")
 def put(self, replica, context, value, time_ms):
     unread = self.versions if context == VersionVector() else frozenset()
     number = self.context().of(replica) + 1
     return DottedSiblings(unread | {Dotted(replica, number, context, value)})
 
 
-@answer("6.3", misconception="what was read is in the past of versions, not in their dots", rejected_by="what the writer had read goes")
+@answer("6.3", misconception="what was read is in the past of versions, not in their dots", rejected_by="same_replica_siblings")
 def put(self, replica, context, value, time_ms):
     unread = {v for v in self.versions if v.past.join(context) != context}
     number = self.context().of(replica) + 1

@@ -121,7 +121,7 @@ def merge(self, other):
     return ObservedRemoveSet(frozenset(tags), known)
 
 
-@answer("6.6", misconception="who knows more is right", rejected_by="a remove takes only what it has seen")
+@answer("6.6", misconception="who knows more is right", rejected_by=("removed_stays_removed", "unseen_adds_survive"))
 def merge(self, other):
     both = self.known.join(other.known)
     if both == other.known:
@@ -129,7 +129,7 @@ def merge(self, other):
     return ObservedRemoveSet(self.tags, both)
 
 
-@answer("6.6", misconception="what is known to both is settled", rejected_by="replicas that have heard the same have the same set, whatever comes twice")
+@answer("6.6", misconception="what is known to both is settled", rejected_by=("unseen_adds_survive", "sets_converge"))
 def merge(self, other):
     new_there = {tag for tag in self.tags if not tag.is_known_to(other.known)}
     new_here = {tag for tag in other.tags if not tag.is_known_to(self.known)}
@@ -362,7 +362,7 @@ def order(self):
     return tuple(found[1:])
 
 
-@answer("6.8", misconception="a replica's letters stand together", rejected_by="what was typed after a character follows it, before anything else")
+@answer("6.8", misconception="a replica's letters stand together", rejected_by=("newest_first", "words_stay_together"))
 def order(self):
     found, waiting = [], [START]
     while waiting:

@@ -14,7 +14,6 @@ from checks_c_repair import (
     brief,
     bucket_of,
     carried,
-    digest,
     edits_of,
     expect_tp1,
     hashes,
@@ -74,11 +73,7 @@ def any_shelf(program):
         shelf = Shelf(as_pairs(random_shelf(draw, count)))
         got, wanted = tree(program, shelf), tuple(reference_tree(shelf))
         wrong = [level for level in range(DEPTH + 1) if got[level] != wanted[level]]
-        expect(
-            not wrong,
-            f"with {count} keys, levels {wrong} of the tree are wrong; note that the hash of an empty "
-            f"bucket is {digest()}",
-        )
+        expect(not wrong, f"with {count} keys, levels {wrong} of the tree differ from the specified ones")
 
 
 @checks("6.11", "the reply is correct for random data, on every level", points=3)
@@ -125,8 +120,8 @@ def any_repair(program):
             have = dict(node.observe()["items"])
             expect(
                 have == wanted,
-                f"after an exchange, {id} is not up to date; missing keys: "
-                f"{sorted(wanted.keys() - have.keys())}",
+                f"after an exchange, {id} has missing or wrong versions of "
+                f"{sorted(key for key in {**have, **wanted} if have.get(key) != wanted.get(key))}",
             )
         count = sum(one.get(key) != two.get(key) for key in wanted)
         hashed = sum(len(message.hashes) for message in sent if isinstance(message, Hashes))

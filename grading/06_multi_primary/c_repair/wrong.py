@@ -103,7 +103,7 @@ def transform(self, other):
     return self.moved(1) if other.position < self.position else self
 
 
-@answer("6.9", misconception="sites decide everything in one place", rejected_by="TP1: whoever goes first, the text is the same")
+@answer("6.9", misconception="sites decide everything in one place", rejected_by=("insert_beside_delete", "tp1_holds"))
 def transform(self, other):
     if self.position == other.position:
         if self.kind is other.kind is Kind.DELETE:
@@ -116,7 +116,7 @@ def transform(self, other):
     return self.moved(1 if other.kind is Kind.INSERT else -1)
 
 
-@answer("6.9", misconception="after a delete an insert in its place moves left", rejected_by="also after several edits on each side")
+@answer("6.9", misconception="after a delete an insert in its place moves left", rejected_by=("insert_beside_delete", "tp1_of_sequences"))
 def transform(self, other):
     if other.kind is Kind.DELETE:
         if self.position == other.position and self.kind is Kind.DELETE:
@@ -193,7 +193,7 @@ def tree(self):
     return tuple(levels)
 
 
-@answer("6.10", misconception="the root comes last", rejected_by="a change shows on its path to the root, and nowhere else")
+@answer("6.10", misconception="the root comes last", rejected_by="leaves_hash_buckets")
 def tree(self):
     level = tuple(digest(*(f"{key}={version}" for key, version in items)) for items in self.buckets())
     levels = [level]
@@ -203,7 +203,7 @@ def tree(self):
     return tuple(levels)
 
 
-@answer("6.10", misconception="overlapping pairs are safer", rejected_by="a change shows on its path to the root, and nowhere else")
+@answer("6.10", misconception="overlapping pairs are safer", rejected_by=("nodes_hash_children", "changes_show_on_their_path"))
 def tree(self):
     level = tuple(digest(*(f"{key}={version}" for key, version in items)) for items in self.buckets())
     levels = [level]
@@ -277,7 +277,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="hashes are compared by their place in the message", rejected_by="below a difference, the children are compared, and no others")
+@answer("6.11", misconception="hashes are compared by their place in the message", rejected_by=("equals_are_silent", "children_are_compared"))
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -302,7 +302,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="sending is enough, nothing need come back", rejected_by="one repair makes both equal")
+@answer("6.11", misconception="sending is enough, nothing need come back", rejected_by=("leaves_send_items", "one_repair_is_enough"))
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -315,7 +315,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="an empty bucket has nothing to say", rejected_by="one repair makes both equal")
+@answer("6.11", misconception="an empty bucket has nothing to say", rejected_by=("leaves_send_items", "one_repair_is_enough"))
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -342,7 +342,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((2 * p + s, h) for p, h in message.hashes for s in (0, 1) if p in differ)))
 
 
-@answer("6.11", misconception="to be safe, the neighbours as well", rejected_by="what is sent grows with the differences, not with the keys")
+@answer("6.11", misconception="to be safe, the neighbours as well", rejected_by=("leaves_send_items", "cost_follows_differences"))
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
