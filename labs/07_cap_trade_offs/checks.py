@@ -14,6 +14,7 @@ from given import (
     EAST,
     GAP_MS,
     KEYS,
+    LADDER,
     SEARCH,
     STORES,
     Evidence,
@@ -25,10 +26,11 @@ from given import (
     latency_of,
 )
 
-from labkit import Link, Operation, System, check_linearizable, checks, expect, scenarios
+from labkit import Link, Operation, Requirement, System, check_linearizable, checks, expect, scenarios
 from labkit.consistency import check_causal, check_convergence, check_sequential, check_sessions
 from labkit.consistency.models import Register
 from labkit.judging.verdict import trial
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
@@ -59,21 +61,30 @@ def workload_of(program, clients, keys, each):
     is_dict = isinstance(made, tuple) and all(isinstance(pair, tuple) and len(pair) == 2 for pair in made)
     expect(
         is_dict and {id for id, _ in made} == set(clients),
-        f"make_workload({clients}, {keys}, {each}) must return a dict with one entry per client, but returned {str(made)[:90]}",
+        f"make_workload({clients}, {keys}, {each}) must return a dict with one entry per client, "
+        f"but returned {str(made)[:90]}",
+        rule=Requirement("make_workload returns a dict with one entry per client"),
     )
     for id, calls in made:
         fits = isinstance(calls, tuple) and all(isinstance(c, tuple) and 2 <= len(c) <= 3 for c in calls)
-        expect(fits, f"the operations of {id} must be a list of ('read', key) or ('write', key, value), but are {str(calls)[:90]}")
+        expect(
+            fits,
+            f"the operations of {id} must be a list of ('read', key) or ('write', key, value), "
+            f"but are {str(calls)[:90]}",
+            rule=calls_have_their_form,
+        )
     work = {id: [(*call, None)[:3] for call in calls] for id, calls in made}
     for id, calls in work.items():
         expect(
-            len(calls) == each, f"{id} has {len(calls)} operations, expected {each} (keys: {sorted(keys)})",
-            look_at="`each` is the total number of operations per client, reads and writes together",
+            len(calls) == each,
+            f"{id} has {counted(len(calls), 'operation')}, expected {each} (keys: {sorted(keys)})",
+            look_at="how many operations you generate: `each` counts reads and writes together",
+            rule=Requirement("every client has exactly `each` operations"),
         )
     return work
 
 
-@checks("7.1", "every operation is a well-formed read or write", points=1, look_at="the format of an operation in the docstring")
+@checks("7.1", "every operation is a well-formed read or write", points=1)
 def calls_have_their_form(program):
     for clients, keys, each in ORDERS:
         for id, calls in workload_of(program, clients, keys, each).items():
@@ -86,13 +97,7 @@ def calls_have_their_form(program):
                 )
 
 
-@checks(
-    "7.1",
-    "every written value is unique",
-    points=2,
-    source=VIOTTI,
-    look_at="whether two writes can produce the same string",
-)
+@checks("7.1", "every written value is unique", points=2, look_at="whether two writes can produce the same string")
 def values_differ(program):
     for clients, keys, each in (*ORDERS, (("1", "11", "2"), ("tea",), 1_100)):
         work = workload_of(program, clients, keys, each)
@@ -102,7 +107,12 @@ def values_differ(program):
         expect(count <= 1, f"{' and '.join(writers[:2])} both write {value!r}, so a checker cannot tell which write a read saw")
 
 
-@checks("7.1", "every client reads and writes every key", points=1, look_at="which keys a client never touches")
+@checks(
+    "7.1",
+    "every client reads and writes every key",
+    points=1,
+    look_at="which keys each client uses, for reads and for writes",
+)
 def everybody_touches_everything(program):
     for clients, keys, each in ORDERS:
         for id, calls in workload_of(program, clients, keys, each).items():
@@ -111,7 +121,12 @@ def everybody_touches_everything(program):
             expect(not missing, f"the {each} operations of {id} do not include: {', '.join(missing)}")
 
 
-@checks("7.1", "reads and writes are interleaved", points=1, look_at="consecutive operations of the same type")
+@checks(
+    "7.1",
+    "no client issues more than four reads or four writes in a row",
+    points=1,
+    look_at="how you choose between a read and a write",
+)
 def kinds_are_mixed(program):
     for clients, keys, each in ORDERS:
         for id, calls in workload_of(program, clients, keys, each).items():
@@ -123,7 +138,11 @@ def kinds_are_mixed(program):
             )
             for f in ("read", "write"):
                 share = kinds.count(f[0]) / each
-                expect(share >= 0.25, f"only {share:.0%} of the {each} operations of {id} are {f}s, expected at least 25%")
+                expect(
+                    share >= 0.25,
+                    f"only {share:.0%} of the {each} operations of {id} are {f}s, expected at least 25%",
+                    rule=Requirement("reads and writes each make up at least a quarter of a client's operations"),
+                )
 
 
 # -- 7.2 The level of a history --------------------------------------------------------------------
@@ -161,17 +180,63 @@ def level_of(evidence):
     return level, sequential.verdict == "unknown"
 
 
+CHECKERS = {
+    "linearizable": ("check_linearizable", lambda run: check_linearizable(run.history, Register())),
+    "sequential": ("check_sequential", lambda run: check_sequential(run.history, Register(), budget=SEARCH)),
+    "causal": ("check_causal", lambda run: check_causal(run.history)),
+    "session": ("check_sessions", lambda run: check_sessions(run.history, ("RYW", "MR"))),
+    "eventual": ("check_convergence", lambda run: check_convergence(run.contents)),
+}
+"""The name of each model's checker, and a function that calls it on an Evidence."""
+
+STRONGEST = Requirement('level() returns the strongest model whose checker has the verdict "ok"')
+ONLY_IF_OK = Requirement('a model holds only if its checker has the verdict "ok"')
+
+
 def expect_level(program, evidence, about):
     """The learner's level is the one that the checkers give."""
     told = program.call("call_method", evidence, "level")
     level, is_open = level_of(evidence)
-    allowed = {level, "sequential"} if is_open and level in ("causal", "session") else {level}
-    expect(told in allowed, f"level() returned {told!r}, expected {level!r}, for {about}:\n{shown(evidence)}")
+    allowed = (level, "sequential") if is_open and level in ("causal", "session") else (level,)
+    if told not in allowed:
+        expect_simplest_level(program)
+        fail_level(told, level, evidence, about)
+
+
+def expect_simplest_level(program):
+    """Code that misjudges even a history that satisfies every model gets the same failure from every check."""
+    simplest = evidence(FRESH)
+    told = program.call("call_method", simplest, "level")
+    about = 'a history for which every checker has the verdict "ok"'
+    expect(
+        told != "nothing",
+        f"level() returned 'nothing', expected 'linearizable', for {about}:\n{shown(simplest)}",
+        look_at="how you test a checker's result: it is an object, not a string, and its verdict is in `.verdict`",
+        rule=STRONGEST,
+    )
+    if told != "linearizable":
+        fail_level(told, "linearizable", simplest, about)
+
+
+def fail_level(told, level, evidence, about):
+    """Fail because `told` is not `level`, and name the checker whose verdict contradicts it."""
+    what = f"level() returned {told!r}, expected {level!r}, for {about}"
+    expect(told in LADDER, f"{what}. The names are {LADDER}", rule=Requirement("level() returns the name of a model"))
+    is_too_strong = LADDER.index(told) < LADDER.index(level)
+    name, checker = CHECKERS[told if is_too_strong else level]
+    verdict = checker(evidence).verdict
+    what = f"{what}. Called as in the docstring, {name} has the verdict {verdict!r}:\n{shown(evidence)}"
+    expect(verdict != "unknown", what, rule=level_with_unknown_verdicts)
+    usage = f"the arguments that you pass to {name}, and how you test its result"
+    expect(not is_too_strong, what, look_at=usage, rule=ONLY_IF_OK)
+    expect(False, what, look_at=f"the order of your tests, {usage}", rule=STRONGEST)
 
 
 def shown(evidence):
     """The first operations of a history, one a line."""
     lines = [str(op) for op in sorted(evidence.history, key=lambda op: op.invoked)[:8]]
+    if len(evidence.seen) > len(lines):
+        lines.append(f"... and {counted(len(evidence.seen) - len(lines), 'more operation')}")
     held = ", ".join(f"{id} holds {what!r}" for id, what in evidence.replicas[:3])
     return "\n".join([*lines, f"final state: {held}"])
 
@@ -195,7 +260,7 @@ REORDERED = "c1 write tea a 1-2\nc1 write tea b 3-4\nc2 read tea b 5-6\nc2 read 
 TWICE = "c1 write tea a 1-2\nc1 write tea b 3-4\nc1 write tea a 5-6\nc1 read tea b 7-8"
 
 
-@checks("7.2", "a linearizable history is classified as linearizable", points=1, source=VIOTTI)
+@checks("7.2", "a linearizable history is classified as linearizable", points=1)
 def level_of_a_fresh_history(program):
     expect_level(program, evidence(FRESH), "a history in which the read is fresh")
     expect_level(program, evidence(FRESH, "a", "b"), "a linearizable history whose replicas have not converged")
@@ -205,13 +270,7 @@ def level_of_a_fresh_history(program):
     expect_level(program, evidence("c1 write tea a 1-4\nc2 read tea None 2-3", "a"), "a history in which the read overlaps the write")
 
 
-@checks(
-    "7.2",
-    "sequential, causal and session histories are told apart",
-    points=3,
-    source=VIOTTI,
-    look_at="the order of the checkers, and the name that you return for each",
-)
+@checks("7.2", "sequential, causal and session histories are told apart", points=3)
 def level_of_weaker_histories(program):
     for text, about in (
         (LATE, "a history with a stale read that a single total order explains"),
@@ -224,20 +283,14 @@ def level_of_weaker_histories(program):
         expect_level(program, evidence(unknown), f"{about}, and later a write with unknown outcome is read")
 
 
-@checks(
-    "7.2",
-    "session means exactly read-your-writes and monotonic reads",
-    points=1,
-    source="Terry et al. 1994",
-    look_at="the guarantees that you pass to check_sessions",
-)
+@checks("7.2", "session means exactly read-your-writes and monotonic reads", points=1)
 def session_is_two_guarantees(program):
     expect_level(program, evidence(REORDERED), "a history that violates only monotonic writes")
     for text in (FORGETFUL, BACKWARDS):
         expect_level(program, evidence(text), "a history that violates a session guarantee")
 
 
-@checks("7.2", "convergence separates eventual from nothing", points=2, look_at="self.contents")
+@checks("7.2", "convergence separates eventual from nothing", points=2)
 def level_of_the_weakest(program):
     for text in (FORGETFUL, BACKWARDS):
         expect_level(program, evidence(text, "a", "a", "a"), "a history without session guarantees whose replicas converged")
@@ -251,7 +304,7 @@ def level_of_the_weakest(program):
     "7.2",
     "an unknown verdict does not count as ok",
     points=2,
-    look_at="the .verdict of a checker that cannot decide",
+    look_at="how you test the result of a checker that cannot decide",
 )
 def level_with_unknown_verdicts(program):
     expect_level(program, evidence(TWICE), "a history with a value written twice, which some checkers cannot decide")
@@ -264,6 +317,7 @@ def level_with_unknown_verdicts(program):
         told == "causal",
         f"level() returned {told!r}, expected 'causal', for a long causal history that is not sequentially "
         "consistent, and for which check_sequential runs out of budget and answers 'unknown'",
+        rule=None if told == "sequential" else STRONGEST,
     )
 
 
@@ -290,7 +344,7 @@ def random_evidence(chance):
     return Evidence(tuple(seen), (("n1", "x"), ("n2", chance.choice(("x", "y")))))
 
 
-@checks("7.2", "level() agrees with the checkers on random histories", points=2, source=VIOTTI, look_at="the history below")
+@checks("7.2", "level() agrees with the checkers on random histories", points=2)
 def level_of_many(program):
     chance, met = Stream(trial().seed, "histories"), Counter()
     for _ in range(120):
@@ -315,12 +369,28 @@ def place_of(measured):
 
 def expect_place(program, measured):
     told, wanted = str(program.call("call_method", measured, "place")), place_of(measured)
-    is_first = told[:2] != wanted[:2]
-    rule = (
-        "the letter after P is A if every side has at least 90% availability, else C if cut_level is linearizable, else -" if is_first
-        else "the letter after E is C if peace_level is linearizable, whatever the latency; else L if latency_ms is below trip_ms, else -"
-    )  # fmt: skip
-    expect(told == wanted, f"place() returned {told!r}, expected {wanted!r}, for {measured}: {rule}", look_at="the first half" if is_first else "the second half")
+    what = f"place() returned {told!r}, expected {wanted!r}, for {measured}"
+    expect(
+        re.fullmatch(r"P./E.", told),
+        what,
+        rule=Requirement('place() returns a string of the form "PC/EC", with one character after P and one after E'),
+    )
+    expect(
+        told[1] == wanted[1],
+        f"{what}; the letter after P differs",
+        look_at="how you test self.answered, and whether that test comes first"
+        if "A" in (told[1], wanted[1])
+        else "how you choose between C and - for the run with the partition",
+        rule=places_under_a_partition,
+    )
+    expect(
+        told[4] == wanted[4],
+        f"{what}; the letter after E differs",
+        look_at="which level you test, and whether that test comes first"
+        if "C" in (told[4], wanted[4])
+        else "how you compare self.latency_ms with self.trip_ms",
+        rule=places_in_peace,
+    )
 
 
 def store(west, east, cut_level, peace_level, latency_ms=2, trip_ms=185):
@@ -329,10 +399,9 @@ def store(west, east, cut_level, peace_level, latency_ms=2, trip_ms=185):
 
 @checks(
     "7.3",
-    "during a partition: A if every side is available, otherwise C if linearizable",
+    "during a partition: A if every side is at least 90% available, else C if cut_level is linearizable, else"
+    " -",
     points=2,
-    source=LYNCH,
-    look_at="whether you test every side or only one",
 )
 def places_under_a_partition(program):
     for west, east in ((100, 100), (90, 97), (100, 0), (0, 100), (89, 100), (95, 60), (40, 40), (100, 89), (90, 90), (0, 0)):
@@ -346,10 +415,8 @@ def places_under_a_partition(program):
 
 @checks(
     "7.3",
-    "without a partition: C if linearizable, otherwise L if latency is low",
+    "without a partition: C if peace_level is linearizable, else L if latency_ms is below trip_ms, else -",
     points=2,
-    source=ABADI,
-    look_at="which run you use, and how you compare latency_ms with trip_ms",
 )
 def places_in_peace(program):
     for latency_ms in (2, 184, 185, 186, 400):
@@ -426,7 +493,6 @@ def recorded_run(name, cut):
     "level() agrees with the checkers on every store, with and without a partition",
     points=3,
     source=VIOTTI,
-    look_at="exercise 7.2, on long histories with unknown outcomes",
 )
 def levels_of_all_stores(program):
     work = workload_of(program, CLIENTS, KEYS, 40)
@@ -444,7 +510,6 @@ def levels_of_all_stores(program):
     "the workload distinguishes an AP store from a CP store",
     points=2,
     source=LYNCH,
-    look_at="exercise 7.1: during the partition, does a client read a key that the other side writes?",
     not_shown="which trade-off is better",
 )
 def the_workload_tells_stores_apart(program):
@@ -452,21 +517,37 @@ def the_workload_tells_stores_apart(program):
 
     def is_available(run):
         answered = answered_in(run.history, CUT_MS)
-        expect(min(answered.values()) >= 90, f"R = W = 1 should be available on both sides, but its availability in percent was {answered}")
+        expect(
+            min(answered.values()) >= 90,
+            f"the availability of R = W = 1 in percent was {answered}, expected at least 90 on each side",
+            rule=Requirement("R = W = 1 is available on both sides of a partition"),
+        )
         verdict = check_linearizable(run.history, Register())
-        expect(not verdict, "R = W = 1 served both sides of a partition, but your workload exposed no violation of linearizability")
+        expect(
+            not verdict,
+            "R = W = 1 served both sides of a partition, but your workload exposed no violation of linearizability",
+            look_at="exercise 7.1: during the partition, does a client read a key that the other side writes?",
+        )
 
     def is_right(run):
         answered = answered_in(run.history, CUT_MS)
-        expect(min(answered.values()) < 50 < max(answered.values()), f"the majority store should be available on one side only, but its availability in percent was {answered}")
+        expect(
+            min(answered.values()) < 50 < max(answered.values()),
+            f"the availability of the majority store in percent was {answered}",
+            rule=Requirement("the majority store is available on only one side of a partition"),
+        )
         verdict = check_linearizable(run.history, Register())
-        expect(verdict.verdict != "violation", f"the majority store of lab 05 is {verdict}")
+        expect(
+            verdict.verdict != "violation",
+            f"the majority store of lab 05 is {verdict}",
+            rule=Requirement("the majority store is linearizable", look_at="your answers to lab 05b"),
+        )
 
     play_store(program, "R = W = 1", work, is_available)
     play_store(program, "majority", work, is_right)
 
 
-@checks("7.C", "place() classifies every store from its measurements", points=2, source=ABADI, look_at="exercise 7.3, on measured values")
+@checks("7.C", "place() classifies every store from its measurements", points=2, source=ABADI)
 def places_of_all_stores(program):
     work = workload_of(program, CLIENTS, KEYS, 40)
     for name in STORES:

@@ -19,18 +19,38 @@ from given import (
     travels,
 )
 
-from labkit import Link, System, Walk, by_hand, checks, expect, linearizable, questions, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, linearizable, questions, scenarios, walks
 from labkit.consistency import check_bounded_staleness, check_sessions
 from labkit.consistency.models import Register
 from labkit.judging.verdict import Broken
 from labkit.nodes.facts import Violation
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
-CASSANDRA = "Lakshman & Malik 2010, section 5"
 ABD = "Attiya, Bar-Noy & Dolev 1995"
 TERRY = "Terry et al. 1994"
 LYNCH = "Gilbert & Lynch 2002"
+
+PROGRESS = Requirement("an operation continues as soon as it has the replies that it needs, and not before")
+TIMEOUT_OUTCOME = Requirement(
+    "a timeout gives a write in its update phase an unknown outcome, and fails any other operation",
+)
+ENDS_AFTER_UPDATE = Requirement(
+    "an operation completes when enough replicas have acknowledged its update",
+    look_at="what on_enough does when self.request is a Keep",
+)
+UNCHANGED = Requirement(
+    "a read writes back the newest tag and value, unchanged",
+    look_at="the arguments that a read passes to self.keep",
+)
+NEW_TAG = Requirement(
+    "a write's tag exceeds every tag that its query found or that the client has used for the key",
+)
+GOES_ON = Requirement(
+    "unless a read's query found only stale replies, the operation continues as in exercise 7.5",
+    look_at="the conditions under which you call self.go_on()",
+)
 
 
 def replicas(count):
@@ -133,15 +153,17 @@ class Operations:
             got is None and set(sent) == set(self.ids) and isinstance(sent["n1"], Keep),
             f"{self.about}; its outcome is {got or 'pending'} and it sent {sent or 'nothing'}, expected a "
             f"Keep to all {self.count} replicas",
+            rule=(linearizable_reads_write_back if value is None else writes_take_two_phases) if got else PROGRESS,
         )
         pair = sent["n1"].tag, sent["n1"].value
         if value is None:
-            expect(pair == newest, f"{self.about}; it wrote back {pair}, expected {newest}")
+            expect(pair == newest, f"{self.about}; it wrote back {pair}, expected {newest}", rule=UNCHANGED)
         else:
             highest = max(newest[0], self.used.get(self.key, NO_TAG))
             expect(
                 pair[0] > highest and pair[1] == value,
                 f"{self.about}; it sent {pair}, expected the value {value!r} with a tag above {highest}",
+                rule=NEW_TAG if pair[1] == value else writes_take_two_phases,
             )
             self.used[self.key] = pair[0]
         return pair
@@ -167,13 +189,29 @@ class Operations:
     def _expect_success(self, pair, result):
         self._expect(("ok", result))
         ended = self.node.observe()["ended"]
-        expect(ended[0] == pair[0], f"{self.about}; it completed with the tag {ended[0]}, expected {pair[0]}")
+        expect(
+            ended[0] == pair[0],
+            f"{self.about}; it completed with the tag {ended[0]}, expected {pair[0]}",
+            rule=operations_end_with_their_tag,
+        )
         self.seen[self.key] = max(pair[0], self.seen.get(self.key, NO_TAG))
 
     def _expect(self, wanted):
         got, sent = self.node.outcome(self.operation), self.node.sent[self.since :]
-        expect(got == wanted, f"{self.about}; its outcome is {got or 'pending'}, expected {wanted or 'pending'}")
-        expect(not sent, f"{self.about}; it then sent {sent[:1]}, expected no message")
+        if wanted and wanted[0] != "ok":
+            rule = TIMEOUT_OUTCOME
+        else:
+            rule = reads_give_the_newest if wanted and got and got[0] == "ok" else PROGRESS
+        expect(
+            got == wanted,
+            f"{self.about}; its outcome is {got or 'pending'}, expected {wanted or 'pending'}",
+            rule=rule,
+        )
+        expect(
+            not sent,
+            f"{self.about}; it then sent {sent[:1]}, expected no message",
+            rule=Requirement("a client sends messages only to start a phase that its operation needs"),
+        )
 
     def _store(self, id, key, pair):
         self.held[id, key] = max(self.held.get((id, key), NONE), pair)
@@ -188,6 +226,7 @@ class Operations:
 def expect_needed(program, level, kind, count, needed, node=None):
     """A phase at this level ends with the `needed`-th replica's answer, and not before."""
     node = node or client_of(program, "Counted", count)
+    look_at = f"what needed returns for the level {level!r} if count is {count}"
     operation = node.invoke(f"{kind} {level}", "tea", "x" if kind == "write" else None)
     for answered, replica in enumerate(replicas(count), 1):
         found(node, **{replica: NEW})
@@ -196,6 +235,7 @@ def expect_needed(program, level, kind, count, needed, node=None):
         expect(
             node.outcome(operation) is None,
             f"a {kind} at {level} completed its phase after {answered} of {count} replies, expected {needed}",
+            look_at=look_at,
         )
         found(node, **{replica: NEW})
         expect(
@@ -204,11 +244,11 @@ def expect_needed(program, level, kind, count, needed, node=None):
     expect(
         node.outcome(operation) is not None,
         f"a {kind} at {level} is still waiting after {needed} of {count} replies",
-        look_at=f"the quorum size of {level}: {needed} of {count}",
+        look_at=look_at,
     )
 
 
-@checks("7.4", "ONE needs one reply, and ALL needs every replica", points=1, source=CASSANDRA, look_at="`count`, the number of replicas")
+@checks("7.4", "ONE needs one reply, and ALL needs every replica", points=1)
 def one_and_all(program):
     for count in (1, 2, 3, 4, 5, 7):
         for kind in ("read", "write"):
@@ -216,13 +256,7 @@ def one_and_all(program):
             expect_needed(program, "ALL", kind, count, count)
 
 
-@checks(
-    "7.4",
-    "QUORUM and LINEARIZABLE need a majority, also for an even number of replicas",
-    points=2,
-    source=CASSANDRA,
-    look_at="two of four is not a majority",
-)
+@checks("7.4", "QUORUM and LINEARIZABLE need a majority, also for an even number of replicas", points=2)
 def quorums_meet(program):
     for count in (1, 2, 3, 4, 5, 6, 7):
         for level in ("QUORUM", "LINEARIZABLE"):
@@ -236,54 +270,103 @@ def quorums_meet(program):
 # -- 7.5 What comes after the answers -----------------------------------------------------------------
 
 
-@checks("7.5", "a read returns the value with the highest tag", points=2, source=ABD, look_at="which reply the read returns")
+def expect_read(node, operation, pairs, level, look_at):
+    """A read without a write-back has returned the newest value among the replies `pairs`."""
+    got, wanted = node.outcome(operation), ("ok", max(pairs)[1])
+    what = f"a read at {level} got the replies {pairs}; its outcome is {got or 'pending'}, expected {wanted}"
+    expect(got is not None, what, rule=reads_make_one_trip)
+    expect(got == wanted, what, look_at=look_at, rule=reads_give_the_newest)
+
+
+@checks(
+    "7.5",
+    "a read returns the value with the highest tag",
+    points=2,
+    look_at="which reply you choose, and the value that you pass to self.end",
+)
 def reads_give_the_newest(program):
-    for answers, wanted in (
-        ({"n1": OLD, "n2": NEW, "n3": NONE}, "new"),
-        ({"n4": ((9, "c1"), "aaa"), "n5": ((10, "c1"), "zzz"), "n1": ((9, "c2"), "bbb")}, "zzz"),
-        ({"n1": ((4, "c2"), "a"), "n2": ((4, "c1"), "b"), "n3": OLD}, "a"),
-        ({"n1": NEW, "n2": LAST, "n3": NEW}, LAST[1]),
-        ({"n1": NONE, "n3": NONE, "n5": NONE}, None),
+    for answers in (
+        {"n1": OLD, "n2": NEW, "n3": NONE},
+        {"n4": ((9, "c1"), "aaa"), "n5": ((10, "c1"), "zzz"), "n1": ((9, "c2"), "bbb")},
+        {"n1": ((4, "c2"), "a"), "n2": ((4, "c1"), "b"), "n3": OLD},
+        {"n1": NEW, "n2": LAST, "n3": NEW},
+        {"n1": NONE, "n3": NONE, "n5": NONE},
     ):
         node = client_of(program)
         read_one(node, "milk", ((20, "c9"), "of milk"))  # says nothing about tea
         operation = node.invoke("read QUORUM", "tea")
         found(node, **answers)
-        expect(
-            node.outcome(operation) == ("ok", wanted),
-            f"three of five replicas replied {list(answers.values())}; the read ended as {node.outcome(operation)}, expected {wanted!r}",
-        )
+        expect_read(node, operation, list(answers.values()), "QUORUM", "")
     node = client_of(program)
     for pair in (NEW, OLD, NONE, ((4, "c2"), "")):
         operation = node.invoke("read ONE", "tea")
         found(node, n1=pair)
-        got = node.outcome(operation)
-        expect(got == ("ok", pair[1]), f"the only reply to this read was {pair}; it ended as {got}, expected {pair[1]!r}",
-               look_at="state from earlier reads: a read returns what its own query found")  # fmt: skip
+        if pair[1] == "":
+            look_at = "the empty string, which is a valid value"
+        else:
+            look_at = "" if pair == NEW else "state from earlier reads: a read returns what its own query found"
+        expect_read(node, operation, [pair], "ONE", look_at)
     for position, id in enumerate(replicas(5)):
         operation, pair = node.invoke("read ALL", "tea"), ((10 + position, "c2"), f"on {id}")
         answers = dict.fromkeys(replicas(5), ((9, "c9"), "old")) | {id: pair}
         found(node, **answers)
-        got = node.outcome(operation)
-        expect(got == ("ok", pair[1]), f"the replies were {answers}; the read ended as {got}, expected {pair[1]!r}")
+        expect_read(node, operation, list(answers.values()), "ALL", "")
 
 
 @checks(
     "7.5",
     "a read at ONE, QUORUM or ALL completes after the query phase",
     points=1,
-    source=CASSANDRA,
-    look_at="which level needs the write-back",
+    look_at="what a read does after its query at each level",
 )
 def reads_make_one_trip(program):
     for level, count in (("ONE", 1), ("QUORUM", 3), ("ALL", 5)):
         node = client_of(program)
         operation = node.invoke(f"read {level}", "tea")
-        found(node, **dict.fromkeys(replicas(count), OLD) | {"n1": NEW})
-        expect(node.outcome(operation) == ("ok", "new"), f"a read at {level} ended as {node.outcome(operation)}, expected the value 'new'")
+        answers = dict.fromkeys(replicas(count), OLD) | {"n1": NEW}
+        found(node, **answers)
+        expect_read(node, operation, list(answers.values()), level, "")
         kept = [message for _, message in node.sent if isinstance(message, Keep)]
         expect(not kept, f"a read at {level} sent {kept[:1]}; only a LINEARIZABLE read writes back")
-        expect(not node.timers, f"a read at {level} has completed, but its timer is still set")
+        expect(
+            not node.timers,
+            f"a read at {level} has completed, but its timer is still set",
+            rule=Requirement("an operation completes through self.end, which cancels its timer"),
+        )
+
+
+@checks(
+    "7.5",
+    "a write queries the replicas, then stores its value under a higher tag",
+    points=2,
+    look_at="what a write does after its query phase",
+)
+def writes_take_two_phases(program):
+    for level, count, value in (("ONE", 1, "mine"), ("QUORUM", 3, ""), ("LINEARIZABLE", 3, "mine"), ("ALL", 5, NEW[1])):
+        node = client_of(program)
+        operation = node.invoke(f"write {level}", "tea", value)
+        found(node, **dict.fromkeys(replicas(count), NEW))
+        expect(node.outcome(operation) is None, f"a write at {level} completed before any replica had its value")
+        kept = node.sent_to("n4", Keep)
+        expect(
+            (kept.key, kept.value) == ("tea", value) and kept.tag > NEW[0],
+            f"the replicas have {NEW}, and a write of {value!r} sent {kept}, expected that value with a higher tag",
+            look_at="the tag that you pass to self.keep"
+            if kept.value == value
+            else "the value that you pass to self.keep",
+        )
+        confirm(node, *replicas(count - 1))
+        expect(
+            node.outcome(operation) is None,
+            f"a write at {level} completed after {counted(count - 1, 'acknowledgement')}, expected {count}",
+        )
+        confirm(node, f"n{count}")
+        expect(
+            node.outcome(operation) == ("ok", None),
+            f"a write at {level} got {counted(count, 'acknowledgement')}; its outcome is "
+            f"{node.outcome(operation) or 'pending'}, expected ('ok', None)",
+            rule=ENDS_AFTER_UPDATE,
+        )
 
 
 def disagreeing_replies(size):
@@ -304,8 +387,7 @@ def disagreeing_replies(size):
     "7.5",
     "a LINEARIZABLE read writes back its value before it returns",
     points=3,
-    source=ABD,
-    look_at="what the read sends in its update phase, and when it completes",
+    look_at="the conditions under which a read starts or skips its write-back",
 )
 def linearizable_reads_write_back(program):
     same_text, own = (NEW[0], OLD[1]), ((3, "c1"), "my unfinished write")
@@ -318,25 +400,43 @@ def linearizable_reads_write_back(program):
             read_one(node, "tea", newest)
         operation = node.invoke("read LINEARIZABLE", "tea")
         found(node, n1=OLD, n2=newest)
-        expect(node.outcome(operation) is None, "the read completed after only two of five replies")
-        found(node, n3=third)
-        has_sent = node.outcome(operation) is not None and node.all_sent_to("n5", Keep)
-        expect(not has_sent, "the read sent its Keep and completed without waiting for acknowledgements, so the write-back may be lost",
-               look_at="call self.end only after a quorum has acknowledged the Keep")  # fmt: skip
         expect(
             node.outcome(operation) is None,
-            f"only {1 + (third == newest)} of five replicas are known to have the tag {newest[0]}, but the read returned "
+            "the read completed after only two of five replies",
+            rule=quorums_meet,
+        )
+        found(node, n3=third)
+        has_sent = node.outcome(operation) is not None and node.all_sent_to("n5", Keep)
+        expect(
+            not has_sent,
+            "the read sent its Keep and completed without waiting for acknowledgements, so the write-back may be lost",
+            look_at="when you call self.end",
+        )
+        expect(
+            node.outcome(operation) is None,
+            f"the tag {newest[0]} is known to be on only {1 + (third == newest)} of 5 replicas, but the read returned "
             "without a write-back, so a later read could miss that value",
-            look_at="" if newest[1] != OLD[1] else "compare tags: two different writes can have equal values",
+            look_at="" if newest[1] != OLD[1] else "what you compare: two different writes can have equal values",
         )
         kept = {to: message for to, message in node.sent if isinstance(message, Keep)}
         expect(set(kept) == set(replicas(5)), f"the newest value was written back to {sorted(kept) or 'no replica'}, expected all five")
         wrong = [m for m in kept.values() if (m.key, m.tag, m.value) != ("tea", *newest)]
-        expect(not wrong, f"the read wrote back {wrong[:1]}, expected the newest tag and value unchanged: {newest}")
+        expect(
+            not wrong,
+            f"the read wrote back {wrong[:1]}, expected the newest tag and value unchanged: {newest}",
+            rule=UNCHANGED,
+        )
         confirm(node, "n1", "n2")
         expect(node.outcome(operation) is None, "the read completed after only two of five replicas acknowledged the write-back")
         confirm(node, "n5")
-        expect(node.outcome(operation) == ("ok", newest[1]), f"the read ended as {node.outcome(operation)}")
+        got = node.outcome(operation)
+        expect(
+            got == ("ok", newest[1]),
+            f"three of five replicas acknowledged the write-back of {newest}; the outcome of the read is "
+            f"{got or 'pending'}, expected {('ok', newest[1])}",
+            look_at="the value that you pass to self.end after the update phase" if got else "",
+            rule=reads_give_the_newest if got else ENDS_AFTER_UPDATE,
+        )
     for count in (3, 5):
         node = client_of(program, count=count)
         for case, replies in enumerate(disagreeing_replies(majority(count))):
@@ -346,8 +446,12 @@ def linearizable_reads_write_back(program):
             got = {(m.tag, m.value) for _, m in node.sent[before:] if isinstance(m, Keep)}
             expect(
                 got == {max(replies)},
-                f"{len(replies)} of {count} replicas replied {replies}; the read wrote back {got or 'nothing'}, expected {max(replies)}",
-                look_at="the whole tag of every reply: skip the write-back only if a majority has the newest",
+                f"{len(replies)} of {count} replicas replied {replies}; the read wrote back {got or 'nothing'}, "
+                f"expected {max(replies)}",
+                look_at=""
+                if got
+                else "the condition under which you skip the write-back, and the whole tag of every reply",
+                rule=UNCHANGED if got else None,
             )
             confirm(node, *replicas(majority(count)))
     for count in (2, 3, 4, 7):
@@ -372,33 +476,8 @@ def linearizable_reads_write_back(program):
 
 @checks(
     "7.5",
-    "a write queries the replicas, then stores its value under a higher tag",
-    points=2,
-    source="Lynch & Shvartsman 1997",
-    look_at="what a write does after its query phase",
-)
-def writes_take_two_phases(program):
-    for level, count, value in (("ONE", 1, "mine"), ("QUORUM", 3, ""), ("LINEARIZABLE", 3, "mine"), ("ALL", 5, NEW[1])):
-        node = client_of(program)
-        operation = node.invoke(f"write {level}", "tea", value)
-        found(node, **dict.fromkeys(replicas(count), NEW))
-        expect(node.outcome(operation) is None, f"a write at {level} completed before any replica had its value")
-        kept = node.sent_to("n4", Keep)
-        expect(
-            (kept.key, kept.value) == ("tea", value) and kept.tag > NEW[0],
-            f"the replicas have {NEW}, and a write of {value!r} sent {kept}, expected that value with a higher tag",
-        )
-        confirm(node, *replicas(count - 1))
-        expect(node.outcome(operation) is None, f"a write at {level} completed after {count - 1} acknowledgements, expected {count}")
-        confirm(node, f"n{count}")
-        expect(node.outcome(operation) == ("ok", None), f"a write at {level} ended as {node.outcome(operation)}")
-
-
-@checks(
-    "7.5",
     "a client's write tags increase, even when a stale replica replies",
     points=1,
-    source="Lynch & Shvartsman 1997",
     look_at="how you choose the tag when the replying replica has not seen the client's last write",
 )
 def tags_only_grow(program):
@@ -444,7 +523,7 @@ def repeated_writes(node):
             update is not None and update.value == value and update.tag > highest,
             f"{last}; for a write of {value!r} at {level}, it received {list(replies.values())} and sent "
             f"{update or 'no update'}, expected that value with a tag above {highest}",
-            look_at="the tag: every write needs a new one, whatever the values and tags in the replies",
+            rule=NEW_TAG if update is not None and update.value == value else writes_take_two_phases,
         )
         for replica in draw.sample(replicas(3), draw.randint(0, 3)):
             held[replica] = max(held[replica], (update.tag, value), key=lambda pair: pair[0])
@@ -459,7 +538,6 @@ def repeated_writes(node):
     "7.5",
     "an operation completes with the tag that it wrote or read",
     points=1,
-    source=ABD,
     look_at="the tag that you pass to self.end, which sessions rely on",
 )
 def operations_end_with_their_tag(program):
@@ -494,7 +572,11 @@ def ended_after_patience(program, call, looked, confirmed=True, reads=0):
         found(node, n1=NEW)
     node.fire("patience")
     ended = node.outcome(operation)
-    expect(ended is not None, f"a {f} timed out, but the client reported no outcome")
+    expect(
+        ended is not None,
+        f"a {f} timed out, but the client reported no outcome",
+        rule=Requirement("a timeout ends the pending operation", look_at="whether every branch reports an outcome"),
+    )
     return node, ended[0]
 
 
@@ -529,18 +611,24 @@ def expect_outcome_after_any_operation(program, kind, times_out_in, wanted):
                 got == (wanted, None),
                 f"an earlier {earlier} {phases[earlier_timeout]}; a later {kind} {phases[times_out_in]} and ended "
                 f"as {got}, expected {(wanted, None)}",
-                look_at="state from earlier operations: only self.is_read and self.request matter",
+                look_at="any state that you keep from earlier operations"
+                if got
+                else "whether every branch reports an outcome",
             )
             pending = node.attributes()["pending"]
-            expect(pending is None, f"a {kind} {phases[times_out_in]}; self.pending is {pending}, expected None", look_at="self.pending")
+            expect(
+                pending is None,
+                f"a {kind} {phases[times_out_in]}; self.pending is {pending}, expected None",
+                look_at="whether every branch resets self.pending",
+                rule=goes_on_afterwards,
+            )
 
 
 @checks(
     "7.6",
     "a write that times out in the query phase has failed",
     points=2,
-    source=LYNCH,
-    look_at="in which phase the value has not been sent yet",
+    look_at="how you use self.is_read and self.request to choose the outcome",
 )
 def refused_before_anything_was_sent(program):
     for reads, level in enumerate(("QUORUM", "LINEARIZABLE", "ALL")):
@@ -561,8 +649,7 @@ def refused_before_anything_was_sent(program):
     "7.6",
     "a write that times out in the update phase has an unknown outcome",
     points=2,
-    source=LYNCH,
-    look_at="whether a replica could have the value, now or later",
+    look_at="the conditions under which you call self.give_up",
 )
 def unknown_once_it_was_sent(program):
     for level in ("ONE", "QUORUM", "LINEARIZABLE", "ALL"):
@@ -582,7 +669,7 @@ def unknown_once_it_was_sent(program):
     expect_outcome_after_any_operation(program, "write", Keep, "info")
 
 
-@checks("7.6", "a read that times out has failed", points=1, look_at="reads in the update phase")
+@checks("7.6", "a read that times out has failed", points=1, look_at="what a read reports in each of its phases")
 def reads_fail(program):
     for level, looked in (("QUORUM", False), ("ALL", False), ("LINEARIZABLE", False), ("LINEARIZABLE", True)):
         _, ended = ended_after_patience(program, (f"read {level}", "tea"), looked)
@@ -599,7 +686,12 @@ def reads_fail(program):
         expect_outcome_after_any_operation(program, "read", times_out_in, "fail")
 
 
-@checks("7.6", "after a timeout, the client ignores late replies and handles the next operation", points=1, look_at="self.pending")
+@checks(
+    "7.6",
+    "a timeout clears self.pending, and leaves the client ready for its next operation",
+    points=1,
+    look_at="which attributes on_timer changes",
+)
 def goes_on_afterwards(program):
     write = "write QUORUM", "tea", "mine"
     for call, looked in ((write, False), (write, True), (("read QUORUM", "tea"), False)):
@@ -641,27 +733,42 @@ def read_one(node, key, pair, replica="n1"):
 
 
 @checks(
-    "7.7", "the session records the highest tag that it has read or written", points=2, source=TERRY, look_at="an older tag that arrives after a newer one"
+    "7.7",
+    "the session records the highest tag that it has read or written",
+    points=2,
+    look_at="how you compare the new tag with the stored one",
 )
 def the_newest_is_remembered(program):
     node = client_of(program, "Remembering")
     own = (2, "c1"), "c1's earlier write"
     for pair, newest in ((OLD, OLD), (NEW, NEW), (OLD, NEW), (NONE, NEW), (LAST, LAST), (NEW, LAST), (own, LAST)):
         read_one(node, "tea", pair)
-        expect(seen_by(node, "tea") == newest[0], f"after a read of {pair}, self.seen has {seen_by(node, 'tea')} for tea, expected {newest[0]}",
-               look_at="what a read leaves in self.seen" if pair == newest else "")  # fmt: skip
+        expect(
+            seen_by(node, "tea") == newest[0],
+            f"after a read of {pair}, self.seen has {seen_by(node, 'tea')} for tea, expected {newest[0]}",
+            look_at="what a read stores in self.seen, and under which key" if pair == newest == OLD else "",
+        )
     node.invoke("write ONE", "tea", "mine")
     found(node, n2=NEW)
     tag = node.sent_to("n2", Keep).tag
     confirm(node, "n2")
-    expect(seen_by(node, "tea") == tag, f"after a write, self.seen has {seen_by(node, 'tea')} for tea, expected {tag}")
+    expect(
+        seen_by(node, "tea") == tag,
+        f"after a write, self.seen has {seen_by(node, 'tea')} for tea, expected {tag}",
+        look_at="what a write stores in self.seen",
+    )
     for tag, wanted in (((9, "c9"), (9, "c9")), ((10, "c10"), (10, "c10")), ((10, "c9"), (10, "c9")), ((10, "c10"), (10, "c9")), ((9, "c9"), (10, "c9"))):
         before = seen_by(node, "rice")
         read_one(node, "rice", (tag, ""))
         expect(seen_by(node, "rice") == wanted, f"self.seen had {before} for rice; after a read with the tag {tag}, it has {seen_by(node, 'rice')}, expected {wanted}")
 
 
-@checks("7.7", "the session tracks each key separately", points=1, source=TERRY, look_at="whether a tag of one key affects another key")
+@checks(
+    "7.7",
+    "the session tracks each key separately",
+    points=1,
+    look_at="whether a tag of one key affects another key",
+)
 def keys_are_remembered_apart(program):
     node = client_of(program, "Remembering")
     read_one(node, "tea", NEW)
@@ -681,7 +788,11 @@ class SeenTags(Operations):
         super()._expect_success(pair, result)
         seen = dict(self.node.observe()["seen"])
         got, wanted = ({key: tag for key, tag in tags.items() if tag != NO_TAG} for tags in (seen, self.seen))
-        expect(got == wanted, f"{self.about} and completed with the tag {pair[0]}; self.seen is {got}, expected {wanted}")
+        expect(
+            got == wanted,
+            f"{self.about} and completed with the tag {pair[0]}; self.seen is {got}, expected {wanted}",
+            rule=Requirement("self.seen holds the highest tag that the session has read or written for each key"),
+        )
 
 
 # -- 7.8 Do not accept an older answer ----------------------------------------------------------------------
@@ -691,8 +802,7 @@ class SeenTags(Operations):
     "7.8",
     "a read waits past stale replies for one that is new enough",
     points=3,
-    source=TERRY,
-    look_at="what a read at ONE does when its first reply is stale",
+    look_at="the conditions under which a read waits, and which two tags you compare",
 )
 def older_answers_do_not_count(program):
     node = client_of(program, "SessionClient")
@@ -702,22 +812,40 @@ def older_answers_do_not_count(program):
     found(node, n2=OLD)
     expect(node.outcome(operation) is None, f"the session has read {NEW}, and then accepted {OLD} from n2")
     done = ", ".join(str(effect[0]) for effect in node.effects)
-    expect(not done, f"after a stale reply from n2, c1's effects were: {done}; it should only wait, without new requests or timers")
+    expect(
+        not done,
+        f"after a stale reply from n2, c1's effects were: {done}; expected none",
+        rule=Requirement("a read with only stale replies waits, without new requests or timers"),
+    )
     lower = (3, "c1"), "older (lower writer id)"
     found(node, n3=NONE, n5=lower)
-    expect(node.outcome(operation) is None, f"the session has read {NEW}; the read ended although n2, n3 and n5 ({lower}) all replied with lower tags")
+    expect(
+        node.outcome(operation) is None,
+        f"the session has read {NEW}; the read ended although the replies {OLD}, {NONE} and {lower} all have "
+        "lower tags",
+        look_at="whether you compare whole tags, and whether the number of replies affects your decision",
+    )
     found(node, n4=((4, "c1"), "newer"))
-    expect(node.outcome(operation) == ("ok", "newer"), f"n4 replied with a higher tag, but the read's outcome is {node.outcome(operation)}")
+    expect(
+        node.outcome(operation) == ("ok", "newer"),
+        f"n4 replied with a tag above the session's, but the read's outcome is {node.outcome(operation) or 'pending'}",
+        rule=nothing_is_refused_in_vain,
+    )
 
 
 @checks(
-    "7.8", "a read returns the session's own write, or fails", points=2, source=TERRY, look_at="what happens when no reply is new enough"
+    "7.8",
+    "a read returns the session's own write, or fails",
+    points=2,
+    look_at="what happens when no reply is new enough",
 )
 def own_writes_or_nothing(program):
     node = client_of(program, "SessionClient")
-    node.invoke("write ONE", "tea", "mine")
+    write = node.invoke("write ONE", "tea", "mine")
     found(node, n1=OLD)
-    confirm(node, "n1")
+    with GOES_ON:
+        confirm(node, "n1")
+        expect(node.outcome(write), "a write at ONE was acknowledged, but did not complete")
     operation = node.invoke("read ONE", "tea")
     found(node, n2=OLD, n3=OLD, n4=NONE)
     expect(node.outcome(operation) is None, "the session wrote tea, and then read an older value")
@@ -731,33 +859,59 @@ def own_writes_or_nothing(program):
     "7.8",
     "a reply that is new enough is accepted at once",
     points=2,
-    source=TERRY,
-    look_at="equal tags, other keys, and writes",
+    look_at="the conditions under which you call self.go_on()",
 )
 def nothing_is_refused_in_vain(program):
     node = client_of(program, "SessionClient")
     read_one(node, "tea", NEW)
     again = node.invoke("read ONE", "tea")
     found(node, n5=NEW)
-    expect(node.outcome(again) == ("ok", "new"), "a reply had the same tag that the session had seen, but the read did not return it")
+    expect(
+        node.outcome(again) == ("ok", "new"),
+        "a reply had the same tag that the session had seen, but the read did not return it",
+        look_at="the case of equal tags",
+    )
     mixed = node.invoke("read QUORUM", "tea")
     found(node, n5=NEW, n1=OLD, n2=OLD)
-    expect(node.outcome(mixed) == ("ok", "new"), "the first of three replies was new enough, but the read did not return it",
-           look_at="which reply you compare: use self.newest(), not the last one to arrive")  # fmt: skip
+    expect(
+        node.outcome(mixed) == ("ok", "new"),
+        "the first of three replies was new enough, but the read did not return it",
+        look_at="which of the replies you compare with the session's tag",
+    )
     other = node.invoke("read ONE", "milk")
     found(node, n5=OLD)
-    expect(node.outcome(other) == ("ok", "old"), "the session had never seen milk, but the read did not accept the first reply")
+    expect(
+        node.outcome(other) == ("ok", "old"),
+        "the session had never seen milk, but the read did not accept the first reply",
+        look_at="which key's tag you compare with, and keys that the session has not seen",
+    )
     other = node.invoke("read ONE", "milk")
     found(node, n5=((3, "c1"), "newer milk"))
-    expect(node.outcome(other) == ("ok", "newer milk"), "a reply was new enough for milk, but the read did not accept it; the tag of tea must not matter")
+    expect(
+        node.outcome(other) == ("ok", "newer milk"),
+        "a reply was new enough for milk, but the read did not accept it; the tag of tea must not matter",
+        look_at="which key's tag you compare with, and keys that the session has not seen",
+    )
     other = node.invoke("read ONE", "rice")
     found(node, n5=NONE)
-    expect(node.outcome(other) == ("ok", None), "neither the session nor n5 had a value for rice, but the read did not return None")
+    expect(
+        node.outcome(other) == ("ok", None),
+        "neither the session nor n5 had a value for rice, but the read did not return None",
+        look_at="which key's tag you compare with, and keys that the session has not seen",
+    )
     write = node.invoke("write ONE", "tea", "mine")
     found(node, n5=OLD)
-    expect(node.all_sent_to("n5", Keep), "a write got a stale reply and did not start its update phase; only reads wait for a newer reply")
+    expect(
+        node.all_sent_to("n5", Keep),
+        "a write got a stale reply and did not start its update phase; only reads wait for a newer reply",
+        rule=GOES_ON,
+    )
     confirm(node, "n5")
-    expect(node.outcome(write) == ("ok", None), "a write at ONE was acknowledged, but did not complete")
+    expect(
+        node.outcome(write) == ("ok", None),
+        "a write at ONE was acknowledged, but did not complete",
+        rule=GOES_ON,
+    )
     for key in ("milk", "rice"):
         node.invoke("read ONE", "tea")
         found(node, n1=OLD)
@@ -769,7 +923,7 @@ def nothing_is_refused_in_vain(program):
                look_at="state from earlier reads")  # fmt: skip
 
 
-@checks("7.8", "session guarantees hold at every level and in both phases", points=1, source=TERRY, look_at="the update phase, whose replies have no tags")
+@checks("7.8", "a read waits past stale replies at every level", points=1)
 def sessions_at_every_level(program):
     for level in ("QUORUM", "LINEARIZABLE"):
         node = client_of(program, "SessionClient")
@@ -784,11 +938,19 @@ def sessions_at_every_level(program):
         )
         found(node, n4=NEW)
         if level == "LINEARIZABLE":
+            with GOES_ON:
+                node.sent_to("n1", Keep)
             try:
                 confirm(node, "n1", "n2", "n3")
             except Broken as broken:
-                raise Broken(f"the read was in its update phase, whose replies have no tags; {broken.what}") from None
-        expect(node.outcome(operation) == ("ok", "new"), f"a read at {level} ended as {node.outcome(operation)}")
+                what = f"the read was in its update phase, whose replies have no tags; {broken.what}"
+                raise Broken(what, rule=GOES_ON) from None
+        expect(
+            node.outcome(operation) == ("ok", "new"),
+            f"a read at {level} got a reply that is new enough, and every acknowledgement that it needs; its outcome "
+            f"is {node.outcome(operation) or 'pending'}, expected ('ok', 'new')",
+            rule=GOES_ON,
+        )
     for level, kind in product(LEVELS, ("read", "write")):
         node = client_of(program, "SessionClient", 3)
         read_one(node, "tea", ((10, "c2"), ""))
@@ -799,7 +961,8 @@ def sessions_at_every_level(program):
             continued == (kind == "write"),
             f"the session has seen the tag (10, 'c2'), and all replicas replied to a {kind} at {level} with (9, 'c9'); "
             + ("it continued, expected it to wait" if continued else "it waited, expected it to continue"),
-            look_at="which operations wait: reads at every level, and no writes",
+            look_at="whether your decision depends on the level" if continued else "",
+            rule=None if continued else GOES_ON,
         )
     questions(program, Sessions, nodes=2, longest=50)
 
@@ -877,13 +1040,7 @@ def mend(run):
         run.restart(replica)
 
 
-@checks(
-    "7.T",
-    "LINEARIZABLE stays linearizable through partitions and crashes",
-    points=3,
-    source=ABD,
-    look_at="exercises 7.4 and 7.5; and 7.6, if a read returned the value of a failed write",
-)
+@checks("7.T", "LINEARIZABLE stays linearizable through partitions and crashes", points=3, source=ABD)
 def linearizable_is_linearizable(program):
     levels = {"read": "LINEARIZABLE", "write": "LINEARIZABLE"}
     small = till(3, "TunableClient", "wwr", "rrr", "rwr", **levels)
@@ -896,13 +1053,7 @@ def linearizable_is_linearizable(program):
         )
 
 
-@checks(
-    "7.T",
-    "overlapping read and write quorums never return stale values",
-    points=2,
-    source="Gifford 1979",
-    look_at="whether every read quorum overlaps every write quorum",
-)
+@checks("7.T", "overlapping read and write quorums never return stale values", points=2, source="Gifford 1979")
 def quorums_are_fresh(program):
     for read, write in (("QUORUM", "QUORUM"), ("ONE", "ALL"), ("ALL", "ONE"), ("LINEARIZABLE", "QUORUM")):
         for count in (3, 4):
@@ -912,12 +1063,16 @@ def quorums_are_fresh(program):
             scenarios(program, system, near_and_far, runs=4, judge=is_fresh, needs=("partition",))
 
 
+REACHABLE = Requirement(
+    "during a partition, an operation succeeds if it can reach enough replicas, and fails otherwise",
+)
+
+
 @checks(
     "7.T",
     "ONE is available on both sides of a partition; QUORUM fails on the minority side",
     points=2,
     source=LYNCH,
-    look_at="exercise 7.6, and the quorum sizes of exercise 7.4",
 )
 def sides_of_a_partition(program):
     sides = ("n1", "n2", "n3", "c1"), ("n4", "n5", "c2")
@@ -933,7 +1088,11 @@ def sides_of_a_partition(program):
                 wanted = "ok" if level in enough else "fail"
                 odd = [op for op in ops if op.outcome != wanted]
                 expect(ops, f"{client} at {level}: no operation ended within {4 * PATIENCE_MS} ms")
-                expect(not odd, f"{client} at {level}, during the partition: {odd[:1]!s}, expected the outcome {wanted!r}")
+                expect(
+                    not odd,
+                    f"{client} at {level}, during the partition: {odd and odd[0]}, expected the outcome {wanted!r}",
+                    rule=REACHABLE,
+                )
 
         scenarios(program, system, play, runs=4, link=Link(delay_ms=(2, 4)), needs=("partition",))
 
@@ -943,7 +1102,6 @@ def sides_of_a_partition(program):
     "session guarantees hold at ONE when the client switches replicas",
     points=3,
     source=TERRY,
-    look_at="exercises 7.7 and 7.8: the tags that the session wrote and read",
     not_shown="that a session survives a crash of its client",
 )
 def sessions_hold(program):
@@ -957,7 +1115,6 @@ def sessions_hold(program):
     "a session that moves to the minority side gets no stale read, and recovers after the partition",
     points=2,
     source=TERRY,
-    look_at="whether a read fails that could succeed, or succeeds with a stale value",
 )
 def travellers_are_refused(program):
     system = till(5, "SessionClient", "w" + "r" * 60)
@@ -970,9 +1127,18 @@ def travellers_are_refused(program):
         write, *reads = run.history
         tea = [op for op in reads if op.key == write.key]
         old = [op for op in tea if op.outcome == "ok" and op.result != write.value]
-        expect(not old, f"c1 wrote {write.value!r} on the majority side, then read an older value on the minority side: {old[:1]!s}")
+        expect(
+            not old,
+            f"c1 wrote {write.value!r} on the majority side, then read an older value on the minority side: "
+            f"{old and old[0]}",
+            rule=Requirement("a session reads its own writes", source=TERRY),
+        )
         late = [op for op in reads if op.invoked_us > 2_200_000 and op.returned_us and op.outcome != "ok"]
-        expect(reads, "c1 never started a read after its write")
-        expect(not late, f"a read still failed 0.7 s after the partition healed: {late[:1]!s}")
+        expect(reads, "c1 never started a read after its write", rule=Requirement("a write at ONE ends"))
+        expect(
+            not late,
+            f"a read still failed 0.7 s after the partition healed: {late and late[0]}",
+            rule=Requirement("reads succeed again after the partition heals"),
+        )
 
     scenarios(program, system, play, runs=3, link=Link(delay_ms=(30, 30)), needs=("partition",))

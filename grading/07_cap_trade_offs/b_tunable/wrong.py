@@ -389,7 +389,7 @@ def on_enough(self):
     self.go_on()
 
 
-@answer("7.8", misconception="when all have answered, take what there is", rejected_by="own_writes_or_nothing")
+@answer("7.8", misconception="when all have answered, take what there is", rejected_by=("older_answers_do_not_count", "own_writes_or_nothing"))
 def on_enough(self):
     looks = self.is_read and isinstance(self.request, Look)
     if looks and len(self.replies) < 3 and self.newest().tag < self.seen.get(self.pending.key, NO_TAG):
@@ -582,7 +582,7 @@ def on_timer(self, name):
 @answer(
     "7.6",
     misconception="once a value was sent, every write may have happened",
-    rejected_by="goes_on_afterwards",
+    rejected_by=("refused_before_anything_was_sent", "goes_on_afterwards"),
 )
 def on_timer(self, name):
     if not self.is_read and not isinstance(self.request, Look):
