@@ -22,6 +22,7 @@ from given import (
 from labkit import Requirement, System, Walk, checks, dice, expect, scenarios, walks
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
+from labkit.nodes.plain import counted
 
 BIENIUSA = "Bieniusa et al. 2012"
 ROH = "Roh et al. 2011"
@@ -704,7 +705,7 @@ def strongly_convergent(run):
         other, first = seen.setdefault(heard, (node, state))
         if first != state:
             what = (
-                f"two states that include the same {len(heard)} updates differ: {other} had {first}, "
+                f"two states that include the same {counted(len(heard), 'update')} differ: {other} had {first}, "
                 f"and later {node} had {state}"
             )
             return Violation("replicas with the same updates have the same state", what)
