@@ -1,12 +1,13 @@
 """Public checks for lab 08a: single-decree Paxos.
 
 The grader runs them with other seeds, and adds hidden checks. Quotations are from Lamport, Paxos Made
-Simple (2001).
+Simple (2001). The scenarios with a deaf proposer and changing partitions follow MIT 6.824 (2015), lab 3.
 """
 
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import fields
 from itertools import permutations, product
 from random import Random
 
@@ -25,6 +26,7 @@ from given import (
 
 from labkit import (
     Link,
+    Requirement,
     System,
     Walk,
     all_orders,
@@ -37,17 +39,72 @@ from labkit import (
     walks,
 )
 from labkit.consistency.models import Model
+from labkit.judging.verdict import CheckViolation
 from labkit.nodes.facts import Violation
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.nemesis import recovers
 from labkit.runs.network import Stream
 from labkit.runs.search import Bounds
 
-SIMPLE = "Lamport 2001, section 2.2"
-P1A = f'{SIMPLE}, P1a: "... iff it has not responded to a prepare request having a number greater than n"'
+P1A = (
+    'Lamport 2001, section 2.2, P1a: "An acceptor can accept a proposal numbered n iff it has not responded to a '
+    'prepare request having a number greater than n"'
+)
+STABLE = (
+    'Lamport 2001, section 2.5: "An acceptor records its intended response in stable storage before actually '
+    'sending the response"'
+)
+CHOSEN = (
+    'Lamport 2001, section 2.2: "A value is chosen when a single proposal with that value has been accepted by a '
+    'majority of the acceptors"'
+)
+SAFE_VALUE = (
+    'Lamport 2001, section 2.2: "v is the value of the highest-numbered proposal among the responses, or is any '
+    'value if the responses reported no proposals"'
+)
 SIZES = (1, 2, 3, 4, 5, 6, 7, 10)
 CALM = Link(delay_ms=(1, 10))
 HOSTILE = Link(delay_ms=(1, 30), loss=0.1, duplication=0.15, tail=0.1, tail_ms=400)
+
+ONE_REPLY = Requirement(
+    "every request gets exactly one reply, which goes to its sender",
+    look_at="which paths through the handler send a message, and where each path ends",
+)
+REPLY_FIELDS = Requirement("a reply has the fields that the docstring specifies")
+LAST_ACCEPTED = Requirement(
+    "a Promise reports the last accepted proposal",
+    look_at="the fields of the Promise, and every statement that assigns or saves accepted_ballot or accepted_value",
+)
+STATE_ON_DISK = Requirement("the disk holds the promised ballot and the last accepted proposal")
+PHASE_2_STARTS = Requirement(
+    "phase 2 starts as soon as a majority has promised the current ballot",
+    look_at="each condition that keeps on_promise from sending, and every change to self.promises",
+)
+PHASE_2_WAITS = Requirement(
+    "phase 2 starts only once, after a majority has promised the current ballot, for a pending operation",
+)
+ACCEPT_TO_ALL = Requirement("phase 2 sends its Accept to every acceptor", look_at="the recipients of the Accept")
+ONLY_ACCEPTS = Requirement("phase 2 sends each acceptor one Accept for the current ballot, and nothing else")
+SENDS_NOTHING = Requirement("a proposer sends nothing when it receives a Nack or an Accepted")
+DECIDES = Requirement(
+    "an operation completes when one of its ballots has a majority, whatever else has arrived",
+    look_at="each condition under which an Accepted is not counted, and every change to self.accepted",
+)
+DECIDES_LATE_ENOUGH = Requirement("an operation completes only when a majority has accepted one ballot", source=CHOSEN)
+DECIDED_VALUE = Requirement(
+    "an operation completes with the value that the majority accepted",
+    look_at="the argument of self.decide",
+)
+BACKS_OFF = Requirement(
+    "the first Nack for the current ballot of a pending operation starts a backoff",
+    look_at="the timer's name, and each condition that keeps on_nack from setting it",
+)
+NO_OTHER_BACKOFF = Requirement("only the first Nack for the current ballot of a pending operation sets the timer")
+BACKOFF_RANGE = Requirement(
+    "the backoff's upper bound doubles once per rejected ballot, up to a limit",
+    look_at="when self.refusals changes, and the bounds that you pass to set_timer",
+)
 
 
 # -- one acceptor in the hand ----------------------------------------------------------------------
@@ -68,18 +125,30 @@ def answer_to(node, source, request):
         len(sent) == 1 and sent[0][0] == source,
         f"{source} sent {request} to a1, which replied with {sent or 'nothing'}, expected one message "
         f"to {source}",
+        rule=ONE_REPLY,
     )
     return sent[0][1]
 
 
-def expect_answer(node, source, request, wanted, why):
-    """The acceptor answers `request` with `wanted`."""
-    got, hint = answer_to(node, source, request), ""
-    if isinstance(got, Nack) and not isinstance(wanted, Nack) and (got.promised[0] != request.ballot[0] or got.promised == request.ballot):
-        hint = "when you reject: only if the ballot is lower than self.promised"
-    if isinstance(got, Promise) and isinstance(wanted, Promise) and got.ballot == wanted.ballot:
-        hint = "the other fields of a Promise: always self.accepted_ballot and self.accepted_value"
-    expect(got == wanted, f"{why}; it replied to {request} with {got}, expected {wanted}", hint)
+def differences(got, wanted):
+    """Name the fields in which two messages of one class differ, with both values."""
+    values = [(one.name, getattr(got, one.name), getattr(wanted, one.name)) for one in fields(wanted)]
+    return "; ".join(f"{name} is {has!r}, expected {wants!r}" for name, has, wants in values if has != wants)
+
+
+def expect_answer(node, source, request, wanted, why, look_at="", rule=None):
+    """Expect the reply `wanted`. `look_at` and `rule` explain a reply of another class."""
+    got = answer_to(node, source, request)
+    what = f"{why}; it replied to {request} with {got}"
+    expect(type(got) is type(wanted), f"{what}, expected {wanted}", look_at, rule=rule)
+    misreports = isinstance(got, Promise) and got.ballot == wanted.ballot
+    rule = LAST_ACCEPTED if misreports else REPLY_FIELDS
+    expect(got == wanted, f"{what}, in which {differences(got, wanted)}", rule=rule)
+
+
+def rule_for(request):
+    """Return the check whose title says when an acceptor rejects `request`."""
+    return promises_rise if isinstance(request, Prepare) else accepts_unless_promised
 
 
 def crash_points(node, names):
@@ -94,24 +163,30 @@ def crash_points(node, names):
 
 
 def expect_saved(node, source, request, names, wanted):
-    """Whenever the handler is cut short, the disk has all of `wanted` or nothing new, and all once the answer has left."""
+    """Expect one atomic save of `wanted` under `names`, before the reply is sent."""
     node.before = dict(node.storage)
     old = tuple(node.storage.get(name) for name in names)
     node.deliver(source, request)
-    said = ", ".join(names)
+    at_end = tuple(node.storage.get(name) for name in names)
+    if any(effect[0] == "send" and isinstance(effect[2], Nack) for effect in node.effects):
+        rule, look_at = rule_for(request), f"the condition under which you reject {request}"
+    elif isinstance(request, Accept) and tuple(map(node.attributes().get, names[1:])) != wanted[1:]:
+        rule, look_at = accepts_again, "when you assign self.accepted_ballot and self.accepted_value"
+    else:
+        rule, look_at = None, "whether this request reaches a save, and the names and values that you save"
+    disk, expected = dict(zip(names, at_end, strict=True)), dict(zip(names, wanted, strict=True))
+    expect(at_end == wanted, f"after {request}, the disk has {disk}, expected {expected}", look_at, rule=rule)
     for stored, answered in crash_points(node, names):
+        disk = dict(zip(names, stored, strict=True))
         expect(
             stored in (old, wanted),
-            f"a crash while handling {request} could leave a partial update on disk, with {said} = "
-            f"{stored}; persist the fields in a single save",
+            f"a crash while handling {request} could leave {disk} on disk, expected {expected} or no change",
+            "how many saves the handler makes",
         )
         expect(
             not answered or stored == wanted,
-            f"the reply to {request} is sent while the disk has {said} = {stored}, expected {wanted}; "
-            "after a crash at that point, the acceptor would forget what it had replied",
-            look_at=""
-            if dict(node.storage).get(names[0]) == wanted[0]
-            else "whether the state is saved at all",
+            f"the reply to {request} is sent while the disk has {disk}, expected {expected}",
+            "the order of save and send",
         )
 
 
@@ -136,7 +211,14 @@ class Requests:
         value = self.values.setdefault(ballot, draw.choice(("Ana", "Ben")))
         request = draw.choice((Prepare(ballot), Accept(ballot, value), Accept(ballot, value)))
         known, (wanted, self.state) = self.state, answer_of(self.state, request)
-        expect_answer(self.node, ballot[1], request, wanted, f"a1 has promised {known[0]} and accepted {known[1:]}")
+        expect_answer(
+            self.node,
+            ballot[1],
+            request,
+            wanted,
+            f"a1 has promised {known[0]} and accepted {known[1:]}",
+            rule=rule_for(request),
+        )
 
     ask_more = ask_again = ask_on = ask
 
@@ -147,28 +229,23 @@ class Requests:
 # -- 8.1 Promises --------------------------------------------------------------------------------
 
 
-@checks(
-    "8.1",
-    "a Prepare below the promised ballot is rejected, and any other gets a Promise",
-    points=2,
-    source=P1A,
-    look_at="the comparison of the ballots",
-)
+@checks("8.1", "a Prepare below the promised ballot is rejected, and any other gets a Promise", points=2)
 def promises_rise(program):
     node, promised = acceptor_of(program), NO_BALLOT
+    look_at = "which ballots you compare, and what you assign to self.promised"
     for ballot in ((2, "p1"), (1, "p2"), (5, "p2"), (3, "p1"), (4, "p1"), (9, "p1"), (8, "p2"), (12, "p1")):
+        why = "a1 has promised nothing" if promised == NO_BALLOT else f"a1 has promised {promised}"
         if ballot < promised:
             wanted = Nack(ballot, promised)
         else:
             wanted, promised = Promise(ballot, NO_BALLOT, None), ballot
-        expect_answer(node, ballot[1], Prepare(ballot), wanted, f"a1's highest promised ballot is {promised}")
+        expect_answer(node, ballot[1], Prepare(ballot), wanted, why, look_at)
 
 
 @checks(
     "8.1",
     "the proposer id breaks a tie between ballot numbers",
     points=1,
-    source=SIMPLE,
     look_at="whether you compare whole ballots",
 )
 def promises_compare_ids(program):
@@ -179,17 +256,51 @@ def promises_compare_ids(program):
         expect_answer(node, second, Prepare((5, second)), wanted, f"a1 has promised (5, {first!r})")
 
 
-@checks(
-    "8.1",
-    "a duplicate Prepare gets a Promise again",
-    points=1,
-    look_at="the case request.ballot == self.promised",
-)
+@checks("8.1", "a Promise reports the last accepted proposal", points=2)
+def promises_tell(program):
+    for accepted in (((3, "p2"), "Ben"), ((1, "p1"), "Ana"), ((2, "p1"), "")):
+        node = acceptor_of(program, promised=(4, "p1"), accepted=accepted)
+        for number, since in ((6, ""), (7, " and then promised (6, 'p2')"), (8, " and then crashed and restarted")):
+            if number == 8:
+                node.restart()
+            wanted = Promise((number, "p2"), *accepted)
+            expect_answer(
+                node,
+                "p2",
+                Prepare((number, "p2")),
+                wanted,
+                f"a1 has accepted {accepted}{since}",
+                look_at="the condition under which you reject a Prepare",
+                rule=promises_rise,
+            )
+            refusal = Nack((2, "p1"), (number, "p2"))
+            expect_answer(
+                node,
+                "p1",
+                Prepare((2, "p1")),
+                refusal,
+                f"a1 has promised ({number}, 'p2')",
+                rule=promises_rise,
+            )
+    with suppress(Unwritten):  # exercise 8.2 promises, too
+        node.deliver("p2", Accept((9, "p2"), "Cem"))
+        expect_answer(
+            node,
+            "p1",
+            Prepare((8, "p2")),
+            Nack((8, "p2"), (9, "p2")),
+            "a1 has accepted Cem in (9, 'p2')",
+            look_at="whether on_prepare reads, and on_accept sets, self.promised",
+            rule=promises_rise,
+        )
+
+
+@checks("8.1", "a duplicate Prepare gets a Promise again", points=1, look_at="the case request.ballot == self.promised")
 def promises_again(program):
     node = acceptor_of(program)
     for _ in range(3):
         wanted = Promise((3, "p1"), NO_BALLOT, None)
-        expect_answer(node, "p1", Prepare((3, "p1")), wanted, "the first Promise may have been lost")
+        expect_answer(node, "p1", Prepare((3, "p1")), wanted, "p1 sends the same Prepare several times")
     node = acceptor_of(program, promised=(3, "p1"), accepted=((3, "p1"), "Ana"))
     wanted = Promise((3, "p1"), (3, "p1"), "Ana")
     expect_answer(
@@ -203,42 +314,7 @@ def promises_again(program):
         expect_answer(node, "p1", Prepare((3, "p1")), wanted, why)
 
 
-@checks(
-    "8.1",
-    "a Promise reports the last accepted proposal",
-    points=2,
-    look_at="the fields of Promise",
-    source=f'{SIMPLE}: "... with the highest-numbered proposal (if any) that it has accepted"',
-)
-def promises_tell(program):
-    for accepted in (((3, "p2"), "Ben"), ((1, "p1"), "Ana"), ((2, "p1"), "")):
-        node = acceptor_of(program, promised=(4, "p1"), accepted=accepted)
-        for number, since in ((6, ""), (7, " and then promised (6, 'p2')"), (8, " and then crashed and restarted")):
-            if number == 8:
-                node.restart()
-            wanted = Promise((number, "p2"), *accepted)
-            expect_answer(node, "p2", Prepare((number, "p2")), wanted, f"a1 has accepted {accepted}{since}")
-            refusal = Nack((2, "p1"), (number, "p2"))
-            expect_answer(
-                node,
-                "p1",
-                Prepare((2, "p1")),
-                refusal,
-                f"a1 has promised ({number}, 'p2'), and a Nack must not change its state",
-            )
-    with suppress(Unwritten):  # exercise 8.2 promises, too
-        node.deliver("p2", Accept((9, "p2"), "Cem"))
-        expect_answer(node, "p1", Prepare((8, "p2")), Nack((8, "p2"), (9, "p2")), "a1 has accepted Cem in (9, 'p2')")
-    questions(program, Requests)
-
-
-@checks(
-    "8.1",
-    "a promise survives a crash",
-    points=2,
-    look_at="the order of save and send",
-    source='section 2.5: "An acceptor records its intended response in stable storage before actually sending"',
-)
+@checks("8.1", "a promise is persisted before the reply, and survives a crash", points=2, source=STABLE)
 def promises_are_saved(program):
     for accepted in ((NO_BALLOT, None), ((1, "p2"), "Ana")):
         node = acceptor_of(program, promised=accepted[0], accepted=accepted)
@@ -252,19 +328,15 @@ def promises_are_saved(program):
                     Prepare((1, "p1")),
                     Nack((1, "p1"), ballot),
                     f"a1 accepted {accepted}, promised {ballot}, crashed and restarted{times}",
+                    "every save in on_prepare, and the comparison with self.promised after a restart",
                 )
+    questions(program, Requests)
 
 
 # -- 8.2 Accepting ---------------------------------------------------------------------------------
 
 
-@checks(
-    "8.2",
-    "an Accept below the promised ballot is rejected, and any other is accepted",
-    points=2,
-    source=P1A,
-    look_at="the comparison of the ballots, and whether both cases send a reply",
-)
+@checks("8.2", "an Accept below the promised ballot is rejected, and any other is accepted", points=2, source=P1A)
 def accepts_unless_promised(program):
     for promised, ballot in (
         ((4, "p1"), (4, "p1")), ((4, "p1"), (3, "p2")), ((4, "p1"), (4, "p2")),
@@ -273,7 +345,14 @@ def accepts_unless_promised(program):
         node = acceptor_of(program, promised=promised)
         wanted = Nack(ballot, promised) if ballot < promised else Accepted(ballot, "Ana")
         for times in ("", ", and this request is a duplicate"):
-            expect_answer(node, ballot[1], Accept(ballot, "Ana"), wanted, f"a1 has promised {promised}{times}")
+            expect_answer(
+                node,
+                ballot[1],
+                Accept(ballot, "Ana"),
+                wanted,
+                f"a1 has promised {promised}{times}",
+                look_at="which two ballots you compare, and how",
+            )
     node = acceptor_of(program, promised=(4, "p2"), accepted=((3, "p1"), "Ana"))
     expect_answer(
         node,
@@ -281,6 +360,7 @@ def accepts_unless_promised(program):
         Accept((3, "p1"), "Ana"),
         Nack((3, "p1"), (4, "p2")),
         "a1 accepted Ana in (3, 'p1') and then promised (4, 'p2')",
+        look_at="whether a duplicate is compared with self.promised too",
     )
 
 
@@ -288,7 +368,6 @@ def accepts_unless_promised(program):
     "8.2",
     "accepting a ballot also promises it",
     points=3,
-    source=SIMPLE,
     look_at="self.promised after an Accept whose Prepare never arrived",
 )
 def accepting_is_promising(program):
@@ -300,70 +379,15 @@ def accepting_is_promising(program):
         node.deliver("p2", Accept((5, "p2"), "Ben"))
         if crash:
             node.restart()
-        expect_answer(node, "p1", Accept((4, "p1"), "Ana"), Nack((4, "p1"), (5, "p2")), why)
-        expect_answer(node, "p1", Prepare((4, "p1")), Nack((4, "p1"), (5, "p2")), why)
-        expect_answer(node, "p1", Prepare((6, "p1")), Promise((6, "p1"), (5, "p2"), "Ben"), why)
+            why += ", and then crashed and restarted"
+        look_at, rule = ("what you save under the name 'promised'", acceptances_are_saved) if crash else ("", None)
+        expect_answer(node, "p1", Accept((4, "p1"), "Ana"), Nack((4, "p1"), (5, "p2")), why, look_at, rule)
+        expect_answer(node, "p1", Prepare((4, "p1")), Nack((4, "p1"), (5, "p2")), why, look_at, rule)
+        wanted = Promise((6, "p1"), (5, "p2"), "Ben")
+        expect_answer(node, "p1", Prepare((6, "p1")), wanted, why, rule=promises_rise)
 
 
-@checks(
-    "8.2",
-    "a higher ballot replaces the accepted proposal, and duplicates change nothing",
-    points=2,
-    source=SIMPLE,
-    look_at="whether an accepted value can be replaced",
-)
-def accepts_again(program):
-    node, last = acceptor_of(program), (NO_BALLOT, None)
-    for ballot, value in (((1, "p1"), "Ana"), ((1, "p1"), "Ana"), ((3, "p2"), "Ben"), ((2, "p1"), "Ana"),
-                          ((3, "p2"), "Ben"), ((7, "p1"), "Cem")):  # fmt: skip
-        refused = ballot < last[0]
-        wanted = Nack(ballot, last[0]) if refused else Accepted(ballot, value)
-        expect_answer(node, ballot[1], Accept(ballot, value), wanted, f"a1 has accepted {last}")
-        last = last if refused else (ballot, value)
-    expect_answer(
-        node, "p2", Prepare((9, "p2")), Promise((9, "p2"), *last), f"a1's last accepted proposal is {last}"
-    )
-    node = acceptor_of(program)
-    for ballot in ((1, "p1"), (4, "p1")):
-        node.deliver("p1", Accept(ballot, "Ana"))
-    expect_answer(
-        node,
-        "p2",
-        Accept((3, "p2"), "Ben"),
-        Nack((3, "p2"), (4, "p1")),
-        "a1 has accepted Ana in (1, 'p1') and again in (4, 'p1')",
-    )
-    questions(program, Requests)
-    for owner in ("p10", "p2"):
-        expect_all_triples(program, owner)
-
-
-def expect_all_triples(program, owner):
-    """Send an acceptor every sequence of three requests for two competing ballots, the first from `owner`."""
-    node, state = acceptor_of(program), (NO_BALLOT, NO_BALLOT, None)
-    choices = list(product((Prepare, Accept), ("p10", "p2")))
-    for number, triple in enumerate(product([one for one in choices if one[1] == owner], choices, choices), 1):
-        for kind, source in triple:
-            ballot, value = (number, source), "" if source == owner else "Ben"
-            request = Prepare(ballot) if kind is Prepare else Accept(ballot, value)
-            why = f"a1 has promised {state[0]} and accepted {state[1:]}"
-            wanted, state = answer_of(state, request)
-            expect_answer(node, source, request, wanted, why)
-            stored = tuple(node.storage.get(name) for name in ("promised", "accepted_ballot", "accepted_value"))
-            expect(
-                stored == state,
-                f"{why}; after {request}, its disk has promised, accepted_ballot, accepted_value = "
-                f"{stored}, expected {state}",
-            )
-
-
-@checks(
-    "8.2",
-    "an acceptance is persisted atomically, before the reply",
-    points=2,
-    look_at="a single save, before the send",
-    source="section 2.5: stable storage",
-)
+@checks("8.2", "an acceptance is persisted atomically, before the reply", points=2, source=STABLE)
 def acceptances_are_saved(program):
     names = ("promised", "accepted_ballot", "accepted_value")
     for is_promised in (False, True):
@@ -381,7 +405,68 @@ def acceptances_are_saved(program):
                 Prepare(ballot),
                 wanted,
                 f"a1 accepted {value} in {ballot}, rejected (1, 'p1'), crashed and restarted",
+                rule=promises_again,
             )
+
+
+def expect_all_triples(program, owner):
+    """Send an acceptor every sequence of three requests for two competing ballots, the first from `owner`."""
+    node, state = acceptor_of(program), (NO_BALLOT, NO_BALLOT, None)
+    choices = list(product((Prepare, Accept), ("p10", "p2")))
+    for number, triple in enumerate(product([one for one in choices if one[1] == owner], choices, choices), 1):
+        for kind, source in triple:
+            ballot, value = (number, source), "" if source == owner else "Ben"
+            request = Prepare(ballot) if kind is Prepare else Accept(ballot, value)
+            why = f"a1 has promised {state[0]} and accepted {state[1:]}"
+            wanted, state = answer_of(state, request)
+            expect_answer(node, source, request, wanted, why, rule=rule_for(request))
+            stored = tuple(node.storage.get(name) for name in ("promised", "accepted_ballot", "accepted_value"))
+            expect(
+                stored == state,
+                f"{why}; after {request}, its disk has promised, accepted_ballot, accepted_value = "
+                f"{stored}, expected {state}",
+                rule=STATE_ON_DISK,
+            )
+
+
+@checks("8.2", "a higher ballot replaces the accepted proposal, and duplicates change nothing", points=2)
+def accepts_again(program):
+    node, last = acceptor_of(program), (NO_BALLOT, None)
+    for ballot, value in (((1, "p1"), "Ana"), ((1, "p1"), "Ana"), ((3, "p2"), "Ben"), ((2, "p1"), "Ana"),
+                          ((3, "p2"), "Ben"), ((7, "p1"), "Cem")):  # fmt: skip
+        refused = ballot < last[0]
+        wanted = Nack(ballot, last[0]) if refused else Accepted(ballot, value)
+        expect_answer(
+            node,
+            ballot[1],
+            Accept(ballot, value),
+            wanted,
+            f"a1's last accepted proposal is {last}",
+            rule=accepts_unless_promised,
+        )
+        last = last if refused else (ballot, value)
+    expect_answer(
+        node,
+        "p2",
+        Prepare((9, "p2")),
+        Promise((9, "p2"), *last),
+        f"a1's last accepted proposal is {last}",
+        rule=promises_rise,
+    )
+    node = acceptor_of(program)
+    for ballot in ((1, "p1"), (4, "p1")):
+        node.deliver("p1", Accept(ballot, "Ana"))
+    expect_answer(
+        node,
+        "p2",
+        Accept((3, "p2"), "Ben"),
+        Nack((3, "p2"), (4, "p1")),
+        "a1 has accepted Ana in (1, 'p1') and again in (4, 'p1')",
+        look_at="which Accept you treat as a duplicate, and whether it raises self.promised",
+    )
+    questions(program, Requests)
+    for owner in ("p10", "p2"):
+        expect_all_triples(program, owner)
 
 
 # -- 8.3 Whose value? ------------------------------------------------------------------------------
@@ -416,16 +501,40 @@ def proposals(node, count=3):
             if (found := [m for m in messages if m.ballot == ballot_of(node)])}  # fmt: skip
 
 
-def expect_proposed(node, value, why, count=3):
-    """This value, and no other, went once to every acceptor."""
-    wanted = {acceptor: [Accept(ballot_of(node), value)] for acceptor in desks(count)}
-    got = proposals(node, count)
+def expect_proposed(node, value, why, count=3, rule=None):
+    """Expect one Accept for `value` at every acceptor. `rule` explains a missing Accept or another value."""
+    ballot, got = ballot_of(node), proposals(node, count)
     sent = {acceptor: [accept.value for accept in those] for acceptor, those in got.items()}
-    expect(
-        got == wanted,
-        f"{why}; p1 proposed {sent or 'nothing'}, expected one Accept for {value!r} in ballot "
-        f"{ballot_of(node)} to every acceptor",
+    what = (
+        f"{why}; p1 proposed {sent or 'nothing'}, expected one Accept for {value!r} in ballot {ballot} to "
+        "every acceptor"
     )
+    last_sent = [effect[2] for effect in node.effects if effect[0] == "send"]
+    expect(got or not last_sent, f"{why}; p1 sent {last_sent[:1]}, expected Accepts in {ballot}", rule=ONLY_ACCEPTS)
+    expect(got, what, rule=rule or PHASE_2_STARTS)
+    expect(len(got) == count, what, rule=ACCEPT_TO_ALL)
+    expect(all(len(those) == 1 for those in got.values()), what, rule=one_value_a_ballot)
+    expect(all(those == [Accept(ballot, value)] for those in got.values()), what, rule=rule or repeats_the_highest)
+
+
+def rule_for_sending(reply, sent, wanted):
+    """Return the rule that a proposer broke by reacting to `reply` with `sent` instead of `wanted`."""
+    if not isinstance(reply, Promise):
+        return SENDS_NOTHING
+    if not wanted:
+        return PHASE_2_WAITS
+    if not sent:
+        return PHASE_2_STARTS
+    if len(sent) == len(wanted) and all(isinstance(m, Accept) and m.ballot == reply.ballot for m in sent):
+        return repeats_the_highest
+    return ONLY_ACCEPTS
+
+
+def rule_for_outcome(got, wanted):
+    """Return the rule that a proposer broke if its operation has the outcome `got` instead of `wanted`."""
+    if not wanted:
+        return DECIDES_LATE_ENOUGH
+    return DECIDED_VALUE if got else DECIDES
 
 
 class Office:
@@ -458,6 +567,7 @@ class Office:
         expect(
             sent == wanted,
             f"{self._said(acceptor, reply)} and p1 sent {sent or 'nothing'}, expected {wanted or 'nothing'}",
+            rule=rule_for_sending(reply, sent, wanted),
         )
         if self.operation is not None:
             got = self.node.outcome(self.operation)
@@ -465,6 +575,7 @@ class Office:
                 got == ended,
                 f"{self._said(acceptor, reply)} and p1's operation is {got or 'pending'}, "
                 f"expected {ended or 'pending'}",
+                rule=rule_for_outcome(got, ended),
             )
             self.operation = None if ended else self.operation
 
@@ -491,6 +602,7 @@ class Office:
             ballot[0] > self.highest,
             f"p1 has seen ballot numbers up to {self.highest} and started ballot {ballot}, expected a "
             "higher one",
+            rule=outbids,
         )
         self.ballot, self.highest, self.promises, self.value = ballot, ballot[0], {}, None
 
@@ -549,8 +661,8 @@ class Contention(Office):
             got = any(effect[0] == "set_timer" for effect in self.node.effects)
             expect(
                 got == backs_off,
-                f"{self._said(acceptor, reply)} and p1 {'set a' if got else 'set no'} timer; it must back "
-                "off on the first Nack of its current ballot while an operation is pending, and on no other",
+                f"{self._said(acceptor, reply)} and p1 {'set a' if got else 'set no'} timer",
+                rule=BACKS_OFF if backs_off else NO_OTHER_BACKOFF,
             )
             if backs_off:
                 self.refused, self.refusals = reply.ballot, self.refusals + 1
@@ -560,6 +672,7 @@ class Contention(Office):
                     BACKOFF_MS <= least <= most <= limit and (least == most or most > limit / 2),
                     f"{self._said(acceptor, reply)} which is rejection number {self.refusals}; p1 waits "
                     f"{least:g} to {most:g} ms, expected {BACKOFF_MS} to {limit} ms",
+                    rule=BACKOFF_RANGE,
                 )
         return super()._next(acceptor, reply)
 
@@ -596,16 +709,11 @@ def expect_late_majority(program, early_nack, late_nack, next_rejected, next_pro
         got == ("ok", "Ana"),
         f"a1 accepted Ana in {first}, and a2's Accepted for that ballot arrived after p1 had started "
         f"{ballot_of(node)}; p1's operation is {got or 'pending'}, expected ('ok', 'Ana')",
+        rule=rule_for_outcome(got, "Ana"),
     )
 
 
-@checks(
-    "8.3",
-    "phase 2 starts as soon as a majority has promised, and no earlier",
-    points=2,
-    look_at="the quorum size",
-    source=f'{SIMPLE}: "If the proposer receives a response ... from a majority of acceptors"',
-)
+@checks("8.3", "phase 2 starts as soon as a majority has promised, and no earlier", points=2)
 def waits_for_a_majority(program):
     for count in SIZES:
         node, needed = proposer_of(program, count), majority(count)
@@ -613,6 +721,7 @@ def waits_for_a_majority(program):
         expect(
             not proposals(node, count),
             f"p1 started phase 2 with promises from only {needed - 1} of {count} acceptors",
+            look_at="the quorum size, and which promises you count",
         )
         promises_from(node, **{desks(count)[needed - 1]: None})
         expect_proposed(
@@ -620,12 +729,110 @@ def waits_for_a_majority(program):
         )
 
 
+@checks("8.3", "duplicates and promises for other ballots do not count towards a majority", points=2)
+def counts_present_promises(program):
+    node = proposer_of(program, 5)
+    old = ballot_of(node)
+    node.fire("retry")
+    for acceptor in ("a1", "a2", "a3", "a4"):
+        node.deliver(acceptor, Promise(old, (1, "p2"), "Ben"))
+    expect(
+        not proposals(node, 5),
+        f"four promises for {old} arrived late, and p1 counted them for {ballot_of(node)}",
+        look_at="promise.ballot",
+    )
+    expect(
+        not [m for m in node.all_sent_to("a1", Accept) if m.ballot == old],
+        f"p1 sent an Accept for the old ballot {old} after starting {ballot_of(node)}",
+        look_at="promise.ballot",
+    )
+    for acceptor in ("a3", "a3", "a5", "a3", "a5"):
+        promises_from(node, **{acceptor: None})
+    expect(
+        not proposals(node, 5),
+        "p1 counted duplicate promises from a3 and a5 as a majority of 5",
+        look_at="whether you count messages or acceptors",
+    )
+    node.deliver("a3", Promise(old, (1, "p2"), "Ben"))
+    promises_from(node, a1=None)
+    expect_proposed(
+        node,
+        "Ana",
+        f"a3, a5 and a1 promised and reported no value, and a3's late promise for {old} must be ignored",
+        5,
+        rule=counts_present_promises,
+    )
+
+
 @checks(
     "8.3",
-    "a proposal preserves any value that may have been chosen",
+    "a proposer sends each acceptor only one Accept per ballot",
+    points=2,
+    look_at="promises that arrive after the majority, and how you tell that phase 2 has started",
+)
+def one_value_a_ballot(program):
+    node = proposer_of(program, 5)
+    promises_from(node, a1=None, a2=None, a3=None)
+    first = proposals(node, 5)
+    promises_from(node, a4=((7, "p2"), "Ben"), a5=((8, "p3"), "Zoe"), a1=((1, "p1"), "Ana"))
+    sent = [accept.value for accept in proposals(node, 5).get("a1", ())]
+    expect(
+        proposals(node, 5) == first,
+        f"p1 had proposed Ana in ballot {ballot_of(node)} when more promises arrived, and it has now "
+        f"sent {sent} to a1 in that ballot, expected only the first Accept",
+    )
+    expect_proposed(node, "Ana", "a1, a2 and a3 promised, and none had accepted a value", 5)
+    value = node.observe()["value"]
+    expect(
+        value == "Ana",
+        f"p1 proposed Ana, and more promises arrived; self.value is {value!r}, expected 'Ana'",
+        rule=Requirement("self.value holds the value that was proposed in the current ballot"),
+    )
+
+
+@checks("8.3", "promises are ignored when no operation is pending", points=1, look_at="self.pending")
+def promises_after_the_end(program):
+    node = proposer_of(program)
+    promises_from(node, a1=None, a2=None)
+    with PHASE_2_STARTS:
+        accepts = [node.sent_to(acceptor, Accept) for acceptor in ("a1", "a2")]
+    for accept in accepts:  # by hand, so that exercise 8.4 is not needed
+        expect(
+            accept.value == "Ana",
+            f"p1 proposed {accept.value!r}, expected its own value Ana, because no promise reported one",
+            rule=repeats_the_highest,
+        )
+    idle = by_hand(program, "Proposer", "p2", peers=desks(3))
+    for acceptor in desks(3):
+        idle.deliver(acceptor, Promise((4, "p2"), NO_BALLOT, None))
+        idle.deliver(acceptor, Promise(NO_BALLOT, NO_BALLOT, None))
+    expect(
+        not idle.sent,
+        "p2 restarted and has no pending operation, but promises from before the crash made it send "
+        f"{idle.sent}",
+    )
+    with suppress(Unwritten):  # needs exercise 8.4
+        first = ballot_of(node)
+        node.fire("retry")
+        accepted_by(node, first, "Ana", "a1", "a2")
+        if node.outcome(node.operation):
+            promises_from(node, a1=(first, "Ana"), a2=(first, "Ana"))
+            expect(
+                not proposals(node),
+                f"p1's operation had completed, but late promises for {ballot_of(node)} made it propose "
+                f"{proposals(node)}, expected nothing",
+            )
+            node.invoke("propose", None, "Cem")
+            promises_from(node, a3=None, a2=(first, "Ana"))
+            expect_proposed(node, "Ana", f"p1's second operation is for Cem, and a2 reports Ana in {first}")
+
+
+@checks(
+    "8.3",
+    "a proposal preserves any value that may have been chosen, and otherwise has the proposer's own",
     points=3,
-    look_at="which promise determines the value",
-    source=f'{SIMPLE}: "the value of the highest-numbered proposal among the responses"',
+    look_at="which promise determines the value, and how you tell that a promise reports none",
+    source=SAFE_VALUE,
 )
 def repeats_the_highest(program):
     for told, wanted in (
@@ -657,7 +864,7 @@ def repeats_the_highest(program):
         for copies in ("", ", each delivered twice"):
             promises_from(node, **told)
             tie = (
-                (" (compare whole ballots: the proposer id breaks a tie)")
+                " (the proposer id breaks a tie between ballot numbers)"
                 if str(told).count("(4, ") == 2
                 else ""
             )
@@ -684,97 +891,6 @@ def repeats_the_highest(program):
     expect_progress_under_contention(program)
 
 
-@checks(
-    "8.3",
-    "duplicates and promises for other ballots do not count towards a majority",
-    points=2,
-    look_at="promise.ballot, and whether you count messages or acceptors",
-)
-def counts_present_promises(program):
-    node = proposer_of(program, 5)
-    old = ballot_of(node)
-    node.fire("retry")
-    for acceptor in ("a1", "a2", "a3", "a4"):
-        node.deliver(acceptor, Promise(old, (1, "p2"), "Ben"))
-    expect(
-        not proposals(node, 5),
-        f"four promises for {old} arrived late, and p1 counted them for {ballot_of(node)}",
-    )
-    expect(
-        not [m for m in node.all_sent_to("a1", Accept) if m.ballot == old],
-        f"p1 sent an Accept for the old ballot {old} after starting {ballot_of(node)}",
-    )
-    for acceptor in ("a3", "a3", "a5", "a3", "a5"):
-        promises_from(node, **{acceptor: None})
-    expect(not proposals(node, 5), "p1 counted duplicate promises from a3 and a5 as a majority of 5")
-    node.deliver("a3", Promise(old, (1, "p2"), "Ben"))
-    promises_from(node, a1=None)
-    expect_proposed(
-        node,
-        "Ana",
-        f"a3, a5 and a1 promised and reported no value, and a3's late promise for {old} must be ignored",
-        5,
-    )
-
-
-@checks(
-    "8.3",
-    "a proposer proposes only one value per ballot",
-    points=2,
-    look_at="promises that arrive after the majority",
-    source="section 2.2: a proposal is a number and a value, and different proposals have different numbers",
-)
-def one_value_a_ballot(program):
-    node = proposer_of(program, 5)
-    promises_from(node, a1=None, a2=None, a3=None)
-    first = proposals(node, 5)
-    promises_from(node, a4=((7, "p2"), "Ben"), a5=((8, "p3"), "Zoe"), a1=((1, "p1"), "Ana"))
-    sent = [accept.value for accept in proposals(node, 5).get("a1", ())]
-    expect(
-        proposals(node, 5) == first,
-        f"p1 had proposed Ana in ballot {ballot_of(node)} when more promises arrived, and it has now "
-        f"sent {sent} to a1 in that ballot; send only one Accept per ballot, or acceptors could "
-        "accept different values in it",
-    )
-    expect_proposed(node, "Ana", "a1, a2 and a3 promised, and none had accepted a value", 5)
-    value = node.observe()["value"]
-    expect(value == "Ana", f"p1 proposed Ana, and more promises arrived; self.value is {value!r}, expected 'Ana'")
-
-
-@checks("8.3", "promises are ignored when no operation is pending", points=1, look_at="self.pending")
-def promises_after_the_end(program):
-    node = proposer_of(program)
-    promises_from(node, a1=None, a2=None)
-    for acceptor in ("a1", "a2"):  # by hand, so that exercise 8.4 is not needed
-        expect(
-            node.sent_to(acceptor, Accept).value == "Ana",
-            "p1 proposed a value other than Ana, although no promise reported one",
-        )
-    idle = by_hand(program, "Proposer", "p2", peers=desks(3))
-    for acceptor in desks(3):
-        idle.deliver(acceptor, Promise((4, "p2"), NO_BALLOT, None))
-        idle.deliver(acceptor, Promise(NO_BALLOT, NO_BALLOT, None))
-    expect(
-        not idle.sent,
-        "p2 restarted and has no pending operation, but promises from before the crash made it send "
-        f"{idle.sent}",
-    )
-    with suppress(Unwritten):  # needs exercise 8.4
-        first = ballot_of(node)
-        node.fire("retry")
-        accepted_by(node, first, "Ana", "a1", "a2")
-        if node.outcome(node.operation):
-            promises_from(node, a1=(first, "Ana"), a2=(first, "Ana"))
-            expect(
-                not proposals(node),
-                f"p1's operation had completed, but late promises for {ballot_of(node)} made it propose "
-                f"{proposals(node)}, expected nothing",
-            )
-            node.invoke("propose", None, "Cem")
-            promises_from(node, a3=None, a2=(first, "Ana"))
-            expect_proposed(node, "Ana", f"p1's second operation is for Cem, and a2 reports Ana in {first}")
-
-
 # -- 8.4 Chosen ----------------------------------------------------------------------------------
 
 
@@ -783,13 +899,17 @@ def accepted_by(node, ballot, value, *acceptors):
         node.deliver(acceptor, Accepted(ballot, value))
 
 
-@checks(
-    "8.4",
-    "a value is learned as soon as a majority has accepted it, and no earlier",
-    points=2,
-    look_at="the quorum size",
-    source=f"{SIMPLE}: a value is chosen when a majority has accepted one proposal with it",
-)
+def accepted_late(node, ballot, *acceptors):
+    """Deliver acceptances of Ben to a proposer whose operation has already completed."""
+    try:
+        accepted_by(node, ballot, "Ben", *acceptors)
+    except CheckViolation as error:
+        what = "more Accepted messages arrived after the operation had completed, and p1 tried to complete it again"
+        expect("tried to end" not in error.what, what, "replies that arrive when self.pending is None", rule=ends_once)
+        raise
+
+
+@checks("8.4", "a value is learned as soon as a majority has accepted it, and no earlier", points=2, source=CHOSEN)
 def majority_chooses(program):
     for count in SIZES:
         node, needed = proposer_of(program, count), majority(count)
@@ -798,6 +918,7 @@ def majority_chooses(program):
         expect(
             node.outcome(node.operation) is None,
             f"p1 decided after only {needed - 1} of {count} acceptors had accepted",
+            look_at="the quorum size, and which acceptors you count",
         )
         accepted_by(node, ballot, "Ben", desks(count)[needed - 1])
         got = node.outcome(node.operation)
@@ -805,18 +926,21 @@ def majority_chooses(program):
             got == ("ok", "Ben"),
             f"{needed} of {count} acceptors accepted Ben in {ballot}; p1's operation is "
             f"{got or 'pending'}, expected ('ok', 'Ben')",
+            rule=DECIDED_VALUE if got else None,
+            look_at="" if got else "the quorum size, and how you record each acceptor in self.accepted",
         )
         expect(
             not node.timers,
             "the value is chosen, but p1's timer is still set",
             look_at="self.decide, which completes the operation",
+            rule=Requirement("a completed operation leaves no timer set"),
         )
-        accepted_by(node, ballot, "Ben", *desks(count))
+        accepted_late(node, ballot, *desks(count))
         expect(
             not node.timers,
-            "the remaining replies arrived after the operation had completed, and p1 started ballot "
-            f"{ballot_of(node)}",
+            "the remaining replies arrived after the operation had completed, and p1 set a timer",
             look_at="replies that arrive when self.pending is None",
+            rule=ends_once,
         )
     node = proposer_of(program)
     accepted_by(node, ballot_of(node), "", "a3", "a1")
@@ -824,15 +948,11 @@ def majority_chooses(program):
     expect(
         got == ("ok", ""),
         f"a3 and a1 accepted the empty string; p1's operation is {got or 'pending'}, expected ('ok', '')",
+        rule=DECIDED_VALUE if got else None,
     )
 
 
-@checks(
-    "8.4",
-    "each acceptor counts once, and each ballot is counted separately",
-    points=3,
-    look_at="which Accepted messages you count together",
-)
+@checks("8.4", "each acceptor counts once, and each ballot is counted separately", points=3)
 def counts_one_ballot(program):
     node = proposer_of(program, 5)
     first = ballot_of(node)
@@ -840,6 +960,7 @@ def counts_one_ballot(program):
     expect(
         node.outcome(node.operation) is None,
         "p1 counted duplicate Accepted messages from a1 and a2 as a majority of 5",
+        look_at="whether you count messages or acceptors",
     )
     node.fire("retry")
     promises_from(node, a1=None, a2=None, a3=None)
@@ -848,6 +969,7 @@ def counts_one_ballot(program):
         node.outcome(node.operation) is None,
         f"a1 and a2 accepted in {first}, and a3 and a4 in {ballot_of(node)}; p1 decided, although "
         "neither ballot has a majority of 5",
+        look_at="which Accepted messages you count together",
     )
     accepted_by(node, ballot_of(node), "Ana", "a1")
     got = node.outcome(node.operation)
@@ -855,6 +977,7 @@ def counts_one_ballot(program):
         got == ("ok", "Ana"),
         f"a1, a2 and a3 promised {ballot_of(node)}, and a3, a4 and a1 accepted Ana in it; p1's "
         f"operation is {got or 'pending'}, expected ('ok', 'Ana')",
+        rule=rule_for_outcome(got, "Ana"),
     )
     for order in permutations((("a1", 0), ("a2", 0), ("a2", 1), ("a4", 1))):
         node = proposer_of(program, 4)
@@ -869,15 +992,61 @@ def counts_one_ballot(program):
                 got == wanted,
                 f"p1 has four acceptors and received {arrived[:count]}; its operation is "
                 f"{got or 'pending'}, expected {wanted or 'pending'}",
+                rule=DECIDED_VALUE if got and wanted else None,
             )
 
 
-@checks(
-    "8.4",
-    "a majority in an earlier ballot also chooses the value",
-    points=2,
-    look_at="whether reply.ballot has to equal self.ballot",
-)
+@checks("8.4", "an operation completes once, and late replies have no effect", points=1)
+def ends_once(program):
+    node = proposer_of(program)
+    ballot = ballot_of(node)
+    accepted_by(node, ballot, "Ben", "a1", "a2")
+    before = len(node.sent)
+    accepted_by(node, ballot, "Ben", "a3", "a2", "a1")
+    expect(
+        len(node.sent) == before and not node.timers,
+        "a reply that arrived after the decision made p1 send a message or set a timer",
+        look_at="replies that arrive when self.pending is None",
+    )
+    restarted = by_hand(program, "Proposer", "p1", peers=desks(3))
+    accepted_by(restarted, ballot, "Ben", "a1", "a2", "a3")
+    expect(
+        not restarted.sent and not restarted.timers,
+        "replies from before a restart made p1 send a message or set a timer",
+        look_at="replies that arrive when self.pending is None",
+    )
+    node = proposer_of(program)
+    first = ballot_of(node)
+    node.fire("retry")
+    second = ballot_of(node)
+    node.fire("retry")
+    accepted_by(node, second, "Ben", "a1", "a2")
+    expect(
+        node.outcome(node.operation),
+        f"a1 and a2 accepted Ben in {second}, after p1 had moved on to {ballot_of(node)}; its operation is pending",
+        "what happens to an Accepted whose ballot is not self.ballot",
+        rule=earlier_ballots_choose,
+    )
+    promises_from(node, a1=(second, "Ben"), a2=(second, "Ben"))
+    expect(
+        not proposals(node),
+        f"p1 had learned that Ben was chosen in {second}, but late promises for {ballot_of(node)} "
+        f"made it propose {proposals(node)}",
+        look_at="whether on_promise tests self.pending",
+        rule=promises_after_the_end,
+    )
+    node.operation = node.invoke("propose", None, "Cem")
+    accepted_by(node, first, "Ana", "a3")
+    got = node.outcome(node.operation)
+    expect(
+        got is None,
+        f"Ben was chosen in {second}, and p1 started a new operation; a single late Accepted for Ana "
+        f"in {first} completed it with {got}",
+        look_at="which ballot's acceptors you count before you decide",
+    )
+
+
+@checks("8.4", "a majority in an earlier ballot also chooses the value", points=2, source=CHOSEN)
 def earlier_ballots_choose(program):
     node = proposer_of(program)
     first = ballot_of(node)
@@ -891,6 +1060,8 @@ def earlier_ballots_choose(program):
         got == ("ok", "Ben"),
         f"a2 and a3 accepted Ben in {first}, after p1 had moved on to {ballot_of(node)}; its "
         f"operation is {got or 'pending'}, expected ('ok', 'Ben')",
+        look_at="" if got else "what happens to an Accepted, or to a set of acceptors, whose ballot is not self.ballot",
+        rule=DECIDED_VALUE if got else None,
     )
     operation = node.invoke("propose", None, "Ana")
     accepted_by(node, ballot_of(node), "Ben", "a1", "a2")
@@ -899,50 +1070,10 @@ def earlier_ballots_choose(program):
         got == ("ok", "Ben"),
         "p1 started a second operation, and a1 and a2 accepted Ben again; the operation is "
         f"{got or 'pending'}, expected ('ok', 'Ben')",
+        rule=rule_for_outcome(got, "Ben"),
     )
     questions(program, Office)
     expect_progress_under_contention(program)
-
-
-@checks(
-    "8.4", "an operation completes once, and late replies have no effect", points=1, look_at="self.pending"
-)
-def ends_once(program):
-    node = proposer_of(program)
-    ballot = ballot_of(node)
-    accepted_by(node, ballot, "Ben", "a1", "a2")
-    before = len(node.sent)
-    accepted_by(node, ballot, "Ben", "a3", "a2", "a1")
-    expect(
-        len(node.sent) == before and not node.timers,
-        "a reply that arrived after the decision made p1 send a message or set a timer",
-    )
-    restarted = by_hand(program, "Proposer", "p1", peers=desks(3))
-    accepted_by(restarted, ballot, "Ben", "a1", "a2", "a3")
-    expect(
-        not restarted.sent and not restarted.timers,
-        "replies from before a restart made p1 send a message or set a timer",
-    )
-    node = proposer_of(program)
-    first = ballot_of(node)
-    node.fire("retry")
-    second = ballot_of(node)
-    node.fire("retry")
-    accepted_by(node, second, "Ben", "a1", "a2")
-    promises_from(node, a1=(second, "Ben"), a2=(second, "Ben"))
-    expect(
-        not proposals(node),
-        f"p1 had learned that Ben was chosen in {second}, but late promises for {ballot_of(node)} "
-        f"made it propose {proposals(node)}; check self.pending in exercise 8.3",
-    )
-    node.operation = node.invoke("propose", None, "Cem")
-    accepted_by(node, first, "Ana", "a3")
-    got = node.outcome(node.operation)
-    expect(
-        got is None,
-        f"Ben was chosen in {second}, and p1 started a new operation; a single late Accepted for Ana "
-        f"in {first} completed it with {got}",
-    )
 
 
 # -- 8.5 A duel ------------------------------------------------------------------------------------
@@ -958,8 +1089,7 @@ def refused(node, promised, *acceptors):
     "8.5",
     "the next ballot is higher than every ballot that the proposer has seen",
     points=2,
-    look_at="self.highest",
-    source='section 2.2: "A proposer chooses a new proposal number n"; section 2.4',
+    look_at="which Nacks update self.highest, and whether it can ever decrease, in memory or on disk",
 )
 def outbids(program):
     for numbers in ((8,), (8, 3), (3, 41, 8), (1, 1)):
@@ -967,6 +1097,12 @@ def outbids(program):
         first = ballot_of(node)
         for number in numbers:
             node.deliver(f"a{number % 3 + 1}", Nack(first, (number, "p2")))
+        highest = node.attributes()["highest"]
+        expect(
+            isinstance(highest, int),
+            f"after a Nack, self.highest is {highest!r}, expected an int",
+            rule=Requirement("self.highest is a ballot number, without the proposer's id"),
+        )
         node.fire("retry")
         expect(
             ballot_of(node)[0] > max(numbers),
@@ -997,26 +1133,28 @@ def outbids(program):
     )
 
 
-@checks(
-    "8.5",
-    "the proposer backs off once per ballot, however many Nacks it gets",
-    points=2,
-    look_at="the second Nack for a ballot, and the first Nack for the next one",
-)
+@checks("8.5", "the proposer backs off only once per ballot, and only for its current ballot", points=2)
 def refused_once(program):
     node = proposer_of(program, 5)
     old = ballot_of(node)
-    refused(node, (4, "p2"), "a1")
+    sent = node.deliver("a1", Nack(old, (4, "p2")))
+    expect(not sent, f"a1 rejected the ballot, and p1 sent {sent}, expected nothing", rule=SENDS_NOTHING)
     for acceptor in ("a2", "a1", "a5"):
         node.deliver(acceptor, Nack(old, (5, "p2")))
         set_again = [effect for effect in node.effects if effect[0] == "set_timer"]
-        expect(not set_again, f"{acceptor} sent another Nack for {old}, and p1 reset its timer")
-    expect("retry" in node.timers, "p1's ballot was rejected, but its 'retry' timer is not set")
+        expect(
+            not set_again,
+            f"{acceptor} sent another Nack for {old}, and p1 reset its timer",
+            look_at="when you read and set self.refused",
+        )
+    expect("retry" in node.timers, "p1's ballot was rejected, but its 'retry' timer is not set", rule=BACKS_OFF)
     node.fire("retry")
     node.deliver("a3", Nack(old, (6, "p2")))
     set_again = [effect for effect in node.effects if effect[0] == "set_timer"]
     expect(
-        not set_again, f"p1 is in ballot {ballot_of(node)}, but a late Nack for {old} made it reset its timer"
+        not set_again,
+        f"p1 is in ballot {ballot_of(node)}, but a late Nack for {old} made it reset its timer",
+        look_at="nack.ballot",
     )
     skipped = ballot_of(node)
     node.fire("retry")
@@ -1026,13 +1164,17 @@ def refused_once(program):
         not set_again,
         f"p1 is in ballot {ballot_of(node)}, but the first Nack for the old ballot {skipped} made it "
         "reset its timer",
+        look_at="nack.ballot",
     )
     refused(node, (9, "p2"))
-    least, most = (limit / 1000 for limit in node.timers["retry"])
+    has_set = any(effect[0] == "set_timer" and effect[1] == "retry" for effect in node.effects)
+    least, most = (limit / 1000 for limit in node.timers.get("retry", (0, 0)))
+    wait = f"waits {least:g} to {most:g} ms" if has_set else "did not set its timer 'retry' for the second"
     expect(
         BACKOFF_MS <= least <= most <= 4 * BACKOFF_MS,
-        f"two ballots were rejected, the first by several acceptors; p1 waits {least:g} to {most:g} "
-        f"ms, expected {BACKOFF_MS} to {4 * BACKOFF_MS} ms",
+        f"two ballots were rejected, the first by several acceptors; p1 {wait}, "
+        f"expected a wait of {BACKOFF_MS} to {4 * BACKOFF_MS} ms",
+        rule=BACKOFF_RANGE if has_set else BACKS_OFF,
     )
     node.deliver("a4", Nack(old, (9, "p2")))
     refused(node, (9, "p2"), "a2")
@@ -1041,6 +1183,7 @@ def refused_once(program):
         not set_again,
         f"p1 received a Nack for {ballot_of(node)}, a late Nack for {old} and a second Nack for "
         f"{ballot_of(node)}, and it reset its timer on the last one",
+        look_at="which Nacks change self.refused",
     )
     node = proposer_of(program)
     promises_from(node, a1=None, a2=None)
@@ -1050,60 +1193,15 @@ def refused_once(program):
         waits,
         f"a majority promised {ballot_of(node)} and then a1 rejected the Accept, but p1 did not set "
         "its timer",
+        rule=BACKS_OFF,
     )
-
-
-@checks(
-    "8.5",
-    "a ballot can still succeed after one acceptor has rejected it",
-    points=1,
-    source=SIMPLE,
-    look_at="what else on_nack changes",
-)
-def refused_and_chosen(program):
-    node = proposer_of(program)
-    refused(node, (4, "p2"), "a1")
-    promises_from(node, a2=None, a3=None)
-    expect_proposed(node, "Ana", "a1 rejected the ballot, but a2 and a3 promised, and they are a majority")
-    node = proposer_of(program)
-    promises_from(node, a1=None, a2=None)
-    accepted_by(node, ballot_of(node), "Ana", "a2")
-    refused(node, (4, "p2"), "a1")
-    promises_from(node, a3=((1, "p3"), "Ben"), a2=None)
-    expect_proposed(
-        node,
-        "Ana",
-        "p1 had already proposed Ana when a1 rejected the ballot, and a ballot has only one value",
-    )
-    accepted_by(node, ballot_of(node), "Ana", "a3")
-    got = node.outcome(node.operation)
-    expect(
-        got == ("ok", "Ana"),
-        f"a1 rejected the ballot, but a2 and a3 accepted Ana; p1's operation is {got or 'pending'}, "
-        "expected ('ok', 'Ana')",
-    )
-    for count in (3, 4, 7):
-        node, (*early, last) = proposer_of(program, count), desks(count)[-majority(count) :]
-        promises_from(node, **dict.fromkeys(early))
-        sent = node.deliver("a1", Nack(ballot_of(node), (1, "p2")))
-        expect(not sent, f"a1 rejected the ballot, and p1 sent {sent}, expected nothing")
-        promises_from(node, **{last: None})
-        why = f"of {count} acceptors, {', '.join(early)} promised, a1 rejected the ballot, and {last} promised"
-        expect_proposed(node, "Ana", why, count)
-    node = proposer_of(program)
-    promises_from(node, a1=None)
-    refused(node, (4, "p2"), "a1")
-    promises_from(node, a2=None)
-    expect_proposed(node, "Ana", "a1 promised and then rejected a duplicate Prepare, and a2 promised too")
-    expect_progress_under_contention(program)
 
 
 @checks(
     "8.5",
     "the backoff is random, and its upper bound doubles up to a limit",
     points=2,
-    look_at="the two bounds that you pass to set_timer",
-    source='section 2.4: "... must use either randomness or real time"',
+    look_at="when self.refusals changes, and the bounds that you pass to set_timer",
 )
 def waits_double(program):
     waits = {}
@@ -1115,7 +1213,7 @@ def waits_double(program):
             waits.setdefault(turn, []).append(tuple(limit / 1000 for limit in node.timers.get("retry", (0, 0))))
             node.fire("retry")
         accepted_by(node, ballot_of(node), "Ana", "a1", "a2")
-        expect(node.outcome(operation), "a majority has accepted, but p1's operation is still pending")
+        expect(node.outcome(operation), "a majority has accepted, but p1's operation is still pending", rule=DECIDES)
     for turn, seen in waits.items():
         limit, told = (
             BACKOFF_MS * 2 ** min(turn, DOUBLINGS_MAX),
@@ -1125,12 +1223,12 @@ def waits_double(program):
         expect(inside, f"{told}, expected a wait between {BACKOFF_MS} and {limit} ms")
         expect(
             {least for least, most in seen if least < most} <= {BACKOFF_MS},
-            f"{told}; only the upper bound doubles, and the lower bound stays at {BACKOFF_MS} ms",
+            f"{told}, expected the lower bound {BACKOFF_MS} ms",
+            rule=Requirement("the backoff's lower bound does not change", "the bounds that you pass to set_timer"),
         )
         expect(
             max(most for _, most in seen) > limit / 2,
-            f"{told}; it never exceeded {limit / 2:g} ms in twelve trials, so the upper bound does "
-            "not double",
+            f"{told}; it never exceeded {limit / 2:g} ms in twelve trials, expected waits of up to {limit} ms",
         )
         expect(
             len({time for pair in seen for time in pair}) > 1,
@@ -1160,6 +1258,7 @@ def refused_after_the_end(program):
         ballot_of(node)[0] > 7,
         f"a Nack reported (7, 'p2') between two operations, and p1 started {ballot_of(node)}, "
         "expected a higher ballot",
+        rule=outbids,
     )
     node = proposer_of(program)
     refused(node, (4, "p2"))
@@ -1172,8 +1271,70 @@ def refused_after_the_end(program):
         ballot_of(node) > used,
         f"p1 had used {used} when a late Nack reported (6, 'p2'); it then started {ballot_of(node)}, "
         "expected a higher ballot than it had used",
+        rule=outbids,
     )
     questions(program, Office)
+
+
+@checks(
+    "8.5",
+    "a ballot can still succeed after one acceptor has rejected it",
+    points=1,
+    look_at="what on_nack changes besides the backoff, and whether your other handlers read self.refused",
+)
+def refused_and_chosen(program):
+    node = proposer_of(program)
+    refused(node, (4, "p2"), "a1")
+    promises_from(node, a2=None, a3=None)
+    expect_proposed(
+        node,
+        "Ana",
+        "a1 rejected the ballot, but a2 and a3 promised, and they are a majority",
+        rule=refused_and_chosen,
+    )
+    node = proposer_of(program)
+    promises_from(node, a1=None, a2=None)
+    accepted_by(node, ballot_of(node), "Ana", "a2")
+    refused(node, (4, "p2"), "a1")
+    promises_from(node, a3=((1, "p3"), "Ben"), a2=None)
+    values = [accept.value for accept in proposals(node).get("a1", ())]
+    expect(
+        len(values) <= 1,
+        f"p1 had proposed Ana when a1 rejected the ballot, and more promises arrived; it proposed {values} in it",
+        rule=Requirement("a Nack does not reopen phase 1 of its ballot", "whether on_nack changes self.value"),
+    )
+    expect_proposed(
+        node,
+        "Ana",
+        "p1 had already proposed Ana when a1 rejected the ballot, and a ballot has only one value",
+    )
+    accepted_by(node, ballot_of(node), "Ana", "a3")
+    got = node.outcome(node.operation)
+    expect(
+        got == ("ok", "Ana"),
+        f"a1 rejected the ballot, but a2 and a3 accepted Ana; p1's operation is {got or 'pending'}, "
+        "expected ('ok', 'Ana')",
+        rule=DECIDED_VALUE if got else None,
+    )
+    for count in (3, 4, 7):
+        node, (*early, last) = proposer_of(program, count), desks(count)[-majority(count) :]
+        promises_from(node, **dict.fromkeys(early))
+        sent = node.deliver("a1", Nack(ballot_of(node), (1, "p2")))
+        expect(not sent, f"a1 rejected the ballot, and p1 sent {sent}, expected nothing", rule=SENDS_NOTHING)
+        promises_from(node, **{last: None})
+        why = f"of {count} acceptors, {', '.join(early)} promised, a1 rejected the ballot, and {last} promised"
+        expect_proposed(node, "Ana", why, count, rule=refused_and_chosen)
+    node = proposer_of(program)
+    promises_from(node, a1=None)
+    refused(node, (4, "p2"), "a1")
+    promises_from(node, a2=None)
+    expect_proposed(
+        node,
+        "Ana",
+        "a1 promised and then rejected a duplicate Prepare, and a2 promised too",
+        rule=refused_and_chosen,
+    )
+    expect_progress_under_contention(program)
 
 
 # -- Part S: one value -----------------------------------------------------------------------------
@@ -1223,6 +1384,13 @@ def is_consensus(run):
 
 
 SAFETY = {"derive": [chosen_values], "judge": is_consensus}
+INVARIANTS = {
+    "there is one chosen value": Requirement("all proposers decide the same value"),
+    "there is one value in ballot": Requirement("only one value is proposed and accepted in a ballot"),
+    "a value is decided only after a majority has accepted it": DECIDES_LATE_ENOUGH,
+    "all proposers decide the same proposed value": Requirement("all proposers decide the same proposed value"),
+}
+TERMINATES = Requirement("every proposer decides once it can reach a majority")
 
 
 def ballots_to(number):
@@ -1234,9 +1402,8 @@ def ballots_to(number):
     "8.S",
     "agreement holds in random schedules and under model checking",
     points=3,
-    source="Lamport 2001, section 2: safety",
-    look_at="which value a ballot proposes, and whether lower ballots can still be accepted",
     not_shown="that a value is ever chosen (liveness)",
+    invariants=INVARIANTS,
 )
 def agreement_in_any_order(program):
     for model in (Requests, Office):
@@ -1247,48 +1414,31 @@ def agreement_in_any_order(program):
     all_orders(program, office(3, "Ana", "Ben"), whole, "one ballot per proposer", derive=[chosen_values])
 
 
-@checks(
-    "8.S",
-    "agreement holds when nodes crash at any point",
-    points=3,
-    source="Lamport 2001, section 2.5",
-    look_at="what an acceptor has persisted when it sends its reply",
-)
+@checks("8.S", "agreement holds when nodes crash at any point", points=3, invariants=INVARIANTS)
 def agreement_over_crashes(program):
     for system, count in ((office(1, "Ana", "Ben"), 60), (office(3, "Ana", "Ben", "Cem"), 160), (office(5, "Ana", "Ben"), 60)):
         walks(program, system, count=count, limits=Walk(steps_max=100, timers=8, restarts=3, cuts=3), **SAFETY)
 
 
-@checks(
-    "8.S",
-    "a single proposer needs only two round trips",
-    points=1,
-    source="Lamport 2001, section 2.2",
-    look_at="unnecessary messages",
-)
+@checks("8.S", "a single proposer needs only two round trips", points=1, invariants=INVARIANTS)
 def alone_it_is_cheap(program):
     for acceptors in (1, 3, 5):
         def play(run, acceptors=acceptors):
             run.run(2_000)
             sent = len(run.trace.of_kind("send"))
             done = [op for op in run.history if op.outcome == "ok"]
-            expect(len(done) == 1, "with one proposer and no faults, no value was chosen within 2 s")
+            expect(len(done) == 1, "with one proposer and no faults, no value was chosen within 2 s", rule=TERMINATES)
             expect(
                 sent <= 4 * acceptors,
-                f"one proposer and {acceptors} acceptors exchanged {sent} messages, expected at most "
+                f"one proposer and {counted(acceptors, 'acceptor')} exchanged {sent} messages, expected at most "
                 f"{4 * acceptors} for two round trips",
+                look_at="which handlers send more than their docstrings ask for",
             )
 
         scenarios(program, office(acceptors, "Ana"), play, runs=3, link=CALM, **SAFETY)
 
 
-@checks(
-    "8.S",
-    "several proposers agree despite an unreliable network and crashes",
-    points=2,
-    source="Lamport 2001, section 2",
-    look_at="which late replies you count",
-)
+@checks("8.S", "several proposers agree despite an unreliable network and crashes", points=2, invariants=INVARIANTS)
 def agreement_through_faults(program):
     system = office(5, "Ana", "Ben", "Ana", "Cem")
 
@@ -1311,7 +1461,9 @@ def expect_all_decide(run, story, within_ms=8_000):
     calls = sum(len(calls) for _, calls in run.system.workload)
     met = recovers(run, lambda: len(ended(run)) == calls, within_ms)
     expect(
-        met, f"{story}; {within_ms} ms later, {calls - len(ended(run))} of {calls} proposers have not decided"
+        met,
+        f"{story}; {within_ms} ms later, {calls - len(ended(run))} of {calls} proposers have not decided",
+        rule=TERMINATES,
     )
 
 
@@ -1323,8 +1475,7 @@ def ended(run):
     "8.S",
     "only the majority side of a partition decides, and all agree after it heals",
     points=2,
-    source="Lamport 2001, section 2",
-    look_at="the quorum size, and what a proposer does when it gets no replies",
+    invariants=INVARIANTS,
 )
 def decides_with_the_majority(program):
     system = office(5, "Ana", "Ben", "Cem")
@@ -1342,7 +1493,7 @@ def decides_with_the_majority(program):
         told = sorted(op.client for op in ended(run))
         expect(
             told == ["p2", "p3"],
-            "for 3 s, p2 and p3 could reach three of five acceptors and p1 only two; proposers that "
+            "for 3.3 s, p2 and p3 could reach three of five acceptors and p1 only two; proposers that "
             f"decided: {', '.join(told) or 'none'}, expected p2, p3",
         )
         expect_all_decide(run, "the partition healed")
@@ -1354,8 +1505,7 @@ def decides_with_the_majority(program):
     "8.S",
     "a value that a minority accepted can be replaced, but a chosen value cannot",
     points=2,
-    look_at="how phase 1 determines the value",
-    source=f"{SIMPLE}, P2c",
+    invariants=INVARIANTS,
 )
 def minority_gives_way(program):
     for reached, wanted in ((("a1",), "Ben"), (("a1", "a2"), "Ana")):
@@ -1384,8 +1534,7 @@ def minority_gives_way(program):
     "8.S",
     "a proposer that gets no replies, or moves between partitions, is harmless and eventually decides",
     points=2,
-    source="MIT 6.824 (2015), lab 3: deaf proposer, one peer switches partitions",
-    look_at="what happens to a ballot that gets no replies",
+    invariants=INVARIANTS,
 )
 def deaf_and_switching(program):
     system = office(5, "Ana", "Ben", "Cem")
@@ -1400,6 +1549,7 @@ def deaf_and_switching(program):
             told == {"p2", "p3"},
             "only the replies to p1 were lost; proposers that decided: "
             f"{', '.join(sorted(told)) or 'none'}, expected p2, p3",
+            rule=Requirement("exactly the proposers that get replies from a majority decide"),
         )
         for turn in range(4):
             some = chance.some(system.node_ids)[:2]
@@ -1411,13 +1561,7 @@ def deaf_and_switching(program):
     scenarios(program, system, play, runs=15, link=Link(delay_ms=(1, 12)), needs=("cut link", "partition"), **SAFETY)
 
 
-@checks(
-    "8.S",
-    "dueling proposers eventually decide",
-    points=2,
-    source='section 2.4: progress needs "... a distinguished proposer"; randomness gives one',
-    look_at="the backoff, and the choice of the next ballot",
-)
+@checks("8.S", "dueling proposers eventually decide", points=2, invariants=INVARIANTS)
 def duels_end(program):
     for offices in (2, 5):
         names = [f"passenger{n}" for n in range(1, offices + 1)]

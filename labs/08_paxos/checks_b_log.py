@@ -1,7 +1,8 @@
 """Public checks for lab 08b: Multi-Paxos.
 
-The grader runs them with other seeds, and adds hidden checks. Quotations are from section 3 of Lamport,
-Paxos Made Simple (2001).
+The grader runs them with other seeds, and adds hidden checks. The protocol is that of section 3 of Lamport,
+Paxos Made Simple (2001). Many scenarios of part L follow the tests of DSLabs, lab 3, and those of garbage
+collection follow MIT 6.824 (2015), lab 3. Flexible quorums are from Howard, Malkhi & Spiegelman (2016).
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from contextlib import suppress
 from itertools import permutations, product
 from random import Random
 
-from checks import CALM
+from checks import CALM, STABLE
 from given import (
     ELECTION_MS,
     NO_BALLOT,
@@ -31,18 +32,67 @@ from given import (
     majority,
 )
 
-from labkit import Link, System, Walk, all_orders, by_hand, checks, expect, linearizable, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    all_orders,
+    by_hand,
+    checks,
+    expect,
+    linearizable,
+    scenarios,
+    walks,
+)
 from labkit.consistency.models import KeyValue
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.nemesis import recovers
 from labkit.runs.network import Stream
 from labkit.runs.search import Bounds, Stage
 
-MULTI = "Lamport 2001, section 3"
-HOWARD = "Howard, Malkhi & Spiegelman 2016"
 UNRELIABLE = Link(delay_ms=(1, 25), loss=0.1, duplication=0.1, tail=0.05, tail_ms=400)
+
+REPROPOSES = Requirement(
+    "a new leader proposes in every slot that has a vote and is not known to be chosen",
+    look_at="which slots you pass to self.propose",
+)
+RECOVERY_RANGE = Requirement(
+    "recovery proposes only from the first unapplied slot to the last slot with a vote",
+    look_at="where your range of slots starts and ends",
+)
+RECOVERY_ORDER = Requirement("recovery proposes at most once per slot, in increasing slot order")
+FIRST_FREE = Requirement("after recovery, self.next_slot is the first free slot")
+CHOSEN_COMMAND = Requirement(
+    "a slot holds and applies the command that was chosen for it",
+    look_at="where the command that you store, and the one that you pass to self.execute, come from",
+)
+APPLIED_STATE = Requirement(
+    "the data reflects exactly the chosen commands up to self.applied",
+    look_at="which commands you pass to self.execute, and every change to self.applied",
+)
+NO_LEADER = Requirement(
+    "a replica that knows no leader sends nothing for a new command",
+    look_at="the case in which self.leader_id is None",
+)
+NEW_COMMAND = Requirement(
+    "the leader proposes every command that is neither executed nor in self.proposals",
+    look_at="each condition under which the leader does not call self.propose",
+)
+SLOT_COUNTER = Requirement(
+    "self.next_slot advances by one for each proposal, and for nothing else",
+    look_at="every change to self.next_slot",
+)
+STOPS_LEADING = Requirement("a replica that steps down abandons its proposals and its heartbeats")
+FOLLOWS = Requirement("a replica that sees a higher ballot promises it, and follows the ballot's owner")
+STEPS_DOWN_SILENTLY = Requirement("stepping down sends no message")
+LEADS_AGAIN = Requirement(
+    "a replica that steps down and leads again recovers its votes, and proposes a retried command",
+)
+KEEPS_STATE = Requirement("stepping down does not change the applied slot, the data or the cached replies")
 
 
 # -- one replica in the hand -----------------------------------------------------------------------
@@ -81,6 +131,12 @@ def leader_of(program, count=3, *, told=None, role="Replica", **disk):
     return node
 
 
+def time_out(node):
+    """Fire the election timer of a replica that has stepped down."""
+    expect("election" in node.timers, "n1 saw a higher ballot, but has no 'election' timer", rule=outbid_waits)
+    node.fire("election")
+
+
 def proposed(node, peer="n2"):
     """The proposals of the present ballot, as (slot, command), in the order in which `peer` was asked."""
     return [(m.slot, m.command) for m in node.all_sent_to(peer, AcceptSlot) if m.ballot == ballot_of(node)]
@@ -97,35 +153,46 @@ A, B, C, D = (append(1, client) for client in ("c1", "c2", "c3", "c4"))
 # -- 8.6 What may be chosen already ------------------------------------------------------------------
 
 
-def expect_recovered(node, wanted, next_slot, why, look_at=""):
+def expect_recovered(node, wanted, next_slot, why, look_at="", rule=None):
+    """Expect the (slot, command) proposals `wanted`. `look_at` and `rule` explain a wrong command in a slot."""
     for peer in [id for id in node.system[1:3] if id.startswith("n")]:
         got = proposed(node, peer)
-        if wanted and not got:
-            look_at = "self.propose, for each slot from self.applied + 1 up to the last one with a vote"
-        wrong = next(
-            (
-                (
-                    f"for slot {slot}, n1 asked {peer} to accept {dict(got).get(slot, 'nothing')}, expected "
-                    f"{one}"
-                )
-                for slot, one in wanted
-                if dict(got).get(slot) != one
-            ),
-            "",
-        )
-        expect(
-            got == wanted, f"{why}; {wrong or f'n1 asked {peer} to accept {got}, expected {wanted}'}", look_at
-        )
+        commands = dict(got)
+        for slot, command in wanted:
+            what = f"{why}; for slot {slot}, n1 asked {peer} to accept {commands.get(slot, 'nothing')}"
+            is_gap = command == NO_OP and rule is None
+            expect(slot in commands, f"{what}, expected {command}", rule=recovers_holes if is_gap else REPROPOSES)
+            expect(
+                commands[slot] == command,
+                f"{what}, expected {command}",
+                look_at,
+                rule=recovers_holes if is_gap else rule or recovers_votes,
+            )
+        expect_slots(node, [slot for slot, _ in got], [slot for slot, _ in wanted], why)
+    expect_next_slot(node, next_slot, why)
+
+
+def expect_slots(node, got, wanted, why):
+    """Compare the slots in which a new leader proposed with `wanted`."""
+    what = f"{why}; n1 proposed in the slots {got}, expected {wanted}"
+    extra = set(got) - set(wanted)
+    has_applied_slot = any(1 <= slot <= node.observe()["applied"] for slot in extra)
+    expect(not extra, what, rule=recovers_after_the_applied if has_applied_slot else RECOVERY_RANGE)
+    expect(set(got) == set(wanted), what, rule=recovers_holes)
+    expect(got == wanted, what, rule=RECOVERY_ORDER)
+
+
+def expect_next_slot(node, wanted, why):
+    """Compare a new leader's first free slot with `wanted`."""
     got = node.observe()["next_slot"]
-    expect(got == next_slot, f"{why}; self.next_slot is {got}, expected {next_slot}, the first free slot")
+    expect(got == wanted, f"{why}; self.next_slot is {got}, expected {wanted}", rule=FIRST_FREE)
 
 
 @checks(
     "8.6",
     "in each slot, the new leader proposes the command of the highest ballot",
     points=3,
-    source=MULTI,
-    look_at="which of the votes for a slot you use",
+    look_at="which of the votes for a slot you use, and which promises you read",
 )
 def recovers_votes(program):
     for told in (
@@ -141,9 +208,9 @@ def recovers_votes(program):
             expect(
                 lower is None,
                 f"slot {slot} has votes in ballots {' and '.join(map(str, of))}; n1 proposed the "
-                f"command of {lower}, expected that of the highest, {of[-1]}",
+                f"command of {lower}, expected that of the highest, {max(of, default=None)}",
             )
-        ballots = [f"in slot {vote.slot}, ballot {vote.ballot}: {vote.command}" for vote in cast]
+        ballots = [f"in slot {vote.slot}, ballot {vote.ballot}: {vote.command.client}'s command" for vote in cast]
         expect_recovered(node, [(1, A), (2, A)], 3, f"the votes are: {'; '.join(sorted(ballots))}")
     node = leader_of(program, 5, told={"n2": votes(s1=(1, "n2", B)), "n3": votes(s1=(1, "n2", B))},
                      promised=(4, "n1"), accepted=votes(s1=(3, "n1", A), s2=(2, "n1", C)))  # fmt: skip
@@ -179,8 +246,7 @@ def recovers_votes(program):
     "8.6",
     "gaps are filled with no-ops",
     points=2,
-    look_at="slots without any vote",
-    source=f'{MULTI}: "... we let it fill the gap immediately by proposing ..." no-ops',
+    look_at="the slots without any vote that lie before the last slot with a vote",
 )
 def recovers_holes(program):
     node = leader_of(program, told={"n2": votes(s2=(1, "n2", A), s5=(1, "n2", B))})
@@ -188,19 +254,17 @@ def recovers_holes(program):
     expect_recovered(node, wanted, 6, "there are votes in slots 2 and 5 only")
     disk = {"applied": 1, "chosen": ((1, A), (3, C)), "promised": (1, "n2")}
     node = leader_of(program, told={"n2": votes(s3=(1, "n2", C))}, **disk)
-    got, free = [slot for slot, _ in proposed(node) if slot != 3], node.observe()["next_slot"]
-    expect(
-        (got, free) == ([2], 4),
-        "n1 has applied slot 1 and knows that slot 3 is chosen; apart from slot 3, it proposed in "
-        f"slots {got}, expected [2], and self.next_slot is {free}, expected 4",
-    )
+    why = "n1 has applied slot 1 and knows that slot 3 is chosen, and only slot 3 has a vote"
+    expect_slots(node, [slot for slot, _ in proposed(node) if slot != 3], [2], f"{why}, so it is not counted here")
+    expect_next_slot(node, 4, why)
     told = {"n2": votes(s1=(2, "n2", NO_OP), s2=(2, "n2", NO_OP)), "n3": votes(s1=(1, "n3", B))}
     expect_recovered(
         leader_of(program, 5, told=told),
         [(1, NO_OP), (2, NO_OP)],
         3,
         "the highest votes in slots 1 and 2 are for no-ops, which count like any other command",
-        look_at="votes for a no-op: the highest ballot wins, whatever its command",
+        look_at="whether you treat a vote for a no-op differently from other votes",
+        rule=recovers_votes,
     )
     node = leader_of(program, told={"n2": votes(s3=(1, "n2", C), s5=(1, "n2", B))}, **disk)
     wanted = [(2, NO_OP), *([(3, C)] if 3 in dict(proposed(node)) else []), (4, NO_OP), (5, B)]
@@ -215,8 +279,7 @@ def recovers_holes(program):
     "8.6",
     "nothing is proposed in slots that have been applied",
     points=2,
-    look_at="self.applied",
-    source=MULTI,
+    look_at="where your range of slots starts",
 )
 def recovers_after_the_applied(program):
     disk = {"applied": 3, "chosen": ((1, A), (2, B), (3, C)), "promised": (2, "n2")}
@@ -244,19 +307,14 @@ def recovers_after_the_applied(program):
         expect_recovered(node, wanted, free, why)
 
 
-@checks(
-    "8.6",
-    "a leader starts at the first free slot, which is slot 1 in an empty log",
-    points=1,
-    look_at="next_slot",
-)
+@checks("8.6", "a leader starts at the first free slot, which is slot 1 in an empty log", points=1)
 def recovers_nothing(program):
     for count in (3, 5):
         expect_recovered(leader_of(program, count), [], 1, "no replica has voted in any slot")
     node = leader_of(program, told={"n2": votes(s1=(1, "n2", A))})
     with suppress(Unwritten):  # without exercise 8.9 a leader leads for ever
         node.deliver("n3", PrepareAll((5, "n3"), 1))
-        node.fire("election")
+        time_out(node)
         node.deliver("n2", PromiseAll(ballot_of(node), ()))
         expect_recovered(
             node,
@@ -265,10 +323,21 @@ def recovers_nothing(program):
             "n1 proposed c1's command in slot 1, was preempted, and now leads a higher ballot",
         )
         node.deliver("n3", PrepareAll((9, "n3"), 1))
-        node.fire("election")
+        time_out(node)
         node.deliver("n3", PromiseAll(ballot_of(node), votes(s1=(9, "n3", B), s3=(9, "n3", C))))
         why = "n1 leads for the third time, and n3 reports votes in slots 1 and 3 from a later ballot than n1's last"
         expect_recovered(node, [(1, B), (2, NO_OP), (3, C)], 4, why)
+    with suppress(Unwritten):  # a single replica applies its proposals at once, which needs 8.7 and 8.10
+        old = votes(s1=(1, "n1", A), s2=(1, "n1", B), s3=(1, "n1", C))
+        node = leader_of(program, 1, promised=(1, "n1"), accepted=old)
+        saved = [vote for effect in node.effects if effect[0] == "save" for vote in effect[1].get("accepted", ())]
+        got = sorted({vote.slot for vote in saved if vote.ballot == (2, "n1")})
+        expect(
+            {1, 2, 3} <= set(got),
+            f"n1 is the only replica and had votes in slots 1 to 3; it proposed in the slots {got}, expected [1, 2, 3]",
+            look_at="self.applied, which changes during self.propose if there is only one replica",
+            rule=REPROPOSES,
+        )
 
 
 # -- 8.7 In order, without gaps ----------------------------------------------------------------------
@@ -281,13 +350,15 @@ def history_of(count):
     return commands, texts
 
 
-def expect_applied(node, applied, texts, why):
+def expect_applied(node, applied, texts, why, rule=None):
+    """Expect that the slots up to `applied` have been applied. `rule` explains any difference."""
     seen = node.observe()
-    got = seen["applied"], dict(seen["data"]).get("k", "")
+    got, text = seen["applied"], dict(seen["data"]).get("k", "")
+    expect(got == applied, f"{why}; n1's self.applied is {got}, expected {applied}", rule=rule or applies_in_order)
     expect(
-        got == (applied, texts[applied]),
-        f"{why}; n1 has applied up to slot {got[0]} and has {got[1]!r}, expected slot {applied} and "
-        f"{texts[applied]!r}",
+        text == texts[applied],
+        f"{why}; n1 has applied up to slot {got}, and the key 'k' has {text!r}, expected {texts[applied]!r}",
+        rule=rule or APPLIED_STATE,
     )
 
 
@@ -319,7 +390,8 @@ class Follower:
         if is_new or self.node.observe()["applied"] > self.applied:  # a duplicate may resume, but need not
             while self.applied + 1 in chosen:
                 self.applied += 1
-        self._expect_log(f"{why}, and then Chosen arrived for slot {slot}")
+        duplicate = None if is_new else applies_once
+        self._expect_log(f"{why}, and then Chosen arrived for slot {slot}", keeps_the_chosen, duplicate)
         saves = [effect[1] for effect in self.node.effects if effect[0] == "save"]
         if len(saves) > 1 and draw.random() < 0.3:  # it crashed in this handler
             for save in saves[: draw.randrange(1, len(saves))]:
@@ -332,11 +404,15 @@ class Follower:
         self.node.deliver("n2", Heartbeat((3, "n2"), slot))
         self.log = {name: {at for at in slots if at > slot} for name, slots in had.items()}
         why = f"n1 voted and learned slots out of order, and every replica has applied up to slot {slot}"
-        self._expect_log(why)
+        self._expect_log(why, forgets_those, forgets_no_results)
         if self.log != had:
             for name, got in self._stored().items():
                 wanted = sorted(self.log[name])
-                expect(sorted(got) == wanted, f"{why}; {name!r} on its disk has slots {sorted(got)}, expected {wanted}")
+                expect(
+                    sorted(got) == wanted,
+                    f"{why}; {name!r} on its disk has slots {sorted(got)}, expected {wanted}",
+                    rule=forgets_on_disk,
+                )
 
     def restart(self, _draw):
         self.node.restart()
@@ -352,15 +428,15 @@ class Follower:
     def _recover(self):
         self.applied, self.log = self.node.storage.get("applied", 0), self._stored()
 
-    def _expect_log(self, why):
-        expect_applied(self.node, self.applied, self.texts, why)
+    def _expect_log(self, why, log_rule, applied_rule):
+        expect_applied(self.node, self.applied, self.texts, why, applied_rule)
         seen = self.node.observe()
         for name, slots in self.log.items():
             got = sorted(dict(seen[name]))
-            expect(got == sorted(slots), f"{why}; self.{name} has slots {got}, expected {sorted(slots)}")
+            expect(got == sorted(slots), f"{why}; self.{name} has slots {got}, expected {sorted(slots)}", rule=log_rule)
         for slot, got in dict(seen["chosen"]).items():
             wanted = self.commands[slot - 1]
-            expect(got == wanted, f"{why}; self.chosen[{slot}] is {got}, expected {wanted}")
+            expect(got == wanted, f"{why}; self.chosen[{slot}] is {got}, expected {wanted}", rule=CHOSEN_COMMAND)
 
 
 def expect_follower(program, *events):
@@ -375,8 +451,7 @@ def expect_follower(program, *events):
     "8.7",
     "slots are applied in order, without gaps, as early as possible",
     points=3,
-    source=f"{MULTI}: a command is executed when all commands before it are known",
-    look_at="the loop",
+    look_at="the condition under which a slot is applied, and what happens to the slots after it",
 )
 def applies_in_order(program):
     commands, texts = history_of(4)
@@ -398,7 +473,9 @@ def applies_in_order(program):
                 expect(
                     text == texts[disk["applied"]],
                     f"a crash while handling slot {slot} could leave applied = {disk['applied']} on "
-                    f"disk with the value {text!r}; increment self.applied before each call to execute",
+                    f"disk with the value {text!r}, expected {texts[disk['applied']]!r}",
+                    look_at="the order of incrementing self.applied and calling self.execute, which saves it",
+                    rule=APPLIED_STATE,
                 )
     commands, texts = history_of(30)
     node = replica_of(program)
@@ -406,7 +483,11 @@ def applies_in_order(program):
         node.deliver("n2", Chosen(slot, commands[slot - 1]))
     expect_applied(node, 30, texts, "Chosen messages arrived for slots 30 down to 1")
     kept = sorted(dict(node.observe()["chosen"]))
-    expect(kept == [*range(1, 31)], f"slots 1 to 30 were applied; self.chosen has {kept}, expected all of them")
+    expect(
+        kept == [*range(1, 31)],
+        f"slots 1 to 30 were applied; self.chosen has {kept}, expected all of them",
+        rule=keeps_the_chosen,
+    )
     node = replica_of(program, applied=8, data=(("k", texts[8]),), chosen=((10, commands[9]), (12, commands[11])))
     why = "n1 restarted with slots 1 to 8 applied and discarded, and slots 10 and 12 chosen; then it learned"
     for slot, applied in ((13, 8), (9, 10), (11, 13)):
@@ -426,21 +507,32 @@ def applies_in_order(program):
         for slot in order:
             node.deliver("n3", Chosen(slot, commands[slot - 1]))
         why = f"n1 proposed in slots 1 to 3, but a later leader announced other commands for the slots {order}"
-        expect_applied(node, 3, texts, why)
+        expect_applied(node, 3, texts, why, CHOSEN_COMMAND if node.observe()["applied"] == 3 else None)
     expect_follower(program, *[Follower.learn] * 8, *[Follower.vote] * 3, Follower.restart)
 
 
-@checks("8.7", "duplicate Chosen messages change nothing", points=1, look_at="slots up to self.applied")
+@checks(
+    "8.7",
+    "duplicate Chosen messages change nothing",
+    points=1,
+    look_at="what on_chosen does for a slot that it has seen before",
+)
 def applies_once(program):
     commands, texts = history_of(4)
     node = replica_of(program)
     for slot in (1, 1, 3, 1, 3, 2, 2, 3, 1):
         node.deliver("n2", Chosen(slot, commands[slot - 1]))
-    expect_applied(node, 3, texts, "Chosen messages for slots 1 to 3 arrived, each more than once")
+    expect_applied(node, 3, texts, "Chosen messages for slots 1 to 3 arrived, each more than once", rule=applies_once)
     node.restart()
     node.deliver("n3", Chosen(2, commands[1]))
     node.deliver("n3", Chosen(4, commands[3]))
-    expect_applied(node, 4, texts, "after a restart, a duplicate for slot 2 arrived, and then slot 4")
+    expect_applied(
+        node,
+        4,
+        texts,
+        "after a restart, a duplicate for slot 2 arrived, and then slot 4",
+        rule=Requirement("after a restart, a replica ignores duplicates and applies new slots"),
+    )
     node = replica_of(program, applied=3, data=(("k", texts[3]),))
     for slot in (2, 3):
         node.deliver("n2", Chosen(slot, commands[slot - 1]))
@@ -456,20 +548,20 @@ def applies_once(program):
     expect(not sent, f"the leader n1 had applied slot 1, but a duplicate Chosen made it send {sent}")
 
 
-@checks(
-    "8.7", "a no-op is applied like any other command", points=1, look_at="which commands you pass to execute"
-)
+@checks("8.7", "a no-op is applied like any other command", points=1, look_at="which commands you pass to execute")
 def applies_no_ops(program):
     node = replica_of(program)
     for slot, command in enumerate((A, NO_OP, NO_OP, B, A), 1):
         node.deliver("n2", Chosen(slot, command))
         node.restart()
         got = node.observe()["applied"]
+        is_saved = Requirement("every slot is applied with self.execute, which saves self.applied")
         expect(
             got == slot,
-            f"slots 1 to {slot} were chosen, the last with "
+            f"every slot up to {slot} was chosen, the last with "
             f"{'a no-op' if command == NO_OP else 'a command'}; after a restart, n1's self.applied is "
-            f"{got}, expected {slot}, because other replicas may already have discarded these slots",
+            f"{got}, expected {slot}",
+            rule=None if command == NO_OP else is_saved,
         )
     node = replica_of(program)
     for slot, command in ((5, B), (4, A), (3, NO_OP), (2, NO_OP), (1, A)):
@@ -478,7 +570,12 @@ def applies_no_ops(program):
     expect_applied(node, 5, {5: A.value + B.value}, why)
 
 
-@checks("8.7", "chosen commands and votes are kept for other replicas", points=1, look_at="self.chosen")
+@checks(
+    "8.7",
+    "chosen commands and votes are kept for other replicas",
+    points=1,
+    look_at="which entries you add to or remove from self.chosen and self.accepted",
+)
 def keeps_the_chosen(program):
     commands, _ = history_of(4)
     node = replica_of(program)
@@ -498,7 +595,8 @@ def keeps_the_chosen(program):
     expect(
         kept == {1: C, 3: B},
         "n1 voted for c1's command in slot 1, but c3's was chosen there, and c2's in slot 3; "
-        f"self.chosen is {kept}",
+        f"self.chosen is {kept}, expected { {1: C, 3: B} }",
+        rule=CHOSEN_COMMAND,
     )
     kept = sorted(dict(node.observe()["accepted"]))
     expect(
@@ -510,10 +608,9 @@ def keeps_the_chosen(program):
 
 @checks(
     "8.7",
-    "the leader replies when a slot is applied, and no earlier",
+    "the leader replies once when a slot is applied, and no earlier",
     points=2,
-    look_at="when execute is called",
-    source=MULTI,
+    look_at="when self.execute is called, and whether on_chosen sends anything itself",
 )
 def answers_in_order(program):
     told = {"n2": votes(s1=(1, "n2", append(1, "c1")), s2=(1, "n2", append(1, "c2")))}
@@ -528,13 +625,14 @@ def answers_in_order(program):
     expect(
         free == 3,
         f"the leader proposed in slots 1 and 2, and slot 2 is chosen; self.next_slot is {free}, expected 3",
+        rule=SLOT_COUNTER,
     )
     accepted_by(node, 1, "n2")
     for client in ("c1", "c2"):
         got = node.all_sent_to(client, Reply)
         expect(
             got == [Reply(1, None)],
-            f"slots 1 and 2 are chosen; {client} got {got}, expected exactly one Reply",
+            f"slots 1 and 2 are chosen; {client} got {got}, expected [{Reply(1, None)}]",
         )
 
 
@@ -559,11 +657,15 @@ class Requests:
             f"n1 is a {seen['role'].value} with leader_id {seen['leader_id']}, has applied up to slot "
             f"{seen['applied']} and has proposals in slots {sorted(dict(seen['proposals']))}; {source} sent it {command}"
         )
-        expect(sent in allowed, f"{why}, and it sent {sent or 'nothing'}, expected {allowed[0] or 'nothing'}")
+        expect(
+            sent in allowed,
+            f"{why}, and it sent {sent or 'nothing'}, expected {allowed[0] or 'nothing'}",
+            rule=self._rule(seen, source, command, sent),
+        )
         if seen["role"] is Role.LEADER:
             got = self.node.observe()["next_slot"]
             wanted = seen["next_slot"] + any(isinstance(message, AcceptSlot) for _, message in sent)
-            expect(got == wanted, f"{why}; self.next_slot is now {got}, expected {wanted}")
+            expect(got == wanted, f"{why}; self.next_slot is now {got}, expected {wanted}", rule=SLOT_COUNTER)
 
     def elect(self, _draw):
         """A follower becomes a candidate, and a candidate becomes the leader."""
@@ -606,6 +708,19 @@ class Requests:
             slot, number = slot + 1, max(number, vote.command.number if vote.command.client == client else 0)
         return number
 
+    def _rule(self, seen, source, command, sent):
+        """Return the rule of exercise 8.8 that applies to this request."""
+        last = dict(seen["answers"]).get(command.client)
+        if last and last.number >= command.number:
+            return answers_again
+        if seen["role"] is Role.LEADER:
+            return proposes_in_next_slot if sent else NEW_COMMAND
+        if seen["role"] is Role.CANDIDATE:
+            return candidate_waits
+        if not seen["leader_id"]:
+            return NO_LEADER
+        return passes_on if source == command.client else passes_on_once
+
     def _allowed(self, seen, source, command):
         """The lists of messages that n1 may send, starting with that of the reference solution."""
         last = dict(seen["answers"]).get(command.client)
@@ -630,10 +745,9 @@ def expect_requests(program):
 
 @checks(
     "8.8",
-    "the leader proposes each command in the next free slot",
+    "the leader proposes each command in the next free slot, and sends nothing else",
     points=2,
-    source=MULTI,
-    look_at="self.next_slot",
+    look_at="the arguments of self.propose, when self.next_slot changes, and which other branches run",
 )
 def proposes_in_next_slot(program):
     for told, first in (({}, 1), ({"n2": votes(s2=(1, "n2", D))}, 3)):
@@ -648,6 +762,7 @@ def proposes_in_next_slot(program):
                 sorted(sent, key=str) == wanted,
                 f"{source} sent {command.client}'s command to the leader, whose next free slot is "
                 f"{first + turn}; it sent {sent or 'nothing'}, expected {wanted}",
+                rule=None if sent else NEW_COMMAND,
             )
         expect(proposed(node)[: len(recovered)] == recovered, "the leader changed its proposal for a slot")
     node = leader_of(program)
@@ -660,13 +775,14 @@ def proposes_in_next_slot(program):
         got == [(3, C)],
         f"slot 2 was chosen before slot 1, and then c3 sent a request; the leader proposed {got}, "
         "expected c3's command in slot 3",
+        rule=None if got else NEW_COMMAND,
     )
     with suppress(Unwritten):  # without exercise 8.9 a leader leads for ever
         node = leader_of(program)
         node.deliver("c1", Request(A))
         for slot, command in ((1, B), (2, C)):
             node.deliver("n3", AcceptSlot((5, "n3"), slot, command))
-        node.fire("election")
+        time_out(node)
         node.deliver("n2", PromiseAll(ballot_of(node), ()))
         node.deliver("c1", Request(A))
         got, wanted = proposed(node), [(1, B), (2, C), (3, A)]
@@ -674,6 +790,7 @@ def proposes_in_next_slot(program):
             got == wanted,
             "n3 used slots 1 and 2; then n1 became leader again, and c1 retried its command; n1 "
             f"proposed {got}, expected {wanted}",
+            rule=NEW_COMMAND if got == wanted[:2] else None,
         )
     for count in (2, 4, 7):
         node, commands = leader_of(program, count), [append(1, f"c{n % 5 + 1}", "x") for n in range(5)]
@@ -686,6 +803,7 @@ def proposes_in_next_slot(program):
                 got[slot - 1 : slot] == [(slot, command)],
                 f"the leader of {count} replicas received {len(commands)} different commands that all append 'x'; "
                 f"its proposal number {slot} is {got[slot - 1 : slot] or 'missing'}, expected {(slot, command)}",
+                rule=NEW_COMMAND if len(got) < len(commands) else None,
             )
     expect_requests(program)
 
@@ -694,7 +812,7 @@ def proposes_in_next_slot(program):
     "8.8",
     "a retry of an executed command gets the cached reply, and is not proposed again",
     points=1,
-    look_at="self.answer_again",
+    look_at="whether self.answer_again runs first for every request, and what you do when it returns True",
 )
 def answers_again(program):
     node = leader_of(program, answers=(("c1", Reply(3, "three")),), applied=3, promised=(1, "n2"))
@@ -717,6 +835,7 @@ def answers_again(program):
     expect(
         got == [(4, append(4))],
         f"c1 sent its new command 4; the leader proposed {got}, expected that command in slot 4",
+        rule=proposes_in_next_slot if got else NEW_COMMAND,
     )
     sent = follower_of(program, answers=(("c1", Reply(3, "three")),), applied=3).deliver("c1", Request(append(3)))
     expect(
@@ -754,7 +873,12 @@ def follower_of(program, leader="n2", count=3, **disk):
     return node
 
 
-@checks("8.8", "a follower forwards a client's request to the leader", points=2, look_at="self.leader_id")
+@checks(
+    "8.8",
+    "a follower forwards a client's request to the leader, and sends nothing else",
+    points=2,
+    look_at="what a follower sends, to whom, and under which conditions",
+)
 def passes_on(program):
     for leader in ("n2", "n3"):
         node = follower_of(program, leader)
@@ -769,7 +893,7 @@ def passes_on(program):
             )
     node = replica_of(program, promised=(3, "n2"))
     node.deliver("c1", Request(A))
-    expect(not node.sent, f"n1 knows no leader, but c1's request made it send {node.sent}")
+    expect(not node.sent, f"n1 knows no leader, but c1's request made it send {node.sent}", rule=NO_LEADER)
     get = Request(Command("c2", 1, "get", "k"))
     expect_forwarded(follower_of(program, "n5", 5, data=(("k", "old"),)), get, "n5", "n1 follows n5")
     with suppress(Unwritten):  # needs exercise 8.9
@@ -789,15 +913,11 @@ def expect_forwarded(node, request, leader, why):
         node.sent[before:] == [(leader, request)],
         f"{why}, and {client} sent it {request}; it sent {node.sent[before:] or 'nothing'}, expected the "
         f"same request to {leader}",
+        rule=passes_on,
     )
 
 
-@checks(
-    "8.8",
-    "a forwarded request is not forwarded again",
-    points=2,
-    look_at="whether the source is a client or a peer",
-)
+@checks("8.8", "a forwarded request is not forwarded again", points=2, look_at="how you tell a client from a peer")
 def passes_on_once(program):
     node = follower_of(program)
     before = len(node.sent)
@@ -819,7 +939,12 @@ def passes_on_once(program):
     expect_forwarded(node, request, "oslo", why)
 
 
-@checks("8.8", "a candidate proposes nothing", points=1, look_at="self.role")
+@checks(
+    "8.8",
+    "a candidate neither proposes nor forwards a new command",
+    points=1,
+    look_at="your tests of self.role and self.leader_id",
+)
 def candidate_waits(program):
     node = replica_of(program)
     node.fire("election")
@@ -844,13 +969,7 @@ def outbids(number, owner):
     )
 
 
-@checks(
-    "8.9",
-    "a leader that sees a higher ballot steps down",
-    points=3,
-    source=MULTI,
-    look_at="each attribute that the docstring lists",
-)
+@checks("8.9", "a leader that sees a higher ballot steps down", points=3)
 def outbid_leader_stops(program):
     for source, message in outbids(5, "n3"):
         node = leader_of(program, answers=(("c5", Reply(7, "seven")),))
@@ -859,9 +978,16 @@ def outbid_leader_stops(program):
         sent = node.deliver(source, message)
         expect(
             len(sent) == (not isinstance(message, Nack)),
-            f"after {message}, n1 sent {sent}; step_down itself must not send anything",
+            f"after {message}, n1 sent {sent}, expected {'nothing' if isinstance(message, Nack) else 'only one reply'}",
+            rule=STEPS_DOWN_SILENTLY if sent else FOLLOWS,
         )
         seen = node.observe()
+        promised = node.attributes()["promised"]
+        expect(
+            promised == (5, "n3"),
+            f"n1 led ballot {old} and received {message}; self.promised is {promised}, expected (5, 'n3')",
+            rule=FOLLOWS,
+        )
         expect(
             seen["role"] is Role.FOLLOWER,
             f"n1 led ballot {old} and saw (5, 'n3') in {message}; its role is {seen['role']}, "
@@ -870,21 +996,29 @@ def outbid_leader_stops(program):
         expect(
             seen["leader_id"] == "n3",
             f"n1 saw ballot (5, 'n3'); its leader_id is {seen['leader_id']}, expected n3",
+            rule=FOLLOWS,
         )
         expect(
             "heartbeat" not in node.timers,
             f"n1 was preempted by {message}, but its 'heartbeat' timer is still set",
+            rule=STOPS_LEADING,
         )
         expect(
             not seen["proposals"],
             f"n1 was preempted by {message}, but still has the proposals {seen['proposals']} of its "
             "old ballot",
+            rule=STOPS_LEADING,
         )
         expect(
             1 in dict(seen["accepted"]),
             f"n1 voted for its own proposal in slot 1, but lost the vote when it was preempted by {message}",
+            rule=outbid_keeps_votes,
         )
-        expect(dict(seen["answers"]), f"n1 lost its cached reply for c5 when it was preempted by {message}")
+        expect(
+            dict(seen["answers"]),
+            f"n1 lost its cached reply for c5 when it was preempted by {message}",
+            rule=KEEPS_STATE,
+        )
         before = len(node.sent)
         node.deliver("c2", Request(B))
         node.deliver("n2", AcceptedSlot(old, 1))
@@ -897,11 +1031,11 @@ def outbid_leader_stops(program):
     node = follower_of(program, "n2")
     node.deliver("n3", PrepareAll((5, "n3"), 1))
     got = node.observe()["leader_id"]
-    expect(got == "n3", f"n1 followed n2 and saw ballot (5, 'n3'); its leader_id is {got}, expected n3")
+    expect(got == "n3", f"n1 followed n2 and saw ballot (5, 'n3'); its leader_id is {got}, expected n3", rule=FOLLOWS)
     node = leader_of(program)
     node.deliver("c1", Request(A))
     node.deliver("n3", AcceptSlot((5, "n3"), 1, B))
-    node.fire("election")
+    time_out(node)
     node.deliver("n2", PromiseAll(ballot_of(node), ()))
     node.deliver("c1", Request(A))
     got = proposed(node)
@@ -910,11 +1044,13 @@ def outbid_leader_stops(program):
         "n1 proposed c1's command in slot 1, voted for c2's there in a higher ballot, and became "
         f"leader again; after c1 retried, n1 proposed {got}, expected c2's command in slot 1 and c1's "
         "in slot 2",
+        rule=LEADS_AGAIN,
     )
     node.deliver("n3", PrepareAll((9, "n3"), 1))
     expect(
         "heartbeat" not in node.timers,
         "n1 was preempted a second time, but its 'heartbeat' timer is still set",
+        rule=STOPS_LEADING,
     )
     node.deliver("n3", PrepareAll((11, "n3"), 1))
     got = node.storage.get("promised")
@@ -922,7 +1058,7 @@ def outbid_leader_stops(program):
         got == (11, "n3"),
         f"n1 saw (9, 'n3') and then (11, 'n3'); the promised ballot on its disk is {got}, expected "
         "(11, 'n3')",
-        look_at="what is saved, and when",
+        rule=outbid_is_saved,
     )
 
 
@@ -930,8 +1066,8 @@ def outbid_leader_stops(program):
     "8.9",
     "the higher ballot is persisted before any message is sent",
     points=2,
-    source="Lamport 2001, section 2.5: stable storage",
-    look_at="self.storage.save",
+    source=STABLE,
+    look_at="whether every call of step_down saves, what it saves, and when",
 )
 def outbid_is_saved(program):
     followed = [(replica_of(program, promised=(5, "n2")), *one) for one in outbids(5, "n3")]
@@ -955,9 +1091,9 @@ def outbid_is_saved(program):
 
 @checks(
     "8.9",
-    "stepping down restarts a random election timeout, and the next campaign uses a higher ballot",
+    "stepping down restarts the election timer with a random timeout",
     points=2,
-    look_at="self.set_timer",
+    look_at="whether every call of step_down sets the timer 'election', and with which bounds",
 )
 def outbid_waits(program):
     node, waits = leader_of(program), set()
@@ -984,10 +1120,11 @@ def outbid_waits(program):
     expect(
         ballot_of(node) == (12, "n1"),
         f"n1 had seen (11, 'n3') and campaigned with ballot {ballot_of(node)}, expected (12, 'n1')",
+        rule=FOLLOWS,
     )
 
 
-@checks("8.9", "a candidate that sees a higher ballot abandons its campaign", points=1, look_at="self.role")
+@checks("8.9", "a candidate that sees a higher ballot abandons its campaign", points=1)
 def outbid_candidate(program):
     node = replica_of(program)
     node.fire("election")
@@ -998,7 +1135,7 @@ def outbid_candidate(program):
         (role, promised) == (Role.FOLLOWER, (9, "n3")),
         f"n1 was a candidate in ballot {old} and saw (9, 'n3'); it is {role} with self.promised = "
         f"{promised}, expected a follower that has promised (9, 'n3')",
-        look_at="candidates, which step down in the same way as leaders",
+        look_at="whether step_down treats a candidate differently from a leader",
     )
     before = len(node.sent)
     node.deliver("n2", PromiseAll(old, ()))
@@ -1013,8 +1150,7 @@ def outbid_candidate(program):
     "8.9",
     "stepping down keeps votes and chosen commands",
     points=2,
-    source=f"{MULTI}; section 2.2, P2c",
-    look_at="what the next leader needs to learn in phase 1",
+    look_at="every change that step_down makes to self.accepted and self.chosen, in memory or on disk",
 )
 def outbid_keeps_votes(program):
     voted = votes(s2=(1, "n2", A), s3=(1, "n2", B))
@@ -1054,18 +1190,28 @@ def expect_stepped_down(node, source, ballot, why):
     stored = {**node.storage, "promised": ballot}
     sent = node.deliver(source, Nack((1, "n1"), ballot))
     seen = node.observe()
+    rules = {"accepted": outbid_keeps_votes, "chosen": outbid_keeps_votes, "proposals": STOPS_LEADING}
+    rules |= dict.fromkeys(("promised", "role", "leader_id"), FOLLOWS)
     for name, value in (wanted | kept | {"proposals": {}}).items():
         got = dict(seen[name]) if isinstance(value, dict) else seen[name]
-        expect(got == value, f"{why}; self.{name} is {got}, expected {value}")
+        what = f"{why}; self.{name} is {got}, expected {value}"
+        if name in ("accepted", "chosen", "proposals") and got.keys() != value.keys():
+            what = f"{why}; self.{name} has the slots {sorted(got)}, expected {sorted(value)}"
+        expect(got == value, what, rule=rules.get(name, KEEPS_STATE))
     for name in ("promised", "accepted"):
         got = node.storage.get(name)
-        expect(got == stored[name], f"{why}; {name!r} on its disk is {got}, expected {stored[name]}")
-    expect(not sent, f"{why}; it sent {sent}, expected nothing")
+        expect(
+            got == stored[name],
+            f"{why}; {name!r} on its disk is {got}, expected {stored[name]}",
+            rule=outbid_is_saved if name == "promised" else outbid_keeps_votes,
+        )
+    expect(not sent, f"{why}; it sent {sent}, expected nothing", rule=STEPS_DOWN_SILENTLY)
     started = [effect[1] for effect in node.effects if effect[0] == "set_timer"]
     expect(
         "election" in started and "election" in node.timers and "heartbeat" not in node.timers,
         f"{why}; it started the timers {started} and now has {sorted(node.timers)}, expected a restarted "
         "'election' and no 'heartbeat'",
+        rule=STOPS_LEADING if "heartbeat" in node.timers else outbid_waits,
     )
 
 
@@ -1085,18 +1231,29 @@ def full(count, applied):
     }
 
 
+@Requirement("forget saves the votes and the chosen commands in the form that the docstring specifies")
+def expect_stored_form(node):
+    """Expect Votes under "accepted" on the disk, and pairs under "chosen"."""
+    for vote in node.storage["accepted"]:
+        expect(isinstance(vote, Vote), f"'accepted' on the disk contains {vote!r}, expected a Vote")
+    for pair in node.storage["chosen"]:
+        is_pair = isinstance(pair, tuple | list) and len(pair) == 2
+        expect(is_pair, f"'chosen' on the disk contains {pair!r}, expected a (slot, command) pair")
+
+
 @checks(
     "8.10",
     "exactly the slots that every replica has applied are discarded",
     points=2,
-    look_at="the comparison of slot numbers",
-    source="MIT 6.824 (2015), lab 3: forgetting",
+    look_at="which slots you keep in self.accepted and self.chosen, and when forget returns early",
 )
 def forgets_those(program):
     for forget in (1, 4, 5):
         node = follower_of(program, **full(7, 5))
         for _ in range(2):
             node.deliver("n2", Heartbeat((3, "n2"), forget))
+        expect_applied(node, 5, history_of(5)[1], f"slots up to {forget} were discarded", forgets_no_results)
+        expect_stored_form(node)
         for name, last in (("accepted", 7), ("chosen", 5)):
             kept = sorted(dict(node.observe()[name]))
             wanted = list(range(forget + 1, last + 1))
@@ -1104,8 +1261,7 @@ def forgets_those(program):
                 kept == wanted,
                 f"every replica has applied up to slot {forget}; self.{name} had slots 1 to {last} "
                 f"and now has {kept}, expected {wanted}",
-                look_at=f"self.{name}: "
-                f"{f'discard slots up to {forget}' if len(kept) > len(wanted) else f'keep slots above {forget}'}",
+                look_at=f"which slots you keep in self.{name}",
             )
         node.restart()
         node.deliver("n3", PrepareAll((6, "n3"), 1))
@@ -1114,7 +1270,7 @@ def forgets_those(program):
             told == list(range(forget + 1, 8)),
             f"slots up to {forget} were discarded; after a restart, n1 reports votes in slots {told}, "
             f"expected {forget + 1} to 7",
-            look_at="what you save",
+            rule=forgets_on_disk,
         )
     node = follower_of(program, **full(7, 5) | {"accepted": ()})
     node.deliver("n2", Heartbeat((3, "n2"), 4))
@@ -1133,6 +1289,7 @@ def forgets_those(program):
     expect(
         not kept,
         f"n1 had no votes and has discarded all chosen commands, but its disk still has slots {kept}",
+        rule=forgets_on_disk,
     )
     disk = full(32, 28)
     disk["accepted"] = tuple(Vote(v.slot, (1 + v.slot % 3, "n2"), v.command) for v in disk["accepted"] if v.slot % 4)
@@ -1156,6 +1313,7 @@ def forgets_those(program):
                         f"n1 is {'the leader' if is_leader else 'a follower'}, its self.{name} had slots {sorted(had)}, "
                         f"and every replica has applied up to slot {slot}; it now has {sorted(got)} {place}, "
                         f"expected {sorted(wanted)} with unchanged contents",
+                        rule=forgets_on_disk if place == "on disk" else None,
                     )
     expect_forgotten_in_any_order(program)
 
@@ -1184,7 +1342,7 @@ def expect_forgotten_in_any_order(program):
     "8.10",
     "discarded slots are removed from the disk in a single save",
     points=2,
-    look_at="self.storage.save",
+    look_at="when you call self.storage.save, how often, and with which values",
 )
 def forgets_on_disk(program):
     node = follower_of(program, **full(7, 5))
@@ -1204,14 +1362,17 @@ def forgets_on_disk(program):
 
 
 @checks(
-    "8.10", "the key-value data and the cached replies are kept", points=1, look_at="what else on_start reads"
+    "8.10",
+    "garbage collection keeps the applied slot, the key-value data and the cached replies",
+    points=1,
+    look_at="what forget changes or saves besides self.accepted and self.chosen",
 )
 def forgets_no_results(program):
     node = follower_of(program, **full(5, 5))
     for slot, after in ((3, lambda: None), (3, node.restart), (5, lambda: None), (5, node.restart)):
         node.deliver("n2", Heartbeat((3, "n2"), slot))
         after()
-        expect_applied(node, 5, history_of(5)[1], f"slots up to {slot} were discarded")
+        expect_applied(node, 5, history_of(5)[1], f"slots up to {slot} were discarded", rule=forgets_no_results)
         node.deliver("c3", Request(append(1, "c3")))
         expect(
             node.all_sent_to("c3", Reply),
@@ -1226,33 +1387,31 @@ def forgets_no_results(program):
     "8.11",
     "two quorum sizes are safe if and only if the quorums must intersect",
     points=2,
-    source=HOWARD,
-    look_at="the inequality",
+    look_at="the largest sizes at which two quorums can still be disjoint",
 )
 def pairs_overlap(program):
     for count in (1, 2, 3, 4, 5, 6, 7, 10):
         node = replica_of(program, count, role="Flexible")
-        node.fire("election")
-        for peer in replicas(count)[1:]:
-            node.deliver(peer, PromiseAll((1, "n1"), ()))
         safe, sizes = set(node.observe()["safe_pairs"]), range(1, count + 1)
         for one in sizes:
             for two in sizes:
                 overlap = one + two > count
                 expect(
                     ((one, two) in safe) == overlap,
-                    f"among {count} replicas, quorums of sizes {one} (phase 1) and {two} (phase 2) "
+                    f"among {counted(count, 'replica')}, quorums of sizes {one} (phase 1) and {two} (phase 2) "
                     f"{'always intersect' if overlap else 'can be disjoint'}, but is_safe returned "
-                    f"{(one, two) in safe}",
+                    f"{'True' if (one, two) in safe else 'a false value'}",
                 )
+        node.fire("election")
+        for peer in replicas(count)[1:]:
+            node.deliver(peer, PromiseAll((1, "n1"), ()))
 
 
 @checks(
     "8.11",
     "a leader waits for the smallest safe phase 1 quorum",
     points=1,
-    source=HOWARD,
-    look_at="is_safe, for the smallest sizes",
+    look_at="what is_safe returns for a phase 2 quorum of two",
 )
 def flexible_leads(program):
     for count in (3, 4, 5, 7):
@@ -1312,6 +1471,13 @@ def is_one_log(run):
 
 
 LOG_SAFETY = {"derive": [slots_of], "judge": is_one_log}
+LOG_INVARIANTS = {
+    "there is one command chosen in slot": Requirement("only one command is chosen in a slot"),
+    "there is one command of ballot and slot": Requirement("a ballot proposes only one command in a slot"),
+    "replicas apply the same commands": Requirement("replicas apply the same commands"),
+    "the key-value store is linearizable": Requirement("the key-value store is linearizable"),
+}
+COMPLETES = Requirement("every operation completes once a majority is up and connected")
 
 
 def leader_in(run):
@@ -1333,6 +1499,7 @@ def expect_all_answered(run, story, within_ms=8_000, only=()):
     expect(
         met,
         f"{story}; {within_ms} ms later, {calls - len(answered(run))} of {calls} operations have no response",
+        rule=COMPLETES,
     )
 
 
@@ -1340,9 +1507,8 @@ def expect_all_answered(run, story, within_ms=8_000, only=()):
     "8.L",
     "replicas agree on the log in random schedules with crashes",
     points=3,
-    source=MULTI,
-    look_at="what a new leader proposes, and what is persisted before a reply",
     not_shown="that a command is ever chosen (liveness)",
+    invariants=LOG_INVARIANTS,
 )
 def one_log_in_any_order(program):
     rough = Walk(steps_max=130, timers=9, restarts=2, cuts=2, duplicates=True)
@@ -1397,13 +1563,7 @@ def ballots_below(number):
     return lambda _, seen: seen.get("promised", NO_BALLOT)[0] <= number
 
 
-@checks(
-    "8.L",
-    "a chosen command stays chosen under the next leader",
-    points=2,
-    source=MULTI,
-    look_at="the votes in the promises",
-)
+@checks("8.L", "a chosen command stays chosen under the next leader", points=2, invariants=LOG_INVARIANTS)
 def chosen_stays(program):
     first = Stage(leads("n1"), only=("n1", "n2"))
     chosen = Stage(has_applied("n1"), only=("n1", "n2", "c1"))
@@ -1413,8 +1573,7 @@ def chosen_stays(program):
     all_orders(program, board(3, "a", "a"), bounds, "after a leader change", derive=[slots_of], stages=[first, chosen, *other])
 
 
-@checks("8.L", "promises survive crashes", points=2, source="Lamport 2001, section 2.5: stable storage",
-        look_at="what step_down saves, and when")  # fmt: skip
+@checks("8.L", "promises survive crashes", points=2, invariants=LOG_INVARIANTS)
 def promises_survive(program):
     hunt = [
         *reign("n1", "n2"), Stage(has_voted("n1", 1), only=("n1", "c1")),
@@ -1435,13 +1594,7 @@ def promises_survive(program):
     walks(program, board(3, "aa", "aa"), count=150, limits=rough, **LOG_SAFETY)
 
 
-@checks(
-    "8.L",
-    "five replicas agree across four successive leaders",
-    points=2,
-    source="DSLabs, lab 3, test 23; P2c",
-    look_at="which of two votes for a slot you use",
-)
+@checks("8.L", "five replicas agree across four successive leaders", points=2, invariants=LOG_INVARIANTS)
 def leaders_in_turn(program):
     left, right = ("n1", "n2", "n3"), ("n5", "n3", "n4")
     hunt = [
@@ -1464,13 +1617,7 @@ def leaders_in_turn(program):
     scenarios(program, board(5, "aaaa", "gggg"), play, runs=8, link=CALM, needs=("partition", "cut"), **LOG_SAFETY)
 
 
-@checks(
-    "8.L",
-    "a stable leader does not repeat phase 1",
-    points=1,
-    source=f'{MULTI}: "... executes phase 1 for infinitely many instances"',
-    look_at="what happens when a heartbeat arrives",
-)
+@checks("8.L", "a stable leader does not repeat phase 1", points=1, invariants=LOG_INVARIANTS)
 def leader_is_stable(program):
     def play(run):
         run.run(1_500)
@@ -1487,13 +1634,7 @@ def leader_is_stable(program):
         scenarios(program, board(nodes, "agagagagag" * 2, "gagagagaga" * 2), play, runs=4, link=CALM, **LOG_SAFETY)
 
 
-@checks(
-    "8.L",
-    "each command takes only a few messages",
-    points=1,
-    source="DSLabs, lab 3, test 10: at most 15 messages per server and command",
-    look_at="unnecessary messages",
-)
+@checks("8.L", "each command takes only a few messages", points=1, invariants=LOG_INVARIANTS)
 def few_messages(program):
     def play(run):
         expect_all_answered(run, "the run had no faults", 6_000)
@@ -1509,13 +1650,7 @@ def few_messages(program):
         scenarios(program, board(nodes, "a" * 20, "ag" * 10), play, runs=3, link=CALM, **LOG_SAFETY)
 
 
-@checks(
-    "8.L",
-    "a cluster with a single replica works",
-    points=1,
-    source="DSLabs, lab 3, test 27",
-    look_at="messages that a replica sends to itself, which it handles immediately",
-)
+@checks("8.L", "a cluster with a single replica works", points=1, invariants=LOG_INVARIANTS)
 def singleton(program):
     node = leader_of(program, 1, promised=(1, "n1"), accepted=votes(s1=(1, "n1", A), s2=(1, "n1", B), s3=(1, "n1", C)))
     seen = node.observe()
@@ -1523,7 +1658,8 @@ def singleton(program):
     expect(
         got == (3, "c1.1 c2.1 c3.1 "),
         "n1 is the only replica, and it restarted with votes in slots 1 to 3; after recovery, it has "
-        f"applied {got[0]} slots and has {got[1]!r}, expected all 3",
+        f"applied up to slot {got[0]} and has {got[1]!r}, expected slot 3 and 'c1.1 c2.1 c3.1 '",
+        look_at="messages that a replica sends to itself, which it handles before self.propose returns",
     )
 
     def play(run):
@@ -1533,13 +1669,7 @@ def singleton(program):
     scenarios(program, board(1, "agagag", "gaga", gap_ms=60), play, runs=4, link=CALM, needs=("crash",), **LOG_SAFETY)
 
 
-@checks(
-    "8.L",
-    "the log makes progress despite repeated leader failures",
-    points=2,
-    source=MULTI,
-    look_at="what a new leader does with undecided slots",
-)
+@checks("8.L", "the log makes progress despite repeated leader failures", points=2, invariants=LOG_INVARIANTS)
 def leaders_die(program):
     def play(run):
         chance = Stream(run.seed, "leaders")
@@ -1565,8 +1695,7 @@ def leaders_die(program):
     "8.L",
     "only the majority side of a partition makes progress, and all agree after it heals",
     points=2,
-    source="DSLabs, lab 3, tests 4 to 7",
-    look_at="the quorum size, and what an isolated leader does",
+    invariants=LOG_INVARIANTS,
 )
 def progress_in_the_majority(program):
     system = board(5, "ag" * 12, "ga" * 12, gap_ms=20)
@@ -1599,13 +1728,7 @@ def progress_in_the_majority(program):
     scenarios(program, system, play, runs=12, link=CALM, needs=("partition", "cut"), **LOG_SAFETY)
 
 
-@checks(
-    "8.L",
-    "appends remain visible when the majority changes",
-    points=2,
-    source="DSLabs, lab 3, test 22",
-    look_at="what a new leader recovers",
-)
+@checks("8.L", "appends remain visible when the majority changes", points=2, invariants=LOG_INVARIANTS)
 def seen_through_majorities(program):
     system = board(3, "a" * 12, "g" * 30, gap_ms=40)
 
@@ -1624,13 +1747,7 @@ def seen_through_majorities(program):
     scenarios(program, system, play, runs=15, link=CALM, needs=("partition", "cut"), **LOG_SAFETY)
 
 
-@checks(
-    "8.L",
-    "each command takes effect exactly once on an unreliable network",
-    points=2,
-    source="DSLabs, lab 3, tests 12 to 18",
-    look_at="duplicate requests and late votes",
-)
+@checks("8.L", "each command takes effect exactly once on an unreliable network", points=2, invariants=LOG_INVARIANTS)
 def once_on_unreliable_links(program):
     def play(run):
         for at_ms in range(300, 2_400, 350):
@@ -1645,13 +1762,7 @@ def once_on_unreliable_links(program):
     scenarios(program, system, play, runs=20, link=UNRELIABLE, needs=("loss", "duplication", "late", "crash"), **LOG_SAFETY)
 
 
-@checks(
-    "8.L",
-    "gaps in the log are filled, and later slots are applied",
-    points=2,
-    source=f'{MULTI}: "... no-op"',
-    look_at="slots without a vote, and slots that are chosen before earlier ones",
-)
+@checks("8.L", "gaps in the log are filled, and later slots are applied", points=2, invariants=LOG_INVARIANTS)
 def holes_are_filled(program):
     def play(run):
         for turn in range(5):
@@ -1673,13 +1784,7 @@ def holes_are_filled(program):
     scenarios(program, system, play, runs=6, link=CALM, needs=("loss", "crash", "restart"), **LOG_SAFETY)
 
 
-@checks(
-    "8.L",
-    "the log is garbage-collected, but not too early",
-    points=2,
-    source="DSLabs, lab 3, test 11: log memory freed; MIT 2015: forgetting",
-    look_at="self.forget",
-)
+@checks("8.L", "the log is garbage-collected once every replica has applied it", points=2, invariants=LOG_INVARIANTS)
 def disks_do_not_fill(program):
     system = board(3, *["a" * 20] * 4)
 
@@ -1700,9 +1805,7 @@ def disks_do_not_fill(program):
     scenarios(program, system, play, runs=6, link=CALM, needs=("crash", "restart"), **LOG_SAFETY)
 
 
-@checks(
-    "8.L", "a phase 2 quorum of two makes progress and is safe", points=2, source=HOWARD, look_at="is_safe"
-)
+@checks("8.L", "a phase 2 quorum of two makes progress and is safe", points=2, invariants=LOG_INVARIANTS)
 def flexible_quorums(program):
     rough = Walk(steps_max=130, timers=8, restarts=1, cuts=1)
     walks(program, board(4, "a", "a", role="Flexible"), count=400, limits=rough, **LOG_SAFETY)
@@ -1730,6 +1833,7 @@ def flexible_quorums(program):
             not late,
             "three of five replicas are up, too few for phase 1, but an operation completed: "
             + (str(late[0]) if late else ""),
+            rule=Requirement("no leader is elected without a phase 1 quorum"),
         )
         expect_all_answered(run, "all replicas were up again")
 

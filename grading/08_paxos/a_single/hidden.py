@@ -8,6 +8,7 @@ from __future__ import annotations
 from operator import itemgetter
 
 from checks import (
+    INVARIANTS,
     SAFETY,
     ballot_of,
     ballots_to,
@@ -34,7 +35,7 @@ def play_acceptor(draw, kinds, steps=150):
     """Requests of these kinds, and for each the answer that the rules demand."""
     promised, accepted = NO_BALLOT, (NO_BALLOT, None)
     for step in range(steps):
-        ballot = some_ballot(draw, 3 + step // 6)
+        ballot, state = some_ballot(draw, 3 + step // 6), f"a2 has promised {promised} and accepted {accepted}"
         request = Prepare(ballot) if draw.choice(kinds) == "prepare" else Accept(ballot, f"by {ballot}")
         if ballot < promised:
             wanted = Nack(ballot, promised)
@@ -42,7 +43,7 @@ def play_acceptor(draw, kinds, steps=150):
             promised, wanted = ballot, Promise(ballot, *accepted)
         else:
             promised, accepted, wanted = ballot, (ballot, request.value), Accepted(ballot, request.value)
-        yield request, wanted, f"a2 has promised {promised} and accepted {accepted}"
+        yield request, wanted, state
 
 
 def expect_rules(program, kinds):
@@ -165,7 +166,7 @@ def refused_by_the_rule(program):
                     least_us, most_us = node.timers["retry"]
                     expect(
                         BACKOFF_MS * 1000 <= least_us <= most_us <= most * 1000,
-                        f"after {turns} rejections, p1's wait has the bounds {node.timers['retry']} "
+                        f"after rejection number {turns}, p1's wait has the bounds {node.timers['retry']} "
                         f"µs, expected {BACKOFF_MS} to {most} ms",
                     )
             node.fire("retry")
@@ -182,6 +183,7 @@ def refused_by_the_rule(program):
     "8.S",
     "agreement holds with one, two, four and five acceptors, in random schedules with crashes",
     points=2,
+    invariants=INVARIANTS,
 )
 def many_sizes(program):
     rough = Walk(steps_max=120, timers=10, restarts=3, cuts=3, duplicates=True)
@@ -192,7 +194,12 @@ def many_sizes(program):
     all_orders(program, office(2, "x", "y"), whole, "two acceptors", derive=[chosen_values])
 
 
-@checks("8.S", "agreement holds when all acceptors repeatedly crash at once", points=2)
+@checks(
+    "8.S",
+    "proposers agree and decide when all acceptors repeatedly crash at once",
+    points=2,
+    invariants=INVARIANTS,
+)
 def power_cuts(program):
     system = office(3, "x", "y", "z")
 
@@ -211,7 +218,7 @@ def power_cuts(program):
     scenarios(program, system, play, runs=30, link=link, needs=needs, **SAFETY)
 
 
-@checks("8.S", "proposers decide even if a minority of acceptors fails permanently", points=2)
+@checks("8.S", "proposers decide even if a minority of acceptors fails permanently", points=2, invariants=INVARIANTS)
 def any_minority(program):
     def play(run):
         chance, ids = Stream(run.seed, "minority"), list(run.system.node_ids)

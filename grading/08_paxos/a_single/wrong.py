@@ -406,7 +406,7 @@ def on_accepted(self, source, reply):
 @answer(
     "8.4",
     misconception="who accepts again takes back what it accepted before",
-    rejected_by="a majority in an earlier ballot has chosen, too",
+    rejected_by=("counts_one_ballot", "earlier_ballots_choose"),
 )
 def on_accepted(self, source, reply):
     for who in self.accepted.values():

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from checks import CALM
 from checks_b_log import (
+    LOG_INVARIANTS,
     LOG_SAFETY,
     UNRELIABLE,
     answered,
@@ -236,7 +237,7 @@ def forgets_by_the_rule(program):
 # -- the part --------------------------------------------------------------------------------------
 
 
-@checks("8.L", "two to five replicas agree in random schedules with crashes", points=2)
+@checks("8.L", "two to five replicas agree in random schedules with crashes", points=2, invariants=LOG_INVARIANTS)
 def any_order_any_size(program):
     rough = Walk(steps_max=150, timers=10, restarts=3, cuts=3, duplicates=True)
     busy = Walk(steps_max=150, timers=10, restarts=2, demotions=8)
@@ -246,7 +247,7 @@ def any_order_any_size(program):
     walks(program, board(5, "aa", "aa", role="Flexible"), count=80, limits=busy, **LOG_SAFETY)
 
 
-@checks("8.L", "replicas agree when all of them repeatedly crash at once", points=2)
+@checks("8.L", "replicas agree when all of them repeatedly crash at once", points=2, invariants=LOG_INVARIANTS)
 def power_cuts_of_the_log(program):
     system = board(3, "agag" * 3, "gaga" * 3, gap_ms=30)
 
@@ -263,7 +264,12 @@ def power_cuts_of_the_log(program):
     scenarios(program, system, play, runs=15, link=CALM, needs=("crash", "crash within a handler", "restart"), **LOG_SAFETY)
 
 
-@checks("8.L", "the log is safe under a mix of faults, and makes progress once they end", points=2)
+@checks(
+    "8.L",
+    "the log is safe under a mix of faults, and makes progress once they end",
+    points=2,
+    invariants=LOG_INVARIANTS,
+)
 def swarm_of_faults(program):
     def play(run):
         swarm(run, 2_500, target=leader_in)
@@ -274,7 +280,12 @@ def swarm_of_faults(program):
         scenarios(program, board(nodes, "ag" * 10, "ga" * 10, "aa" * 5, gap_ms=40), play, runs=15, link=UNRELIABLE, **LOG_SAFETY)
 
 
-@checks("8.L", "the log makes progress even if a minority of replicas fails permanently", points=2)
+@checks(
+    "8.L",
+    "the log makes progress even if a minority of replicas fails permanently",
+    points=2,
+    invariants=LOG_INVARIANTS,
+)
 def any_minority_of_the_log(program):
     def play(run):
         chance, ids = Stream(run.seed, "minority"), list(run.system.node_ids)

@@ -507,7 +507,7 @@ def is_safe(self, phase1, phase2):
     return phase1 + phase2 == len(self.everyone) + 1
 
 
-@answer("8.11", misconception="the leader may stay out of the count", rejected_by="the promises needed are as few as is safe")
+@answer("8.11", misconception="the leader may stay out of the count", rejected_by=("pairs_overlap", "flexible_leads"))
 def is_safe(self, phase1, phase2):
     return phase1 + phase2 > len(self.peers)
 
@@ -592,7 +592,7 @@ def recover(self):
         self.propose(slot, NO_OP if answered and answered.number >= command.number else command)
 
 
-@answer("8.6", misconception="while one proposes, nothing is applied", rejected_by="one replica is a group, too")
+@answer("8.6", misconception="while one proposes, nothing is applied", rejected_by=("recovers_nothing", "singleton"))
 def recover(self):
     votes = sorted((vote for one in self.promises.values() for vote in one.votes), key=lambda vote: vote.ballot)
     best = {vote.slot: vote.command for vote in votes}
@@ -750,7 +750,11 @@ def recover(self):
             self.propose(slot, best[slot].command if slot in best else NO_OP)
 
 
-@answer("8.7", misconception="what I voted for is what was chosen", rejected_by="the chosen commands are kept for others")
+@answer(
+    "8.7",
+    misconception="what I voted for is what was chosen",
+    rejected_by=("applies_in_order", "keeps_the_chosen"),
+)
 def on_chosen(self, slot, command):
     if slot <= self.applied:
         return
