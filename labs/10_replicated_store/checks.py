@@ -8,6 +8,7 @@ tested.
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import fields, replace
 
 from given import (
     NOOP,
@@ -22,9 +23,23 @@ from given import (
     lab09,
 )
 
-from labkit import Link, System, Walk, by_hand, checks, expect, linearizable, questions, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    by_hand,
+    checks,
+    expect,
+    linearizable,
+    questions,
+    scenarios,
+    walks,
+)
 from labkit.consistency.models import KeyValue
+from labkit.judging.verdict import CheckViolation
 from labkit.nodes.facts import Violation
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
@@ -32,6 +47,36 @@ ELECTION_MAX_MS = 300
 RECOVERY_MS = 20 * ELECTION_MAX_MS
 CALM = Link(delay_ms=(1, 10))
 LOSSY = Link(delay_ms=(1, 27), loss=0.1, duplication=0.05, tail=0.1, tail_ms=600)
+
+OLDER_RESULT = Requirement(
+    "a command that is older than its client's latest returns None",
+    look_at="what you return for a sequence number below the client's latest",
+)
+ONLY_SESSIONS = Requirement(
+    "self.sessions alone determines which commands are duplicates",
+    look_at="any other record of sequence numbers that you keep, which a snapshot does not replace",
+)
+LEADER_HINT = Requirement("a Reply has the leader hint that the docstring specifies")
+ONLY_ITS_CLIENT = Requirement(
+    "only the client that waits for the applied index gets a Reply",
+    look_at="the recipients of your replies",
+)
+RETRIES = Requirement(
+    "after a refusal or a timeout, the client retries until it has made TRIES_MAX attempts",
+    look_at="each condition under which go_on does not call self.ask_soon, and every change to self.tries",
+)
+SAME_REQUEST = Requirement(
+    "a retry repeats the request with the same sequence number",
+    look_at="every change to self.number",
+)
+SAME_NODE = Requirement(
+    "a new operation goes to the node that completed the previous one",
+    look_at="which replies change self.asked",
+)
+ENDS_CLEANLY = Requirement(
+    "an operation that has ended leaves no timer and sends no request",
+    look_at="self.end and self.stop, which cancel the timers",
+)
 
 # -- one replica in the hand ---------------------------------------------------------------------
 
@@ -59,30 +104,58 @@ def told(commands):
     return "; ".join(f"{c[0]} #{c[1]} {' '.join(str(p) for p in c[2:] if p is not None)}" for c in commands)
 
 
-def holds(node, data, story):
+def holds(node, data, story, look_at="", rule=None):
     got = dict(node.observe()["data"])
-    expect(got == data, f"{story}: n1's data is {got}, expected {data}")
+    expect(got == data, f"{story}: n1's data is {got}, expected {data}", look_at, rule=rule)
+
+
+def differences(got, wanted):
+    """Name the fields in which two messages of one class differ, with both values."""
+    values = [(one.name, getattr(got, one.name), getattr(wanted, one.name)) for one in fields(wanted)]
+    return "; ".join(f"{name} is {has!r}, expected {wants!r}" for name, has, wants in values if has != wants)
+
+
+def expect_received(got, wanted, story, client="c1", look_at="", rule=None):
+    """Compare the list of a client's replies with `wanted`, and name the first fields that differ."""
+    what = f"{story}; {client} received {got or 'nothing'}"
+    expect(len(got) == len(wanted), f"{what}, expected {wanted or 'nothing'}", look_at, rule=rule)
+    for reply, expected in zip(got, wanted, strict=True):
+        detail = f"{what}{', in which' if len(got) == 1 else f'. In {reply},'} {differences(reply, expected)}"
+        expect(replace(reply, leader_id=expected.leader_id) == expected, detail, look_at, rule=rule)
+        expect(reply == expected, detail, rule=LEADER_HINT)
 
 
 def expect_results(node, *steps):
     """Commit the command of each (command, result, data), and check its result and the data afterwards."""
+    latest = {}
     for count, (command, result, data) in enumerate(steps, 1):
         (got,) = commit(node, command)
         story = f"the log contains {told(step[0] for step in steps[:count])}"
-        holds(node, data, story)
-        expect(got == result, f"{story}; for the last command, execute returned {got!r}, expected {result!r}")
+        data_rule, result_rule = rules_for(command, latest)
+        holds(node, data, story, rule=data_rule)
+        expect(
+            got == result,
+            f"{story}; for the last command, execute returned {got!r}, expected {result!r}",
+            rule=result_rule,
+        )
+
+
+def rules_for(command, latest):
+    """Return the rules for a command's effect and result, and update `latest`, the highest number by client."""
+    client, number = command[:2]
+    last = latest.get(client, 0)
+    latest[client] = max(last, number)
+    if number > last:
+        return carries_out_commands, carries_out_commands
+    if number == last:
+        return repeats_change_nothing, repeats_are_answered
+    return older_copies_change_nothing, OLDER_RESULT
 
 
 # -- 10.1 Once -----------------------------------------------------------------------------------
 
 
-@checks(
-    "10.1",
-    "a new command is executed and its result is returned",
-    points=1,
-    look_at="the call to self.perform and its return value",
-    source="Ongaro's dissertation, section 6.3",
-)
+@checks("10.1", "a new command is executed and its result is returned", points=1)
 def carries_out_commands(program):
     node = replica(program)
     story = (
@@ -94,13 +167,17 @@ def carries_out_commands(program):
         (("c1", 3, "append", "y", "n"), None, {"x": "z", "y": "n"}),
         (("c1", 9, "get", "y", None), "n", {"x": "z", "y": "n"}),
     )
-    for command, result, data in story:
+    for count, (command, result, data) in enumerate(story, 1):
+        before = dict(node.observe()["data"])
         (got,) = commit(node, command)
-        holds(node, data, f"after {told([command])}")
+        log = f"the log contains {told(step[0] for step in story[:count])}"
+        is_skipped = dict(node.observe()["data"]) == before
+        is_second_client = command[:2] == ("c2", 1)
+        holds(node, data, log, rule=clients_count_for_themselves if is_skipped and is_second_client else None)
         expect(
             got == result,
-            f"{told([command])}: execute returned {got!r}, expected {result!r}",
-            look_at="your return value, which must be what self.perform returned for this command",
+            f"{log}; for the last command, execute returned {got!r}, expected {result!r}",
+            look_at="which commands you treat as new, and what you return for them",
         )
 
 
@@ -108,8 +185,9 @@ def carries_out_commands(program):
     "10.1",
     "a duplicate command does not change the state",
     points=2,
-    look_at="how you compare the sequence number with self.sessions",
-    source='section 8: "If it receives a command whose serial number has already been executed, it responds immediately without re-executing the request"',
+    look_at="how you compare the sequence number with self.sessions, and what you store there",
+    source="Raft paper, section 8: \"If it receives a command whose serial number has already been executed, it "
+    "responds immediately without re-executing the request\"",
 )
 def repeats_change_nothing(program):
     one, two, other = ("c1", 1, "append", "x", "a"), ("c1", 2, "append", "x", "b"), ("c2", 1, "append", "x", "c")
@@ -128,14 +206,13 @@ def repeats_change_nothing(program):
     "10.1",
     "a duplicate command returns its original result",
     points=2,
-    look_at="the result stored in self.sessions",
-    source="dissertation, section 6.3: the session stores the response for retries",
+    look_at="which results you store in self.sessions, and what you return for a duplicate",
 )
 def repeats_are_answered(program):
     cas, lost, get = ("c1", 1, "cas", "x", (None, "a")), ("c2", 1, "cas", "x", (None, "b")), ("c2", 2, "get", "x", None)
     change, empty, look = ("c1", 2, "put", "x", "z"), ("c1", 3, "put", "y", ""), ("c2", 3, "get", "y", None)
     early = ("c3", 1, "cas", "x", ("z", "q"))  # would succeed once x is z
-    node = replica(program)
+    node, log, latest = replica(program), [], {}
     for command, result in (
         (cas, True),
         (cas, True),
@@ -153,19 +230,20 @@ def repeats_are_answered(program):
         (look, ""),
     ):
         (got,) = commit(node, command)
+        log.append(command)
+        _, rule = rules_for(command, latest)
         expect(
             got == result,
-            f"{told([command])}: execute returned {got!r}, expected {result!r}, the result of its "
-            "first execution",
+            f"the log contains {told(log)}; for the last command, execute returned {got!r}, expected {result!r}",
+            rule=rule,
         )
 
 
 @checks(
     "10.1",
-    "a delayed duplicate of an older command does not change the state",
+    "a command that is older than its client's latest does not change the state",
     points=2,
-    look_at="sequence numbers below the client's latest",
-    source="section 8; a duplicate may arrive after the client's next request",
+    look_at="what happens to a sequence number below the client's latest",
 )
 def older_copies_change_nothing(program):
     first, second, fifth = ("c1", 1, "append", "x", "a"), ("c1", 2, "cas", "x", ("a", "b")), ("c1", 5, "append", "x", "c")
@@ -175,14 +253,23 @@ def older_copies_change_nothing(program):
     (got,) = commit(node, first)
     holds(node, {"x": "b"}, f"the log contains {told((first, second, look, first))}")
     expect(
-        got is None, f"for a delayed duplicate of {told([first])}, execute returned {got!r}, expected None"
+        got is None,
+        f"for a delayed duplicate of {told([first])}, execute returned {got!r}, expected None",
+        rule=OLDER_RESULT,
     )
     commit(node, second, fifth)
-    holds(node, {"x": "bc"}, f"the log continues with {told((second, fifth))}")
+    holds(
+        node,
+        {"x": "bc"},
+        f"the log continues with {told((second, fifth))}",
+        rule=Requirement("duplicates and older commands change nothing, and a new command is executed"),
+    )
     (got,) = commit(node, second)
     holds(node, {"x": "bc"}, f"the log continues with {told((second,))}")
     expect(
-        got is None, f"for a delayed duplicate of {told([second])}, execute returned {got!r}, expected None"
+        got is None,
+        f"for a delayed duplicate of {told([second])}, execute returned {got!r}, expected None",
+        rule=OLDER_RESULT,
     )
     expect_results(
         replica(program),
@@ -204,6 +291,13 @@ def older_copies_change_nothing(program):
     with suppress(Unwritten):  # without exercise 10.10 nobody else writes the table
         node = replica(program, "CountingStore")
         commit(node, first)
+        table = {client: tuple(pair) for client, pair in dict(node.observe()["sessions"]).items()}
+        wanted = {"c1": (1, None)}
+        expect(
+            table == wanted,
+            f"the log contains {told([first])}; self.sessions is {table}, expected {wanted}",
+            rule=keeps_the_table,
+        )
         book = ("data", (("x", "abc"),)), ("sessions", (("c1", 5, None),))
         node.deliver("n3", lab09.InstallSnapshot(1, "n3", lab09.Snapshot(3, 1, book)))
         node.deliver("n3", AppendEntries(1, "n3", 3, 1, (LogEntry(1, fifth),), 4))
@@ -212,15 +306,15 @@ def older_copies_change_nothing(program):
             {"x": "abc"},
             f"n1 executed {told([first])}, installed a snapshot in which c1's sequence number is 5, and "
             f"then applied a duplicate of {told([fifth])}",
+            rule=ONLY_SESSIONS,
         )
 
 
 @checks(
     "10.1",
-    "sequence numbers are tracked per client",
+    "sequence numbers are tracked for every client separately",
     points=1,
-    look_at="the key of self.sessions",
-    source='section 8: "for clients to assign unique serial numbers to every command"',
+    look_at="which entries of self.sessions you read, write and remove",
 )
 def clients_count_for_themselves(program):
     node = replica(program)
@@ -237,7 +331,6 @@ def clients_count_for_themselves(program):
     "the session table holds each client's latest sequence number and result",
     points=1,
     look_at="where you write to self.sessions",
-    source="the exercise's docstring; dissertation, section 6.3",
 )
 def keeps_the_table(program):
     node = replica(program)
@@ -253,7 +346,13 @@ def keeps_the_table(program):
     commit(node, *commands, commands[1])
     node.restart()
     node.deliver("n3", AppendEntries(1, "n3", 3, 1, (), 3))
-    holds(node, {"x": "ab"}, f"n1 restarted and replayed its log, {told((*commands, commands[1]))}")
+    holds(
+        node,
+        {"x": "ab"},
+        f"n1 restarted and replayed its log, {told((*commands, commands[1]))}",
+        look_at="anything that execute saves to disk or reads from it",
+        rule=Requirement("replaying the log after a restart rebuilds the state"),
+    )
 
 
 # -- 10.2 Whom to answer -------------------------------------------------------------------------
@@ -281,11 +380,9 @@ def replies(node, client="c1"):
 
 @checks(
     "10.2",
-    "a client gets its result only after its command is applied (Basic)",
+    "a client gets one Reply with its command's result when that is applied (Basic)",
     points=2,
-    look_at="the fields of the Reply",
-    source='section 5.3: "the leader applies the entry to its state machine and returns the result of that '
-    'execution to the client"; MIT 6.5840 lab 4A',
+    look_at="the recipient and the fields of the Reply, and the condition under which you refuse",
 )
 def answers_after_applying(program):
     node = leader(program)
@@ -297,29 +394,36 @@ def answers_after_applying(program):
         "n1 replied before any of its three commands had been replicated",
     )
     agree(node, 2)
-    expect(
-        replies(node) == [Reply(5, True, True, "n1")],
-        f"c1's cas was applied and succeeded; c1 received {replies(node)}, expected "
-        f"{Reply(5, True, True, 'n1')}",
-    )
-    expect(
-        replies(node, "c2") == [Reply(1, True, "a", "n1")],
-        f"c2's get was applied; c2 received {replies(node, 'c2')}, expected {Reply(1, True, 'a', 'n1')}",
-    )
+    expect_received(replies(node), [Reply(5, True, True, "n1")], "c1's cas was applied and succeeded")
+    expect_received(replies(node, "c2"), [Reply(1, True, "a", "n1")], "c2's get was applied", "c2")
     agree(node, 3)
-    expect(
-        replies(node)[1:] == [Reply(6, True, None, "n1")],
-        f"c1's append was applied next; c1 received {replies(node)[1:]}, expected "
-        f"{Reply(6, True, None, 'n1')}",
-    )
+    expect_received(replies(node)[1:], [Reply(6, True, None, "n1")], "c1's append was applied next")
 
 
 @checks(
     "10.2",
-    "a deposed leader does not reply with another command's result (LeaderFailure)",
+    "a deposed leader still sends the result if its entry was committed",
+    points=2,
+    look_at="the condition under which you refuse, and the fields of the Reply",
+)
+def kept_entry_is_an_answer(program):
+    for call, result in ((("cas", "x", ("q", "r")), False), (("cas", "x", (None, "a")), True), (("append", "x", "a"), None)):
+        node = leader(program)
+        node.deliver("c1", Request(5, *call))
+        node.deliver("n3", AppendEntries(3, "n3", 1, 2, (LogEntry(3, NOOP),), 2))
+        wanted = [Reply(5, True, result, "n3")]
+        expect_received(
+            replies(node),
+            wanted,
+            f"n1 appended c1's {call[0]} at index 1 and lost leadership; n3 committed that entry",
+        )
+
+
+@checks(
+    "10.2",
+    "a request whose entry was replaced gets exactly one refusal (LeaderFailure)",
     points=3,
-    look_at="command[:2]",
-    source="MIT 6.5840 lab 4A: a different command at the expected index means that leadership was lost",
+    look_at="how you compare the applied command with the waiting request, and what you send if they differ",
 )
 def lost_lead_is_no_answer(program):
     for other in (("c2", 9, "cas", "x", (None, "z")), ("c2", 5, "put", "x", "z"), ("c1", 4, "put", "x", "q"), ("c1", 6, "put", "x", "q"), NOOP):
@@ -332,19 +436,13 @@ def lost_lead_is_no_answer(program):
             "n1 appended c1 #5 at index 1 and c2 #7 at index 2, then n3 became leader and replaced "
             f"entry 1 with {other}"
         )
-        expect(
-            replies(node) == [Reply(5, False, None, "n3")],
-            f"{story}; c1 received {replies(node) or 'nothing'}, expected {Reply(5, False, None, 'n3')}",
-            look_at=""
-            if replies(node)
-            else "the case of a different command: call self.refuse for the waiting client",
-        )
+        expect_received(replies(node), [Reply(5, False, None, "n3")], story)
         heard, left = replies(node, "c2"), dict(node.observe()["waiting"])
         expect(
             not heard and set(left) == {2},
             f"{story}. Entry 2 has not been applied, so c2 must keep waiting; c2 received "
-            f"{heard or 'nothing'}, and self.waiting is {left}",
-            look_at="self.waiting: remove only the request at `index`",
+            f"{heard or 'nothing'}, and self.waiting is {left}, expected only index 2",
+            rule=nobody_waits_after_an_answer if not heard else ONLY_ITS_CLIENT,
         )
     node = leader(program)
     node.deliver("c1", Request(5, "put", "x", "a"))
@@ -357,13 +455,7 @@ def lost_lead_is_no_answer(program):
         "n1 appended c1 #5 at index 1, and n3 replaced it with a no-op; n1 was then re-elected and "
         "applied the no-op"
     )
-    expect(
-        replies(node) == [Reply(5, False, None, "n1")],
-        f"{story}; c1 received {replies(node) or 'nothing'}, expected {Reply(5, False, None, 'n1')}",
-        look_at=""
-        if replies(node)
-        else "the case of a different command: call self.refuse, even if this node is the leader",
-    )
+    expect_received(replies(node), [Reply(5, False, None, "n1")], story)
     swap, put, get = ("c1", 5, "cas", "x", (None, "a")), ("c2", 5, "put", "y", ""), ("c3", 1, "get", "y", None)
     later = ("c1", 6, "get", "y", None)
     steps = (  # the request at each index, the command that is committed there, and the reply's done and result
@@ -385,37 +477,21 @@ def lost_lead_is_no_answer(program):
         got = [(to, m) for to, m in node.sent[before:] if isinstance(m, Reply)]
         wanted = [(request[0], Reply(request[1], is_done, result, "n4"))]
         story = f"n1 appended {told([request])} at index {index}, and the next leader, n4, committed {told([command])} there"
-        expect(got == wanted, f"{story}; n1 sent {got or 'no reply'}, expected {wanted}")
+        rule = kept_entry_is_an_answer if is_done else None
+        expect(got == wanted, f"{story}; n1 sent {got or 'no reply'}, expected {wanted}", rule=rule)
         left, wanted = sorted(dict(node.observe()["waiting"])), [*range(index + 1, len(steps) + 1)]
-        expect(left == wanted, f"{story}; self.waiting has the indexes {left}, expected {wanted}")
-
-
-@checks(
-    "10.2",
-    "a deposed leader still replies if its entry was committed",
-    points=2,
-    look_at="your condition, which should depend only on the client and the sequence number",
-    source="the exercise's docstring; section 5.4.2: a new leader commits entries from earlier terms",
-)
-def kept_entry_is_an_answer(program):
-    for call, result in ((("cas", "x", ("q", "r")), False), (("cas", "x", (None, "a")), True), (("append", "x", "a"), None)):
-        node = leader(program)
-        node.deliver("c1", Request(5, *call))
-        node.deliver("n3", AppendEntries(3, "n3", 1, 2, (LogEntry(3, NOOP),), 2))
-        wanted = [Reply(5, True, result, "n3")]
         expect(
-            replies(node) == wanted,
-            f"n1 appended c1's {call[0]} at index 1 and lost leadership; n3 committed that entry, "
-            f"whose result is {result}; c1 received {replies(node)}, expected {wanted}",
+            left == wanted,
+            f"{story}; self.waiting has the indexes {left}, expected {wanted}",
+            rule=nobody_waits_after_an_answer,
         )
 
 
 @checks(
     "10.2",
-    "a request leaves self.waiting once it has a reply",
+    "exactly the request at the applied index leaves self.waiting",
     points=1,
-    look_at="self.waiting.pop(index)",
-    source="the exercise's docstring",
+    look_at="which entries of self.waiting you remove, on each path",
 )
 def nobody_waits_after_an_answer(program):
     node = leader(program)
@@ -434,13 +510,7 @@ def nobody_waits_after_an_answer(program):
     )
 
 
-@checks(
-    "10.2",
-    "a request that was sent twice gets two replies with the same result",
-    points=1,
-    look_at="what execute returns for a duplicate",
-    source="dissertation, section 6.3",
-)
+@checks("10.2", "a request that is in the log twice gets two replies with the same result", points=1)
 def answers_both_copies(program):
     node = leader(program)
     for _ in range(2):
@@ -467,7 +537,9 @@ def asks_next(node, count):
     if len(asked(node)) < count and "pause" in node.timers:
         node.fire("pause")
     expect(
-        len(asked(node)) >= count, f"the client did not retry; expected it to send request message {count}"
+        len(asked(node)) >= count,
+        f"the client did not retry after attempt {count - 1}",
+        rule=RETRIES,
     )
     return asked(node)[count - 1]
 
@@ -483,7 +555,7 @@ class Errands:
         if self.call is None:
             self.number += 1
             self.call = self.node.invoke("append", "x", "a")
-            self._expect("the client started a new operation")
+            self._expect("the client started a new operation", SAME_NODE)
         elif draw.random() < 0.5:
             self.node.deliver(self.whom, Reply(self.number, True, None, draw.choice((None, self.whom))))
             got, self.call = self.node.outcome(self.call), None
@@ -491,6 +563,7 @@ class Errands:
                 got == ("ok", None),
                 f"{self.whom} completed request #{self.number}; the operation's outcome is {got}, "
                 f"expected {('ok', None)}",
+                rule=answers_end_calls,
             )
         else:
             hint = draw.choice((None, None, "n1", "n2", "n3"))
@@ -511,6 +584,7 @@ class Errands:
                 self.node.outcome(self.call) is None,
                 f"a stale reply to request #{self.number - 1} ended request #{self.number}, which "
                 "should still be pending",
+                rule=ignores_late_replies,
             )
 
     def _ask_on(self, story, hint):
@@ -518,15 +592,17 @@ class Errands:
         expect(
             "pause" in self.node.timers,
             f"{story}; the client did not schedule a retry, expected one to {self.whom}",
+            rule=RETRIES,
         )
         self.node.fire("pause")
-        self._expect(story)
+        self._expect(story, follows_the_hint if hint else goes_on_after_silence)
 
-    def _expect(self, story):
+    def _expect(self, story, rule):
         (whom, got), wanted = asked(self.node)[-1], Request(self.number, "append", "x", "a")
         expect(
             (whom, got) == (self.whom, wanted),
             f"{story}; the client sent {got} to {whom}, expected {wanted} to {self.whom}",
+            rule=rule if got == wanted else SAME_REQUEST,
         )
 
 
@@ -534,8 +610,7 @@ class Errands:
     "10.3",
     "a successful reply completes the operation, whatever its result",
     points=1,
-    look_at="whether you test reply.done or reply.result",
-    source="the exercise's docstring",
+    look_at="which field of the reply you test, what you pass to self.end, and when you return early",
 )
 def answers_end_calls(program):
     node = clerk(program)
@@ -546,6 +621,7 @@ def answers_end_calls(program):
             whom == "n1" and request == Request(number, f, "x", value),
             f"request #{number} is a {f}, and n1 served all earlier requests; the client sent {request} "
             f"to {whom}, expected this request to go to n1",
+            rule=SAME_NODE if whom != "n1" else Requirement("only a new operation changes self.number"),
         )
         node.deliver(whom, Reply(number, True, result, whom if number % 2 else None))  # who answers need not know who leads
         got = node.outcome(call)
@@ -556,25 +632,23 @@ def answers_end_calls(program):
         )
     call = node.invoke("get", "x")
     node.fire("patience")
+    expect(node.outcome(call) is None, f"the first timeout ended request #5 with {node.outcome(call)}", rule=RETRIES)
+    number = node.attributes()["number"]
+    expect(number == 5, f"request #5 timed out; self.number is {number}, expected 5", rule=goes_on_after_silence)
     node.deliver("n1", Reply(5, True, "", "n1"))
     story = "request #5 timed out, and its result '' arrived during the pause before the retry"
     expect(
         node.outcome(call) == ("ok", ""),
         f"{story}; the operation's outcome is {node.outcome(call)}, expected {('ok', '')}",
     )
-    expect(
-        "pause" not in node.timers,
-        f"{story}; the retry is still scheduled, expected no retry",
-        look_at="self.end(result), which also cancels the timers",
-    )
+    expect("pause" not in node.timers, f"{story}; the retry is still scheduled, expected no retry", rule=ENDS_CLEANLY)
 
 
 @checks(
     "10.3",
-    "after a refusal, the client follows the leader hint and keeps its sequence number",
+    "after a refusal, the client retries the same request at the leader hint, or else at the next node",
     points=2,
-    look_at="self.asked and self.number",
-    source='section 8: "that server will reject the client\'s request and supply information about the most recent leader it has heard from"',
+    look_at="what you assign to self.asked, and whether self.number changes",
 )
 def follows_the_hint(program):
     for hint, wanted in (("n3", "n3"), ("n2", "n2"), ("n1", "n1"), (None, "n2")):
@@ -582,7 +656,12 @@ def follows_the_hint(program):
         call = node.invoke("append", "x", "a")
         node.deliver("n1", Reply(1, False, None, hint))
         story = f"n1 refused with {hint or 'no node'} as the leader hint"
-        expect(len(asked(node)) == 1, f"{story}; the client retried immediately, expected a pause first")
+        expect(node.outcome(call) is None, f"{story}; the operation ended with {node.outcome(call)}", rule=RETRIES)
+        expect(
+            len(asked(node)) == 1,
+            f"{story}; the client retried immediately, expected a pause first",
+            rule=Requirement("the client pauses before it retries", "which helper you call to retry"),
+        )
         whom, request = asks_next(node, 2)
         expect(whom == wanted, f"{story}; the client retried at {whom}, expected {wanted}")
         expect(
@@ -594,21 +673,22 @@ def follows_the_hint(program):
         expect(
             third == after,
             f"{story}, and the retry at {whom} timed out; the client then tried {third}, expected {after}",
+            rule=goes_on_after_silence,
         )
         node.deliver(whom, Reply(1, True, None, whom))
         expect(
             node.outcome(call) == ("ok", None),
             f"{story}, and {whom} then completed the request; the operation's outcome is "
             f"{node.outcome(call)}, expected {('ok', None)}",
+            rule=answers_end_calls,
         )
 
 
 @checks(
     "10.3",
-    "after a timeout, the client tries the next node and keeps its sequence number",
+    "after a timeout, or without a leader hint, the client retries the same request at the next node",
     points=2,
-    look_at="the case where reply is None",
-    source='section 8: "clients then try again with randomly-chosen servers"; here: the next one',
+    look_at="what you assign to self.asked, and whether self.number changes",
 )
 def goes_on_after_silence(program):
     node = clerk(program)
@@ -643,15 +723,19 @@ def goes_on_after_silence(program):
     "10.3",
     "stale replies are ignored",
     points=2,
-    look_at="reply.number and self.pending",
-    source="the exercise's docstring; any reply may be duplicated or delayed",
+    look_at="how you test reply.number and self.pending, and what runs before those tests",
 )
 def ignores_late_replies(program):
     node = clerk(program)
     first = node.invoke("get", "x")
     node.deliver("n1", Reply(1, True, "a", "n1"))
     for late in (Reply(1, True, "a", "n1"), Reply(1, False, None, "n3")):
-        node.deliver("n1", late)
+        try:
+            node.deliver("n1", late)
+        except CheckViolation as error:
+            what = "a duplicate reply arrived when self.pending was None, and the client tried to end an operation"
+            expect("tried to end" not in error.what, what)
+            raise
     expect(
         len(asked(node)) == 1 and node.outcome(first) == ("ok", "a"),
         "the client reacted to a stale reply after its operation had completed",
@@ -676,6 +760,7 @@ def ignores_late_replies(program):
         node.outcome(second) == ("ok", "new"),
         f"{whom} completed request #2; the operation's outcome is {node.outcome(second)}, expected "
         f"{('ok', 'new')}",
+        rule=answers_end_calls,
     )
     node.invoke("get", "x")
     node.deliver("n2", Reply(2, False, None, "n3"))
@@ -699,14 +784,7 @@ def expect_ignored(node, number, story):
             expect(not did, f"{story} when {reply} arrived; its effects were {did}, expected none")
 
 
-@checks(
-    "10.3",
-    "after TRIES_MAX attempts, the client reports an unknown outcome",
-    points=2,
-    look_at="self.tries, and whether you call give_up rather than fail",
-    source="dissertation, section 6.3: without a reply, a client cannot know whether its command was "
-    "executed",
-)
+@checks("10.3", "after TRIES_MAX attempts, the client reports an unknown outcome", points=2)
 def gives_up_as_unknown(program):
     for refusals in (0, TRIES_MAX % 3):  # the last time it hears nothing, or a refusal
         asks_in_vain(clerk(program), refusals)
@@ -722,6 +800,7 @@ def gives_up_as_unknown(program):
         node.outcome(call) == ("ok", None),
         f"the client's last attempt succeeded; the operation's outcome is {node.outcome(call)}, "
         f"expected {('ok', None)}",
+        rule=answers_end_calls,
     )
     asks_once_more(node, "an operation that used all its attempts")
 
@@ -731,9 +810,11 @@ def asks_in_vain(node, refusals, hint="n2"):
     call = node.invoke("append", "x", "a")
     for count in range(1, TRIES_MAX + 1):
         got = node.outcome(call)
-        expect(got is None, f"the operation ended with {got} during attempt {count} of {TRIES_MAX}")
+        expect(got is None, f"the operation ended with {got} during attempt {count} of {TRIES_MAX}", rule=RETRIES)
         expect(
-            len(asked(node)) == count, f"the client has made {len(asked(node))} attempts, expected {count}"
+            len(asked(node)) == count,
+            f"the client has made {counted(len(asked(node)), 'attempt')}, expected {count}",
+            rule=RETRIES,
         )
         if count % 3 != refusals:
             node.fire("patience")
@@ -743,21 +824,24 @@ def asks_in_vain(node, refusals, hint="n2"):
             asks_next(node, count + 1)
     expect(
         node.outcome(call) == ("info", None),
-        f"after {TRIES_MAX} unsuccessful attempts, the operation's outcome is {node.outcome(call)}, "
+        f"after {TRIES_MAX} unsuccessful attempts, the operation is {node.outcome(call) or 'pending'}, "
         f"expected {('info', None)}, which means unknown",
+        look_at="when you compare self.tries with TRIES_MAX, and how you end the operation",
     )
-    expect(len(asked(node)) == TRIES_MAX, "the client sent another request after giving up")
+    expect(len(asked(node)) == TRIES_MAX, "the client sent another request after giving up", rule=ENDS_CLEANLY)
     expect(
         not node.timers,
         f"the client gave up, but its timers {sorted(node.timers)} are still set",
-        look_at="whether you cancel the timers when the operation ends",
+        rule=ENDS_CLEANLY,
     )
-    node.deliver("n1", Reply(1, True, None, "n1"))
+    with Requirement("a reply that arrives after the client has given up is ignored", "self.stop and self.pending"):
+        node.deliver("n1", Reply(1, True, None, "n1"))
     second = node.invoke("get", "x")
     number = asked(node)[-1][1].number
     expect(
         number == 2 and node.outcome(second) is None,
         f"the next request has sequence number {number}, expected a pending request with number 2",
+        rule=Requirement("the next operation starts with the next sequence number"),
     )
     asks_once_more(node, "an operation that it gave up on", second)
 
@@ -771,6 +855,7 @@ def asks_once_more(node, before, call=None):
         got is None,
         f"after {before}, the client ended its next operation with {got} at the first timeout, expected "
         "a retry",
+        rule=RETRIES,
     )
 
 
@@ -816,6 +901,16 @@ one_result.kinds = ("send",)
 
 RULES = {"judge": is_linearizable}
 ONCE = {"judge": is_linearizable, "derive": [one_result]}
+INVARIANTS = {
+    "the history is linearizable": Requirement("the history is linearizable"),
+    "each command is executed at most once": Requirement("each command is executed at most once"),
+    "there is one result of": Requirement("all replies to a request have the same result"),
+    "there is one data after entry": Requirement("all replicas have the same data after the same log entry"),
+    "there is one leader of term": Requirement("each term has at most one leader"),
+}
+PROGRESS = Requirement("operations complete while the client can reach a connected majority")
+CONVERGENCE = Requirement("all replicas end up with the same data")
+ELECTION = Requirement("a connected majority elects a leader")
 
 
 # -- Part S: scenarios ---------------------------------------------------------------------------
@@ -851,6 +946,7 @@ def expect_done(run, count, story, *clients, within_ms=RECOVERY_MS):
     expect(
         met,
         f"{story}; {within_ms:g} ms later, {len(done(run, *clients))} of {count} operations had completed",
+        rule=PROGRESS,
     )
 
 
@@ -862,7 +958,11 @@ def expect_all_done(run, story, within_ms=RECOVERY_MS):
         return sum(op.outcome == "ok" or op.returned_us is not None for op in run.history) >= total
 
     met = passes(run, over, within_ms)
-    expect(met, f"{story}; {within_ms:g} ms later, only {len(done(run))} of {total} operations had completed")
+    expect(
+        met,
+        f"{story}; {within_ms:g} ms later, only {len(done(run))} of {total} operations had completed",
+        rule=PROGRESS,
+    )
 
 
 def expect_none_done(run, story, *clients, for_ms=4 * ELECTION_MAX_MS):
@@ -870,7 +970,7 @@ def expect_none_done(run, story, *clients, for_ms=4 * ELECTION_MAX_MS):
     before = len(done(run, *clients))
     run.run(run.now_ms + for_ms)
     got = len(done(run, *clients)) - before
-    expect(not got, f"{story}, yet {got} operations completed")
+    expect(not got, f"{story}, yet {counted(got, 'operation')} completed")
 
 
 def expect_same_data(run, story):
@@ -880,7 +980,11 @@ def expect_same_data(run, story):
         seen = [data_of(run, id) for id in run.system.node_ids if run.is_up(id)]
         return all(one == seen[0] for one in seen)
 
-    expect(passes(run, same, RECOVERY_MS), f"{story}; {RECOVERY_MS:g} ms later, the replicas still differed")
+    expect(
+        passes(run, same, RECOVERY_MS),
+        f"{story}; {RECOVERY_MS:g} ms later, the replicas still differed",
+        rule=CONVERGENCE,
+    )
 
 
 def leads(run):
@@ -893,7 +997,7 @@ def leads(run):
 def expect_leader(run, story):
     """Somebody leads, in time; who."""
     met = passes(run, lambda: any(run.observe(id).get("role") is Role.LEADER for id in run.system.node_ids if run.is_up(id)), RECOVERY_MS)
-    expect(met, f"{story}; {RECOVERY_MS:g} ms later, there was still no leader")
+    expect(met, f"{story}; {RECOVERY_MS:g} ms later, there was still no leader", rule=ELECTION)
     return leads(run)
 
 
@@ -985,13 +1089,7 @@ def under_trouble(program, role, *, nodes=5, clients=1, each=12, link=CALM, runs
     play_all(program, system, play, runs=runs, link=link, needs=needs, rules=rules)
 
 
-@checks(
-    "10.S",
-    "one client completes its operations and the replicas agree (Basic)",
-    points=1,
-    look_at="exercises 10.1 to 10.3, in that order",
-    source="MIT 6.5840 lab 4A and 4B",
-)
+@checks("10.S", "one client completes its operations and the replicas agree (Basic)", points=1, invariants=INVARIANTS)
 def basic(program, role="Store"):
     questions(program, Errands, nodes=20, longest=60)
 
@@ -1002,13 +1100,7 @@ def basic(program, role="Store"):
     play_all(program, store(role, 3, 1, 10), play, runs=4)
 
 
-@checks(
-    "10.S",
-    "concurrent clients complete their operations (Concurrent)",
-    points=1,
-    look_at="which client gets the result of which entry",
-    source="MIT 6.5840 lab 4A: 50 concurrent submits; lab 4B",
-)
+@checks("10.S", "concurrent clients complete their operations (Concurrent)", points=1, invariants=INVARIANTS)
 def concurrent(program, role="Store"):
     def play(run):
         expect_all_done(run, "three nodes served ten clients without faults")
@@ -1021,8 +1113,7 @@ def concurrent(program, role="Store"):
     "10.S",
     "exactly one of several competing compare-and-swaps succeeds (PutConcurrent)",
     points=1,
-    look_at="what execute returns for a duplicate",
-    source="MIT 6.5840 lab 2: ten clients race on one key",
+    invariants=INVARIANTS,
 )
 def one_wins(program, role="Store"):
     race = {f"c{c}": [("cas", key, (None, f"{c}.{key}")) for key in "uvw"] for c in range(1, 7)}
@@ -1040,13 +1131,7 @@ def one_wins(program, role="Store"):
     play_all(program, System.of(3, role, client="Clerk", workload=race), play, runs=12, link=LOSSY, needs=("loss",))
 
 
-@checks(
-    "10.S",
-    "clients make progress after the leader fails (LeaderFailure)",
-    points=1,
-    look_at="exercise 10.3: which node the client tries next",
-    source="MIT 6.5840 lab 4A",
-)
+@checks("10.S", "clients make progress after the leader fails (LeaderFailure)", points=1, invariants=INVARIANTS)
 def leader_failure(program, role="Store"):
     def play(run):
         expect_done(run, 4, "three nodes started")
@@ -1064,8 +1149,7 @@ def leader_failure(program, role="Store"):
     "10.S",
     "a leader in a minority completes nothing until the partition heals (LeaderPartition)",
     points=2,
-    look_at="exercise 10.2: when a reply is sent",
-    source="MIT 6.5840 lab 4A: 100 submits at a minority leader",
+    invariants=INVARIANTS,
 )
 def leader_partition(program, role="Store"):
     many = [f"m{n}" for n in range(1, 101)]
@@ -1094,8 +1178,7 @@ def leader_partition(program, role="Store"):
     "10.S",
     "replaying the log restores the state after all nodes crash (RestartReplay)",
     points=1,
-    look_at="whether data and sessions depend only on the log",
-    source="MIT 6.5840 lab 4A",
+    invariants=INVARIANTS,
 )
 def restart_replay(program, role="Store"):
     def play(run):
@@ -1111,8 +1194,7 @@ def restart_replay(program, role="Store"):
     "10.S",
     "if the store stays down, the client reports an unknown outcome (Shutdown)",
     points=1,
-    look_at="TRIES_MAX and give_up",
-    source="MIT 6.5840 lab 4A: a submit returns after the server is killed",
+    invariants=INVARIANTS,
 )
 def shutdown(program, role="Store"):
     def play(run):
@@ -1141,8 +1223,7 @@ def shutdown(program, role="Store"):
     "10.S",
     "requests in flight when all nodes crash are executed once (RestartSubmit)",
     points=2,
-    look_at="exercise 10.1, and whether retries in 10.3 keep their sequence number",
-    source="MIT 6.5840 lab 4A",
+    invariants=INVARIANTS,
 )
 def restart_submit(program, role="Store"):
     def play(run):
@@ -1163,8 +1244,7 @@ def restart_submit(program, role="Store"):
     "10.S",
     "sixty sequential operations take at most 50 ms each on average (Speed)",
     points=1,
-    look_at="unnecessary pauses",
-    source="MIT 6.5840 lab 4B: 1,000 operations, under 33 ms each",
+    invariants=INVARIANTS,
 )
 def speed(program, role="Store"):
     def play(run):
@@ -1181,13 +1261,7 @@ def speed(program, role="Store"):
     play_all(program, store(role, 3, 1, 60, f=("append",), gap_ms=0), play, runs=3)
 
 
-@checks(
-    "10.S",
-    "five clients on lossy links (Unreliable)",
-    points=1,
-    look_at="what happens when a reply is lost",
-    source="MIT 6.5840 lab 4B",
-)
+@checks("10.S", "five clients on lossy links (Unreliable)", points=1, invariants=INVARIANTS)
 def unreliable(program, role="Store"):
     under_trouble(program, role, clients=5, each=6, link=LOSSY, rounds=3, keys=("x", "y", "z"))
 
@@ -1196,8 +1270,7 @@ def unreliable(program, role="Store"):
     "10.S",
     "appends to one key on lossy links take effect once and in each client's order (UnreliableOneKey)",
     points=2,
-    look_at="10.1",
-    source="MIT 6.5840 lab 4 of 2022",
+    invariants=INVARIANTS,
 )
 def unreliable_one_key(program, role="Store"):
     def play(run):
@@ -1217,8 +1290,7 @@ def unreliable_one_key(program, role="Store"):
     "10.S",
     "only the majority makes progress until the partition heals (OnePartition)",
     points=2,
-    look_at="exercise 10.2, and how 10.3 moves on to another node",
-    source="MIT 6.5840 lab 4B",
+    invariants=INVARIANTS,
 )
 def one_partition(program, role="Store"):
     calls = {c: [("append", "x", f"{c}.{n};") if n % 2 else ("get", "x") for n in range(5)] for c in ("c1", "c2", "c3")}
@@ -1241,79 +1313,37 @@ def one_partition(program, role="Store"):
     play_all(program, System.of(5, role, client="Clerk", workload=calls), play, runs=10, needs=("partition",))
 
 
-@checks(
-    "10.S",
-    "one client, repeated partitions (ManyPartitionsOneClient)",
-    points=1,
-    look_at="10.3",
-    source="MIT 6.5840 lab 4B",
-)
+@checks("10.S", "one client, repeated partitions (ManyPartitionsOneClient)", points=1, invariants=INVARIANTS)
 def many_partitions_one_client(program, role="Store"):
     under_trouble(program, role, cuts=True)
 
 
-@checks(
-    "10.S",
-    "four clients, repeated partitions (ManyPartitionsManyClients)",
-    points=1,
-    look_at="exercise 10.2 and the steps of the counterexample",
-    source="MIT 6.5840 lab 4B",
-)
+@checks("10.S", "four clients, repeated partitions (ManyPartitionsManyClients)", points=1, invariants=INVARIANTS)
 def many_partitions_many_clients(program, role="Store"):
     under_trouble(program, role, clients=4, each=8, cuts=True, rounds=5, keys=("x", "y"))
 
 
-@checks(
-    "10.S",
-    "one client, crashes (PersistOneClient)",
-    points=1,
-    look_at="what the client retries after a crash",
-    source="MIT 6.5840 lab 4B",
-)
+@checks("10.S", "one client, crashes (PersistOneClient)", points=1, invariants=INVARIANTS)
 def persist_one_client(program, role="Store"):
     under_trouble(program, role, crashes=True)
 
 
-@checks(
-    "10.S",
-    "four clients, crashes (PersistConcurrent)",
-    points=1,
-    look_at="each client's entry in self.sessions",
-    source="MIT 6.5840 lab 4B",
-)
+@checks("10.S", "four clients, crashes (PersistConcurrent)", points=1, invariants=INVARIANTS)
 def persist_concurrent(program, role="Store"):
     under_trouble(program, role, clients=4, each=8, crashes=True, keys=("x", "y"))
 
 
-@checks(
-    "10.S",
-    "four clients, crashes and lossy links (PersistConcurrentUnreliable)",
-    points=1,
-    look_at="each client's entry in self.sessions",
-    source="MIT 6.5840 lab 4B",
-)
+@checks("10.S", "four clients, crashes and lossy links (PersistConcurrentUnreliable)", points=1, invariants=INVARIANTS)
 def persist_concurrent_unreliable(program, role="Store"):
     under_trouble(program, role, clients=4, each=6, crashes=True, link=LOSSY, keys=("x", "y"))
 
 
-@checks(
-    "10.S",
-    "partitions and crashes (PersistPartition)",
-    points=1,
-    look_at="the steps of the counterexample",
-    source="MIT 6.5840 lab 4B",
-)
+@checks("10.S", "partitions and crashes (PersistPartition)", points=1, invariants=INVARIANTS)
 def persist_partition(program, role="Store"):
     under_trouble(program, role, clients=3, each=8, cuts=True, crashes=True, keys=("x", "y"))
 
 
-@checks(
-    "10.S",
-    "partitions, crashes and lossy links (PersistPartitionUnreliable)",
-    points=1,
-    look_at="the steps of the counterexample",
-    source="MIT 6.5840 lab 4B",
-)
+@checks("10.S", "partitions, crashes and lossy links (PersistPartitionUnreliable)", points=1, invariants=INVARIANTS)
 def persist_partition_unreliable(program, role="Store"):
     under_trouble(program, role, clients=3, each=6, cuts=True, crashes=True, link=LOSSY, keys=("x", "y"))
 
@@ -1322,8 +1352,7 @@ def persist_partition_unreliable(program, role="Store"):
     "10.S",
     "seven nodes, eight clients and all faults at once (PersistPartitionUnreliableLinearizable)",
     points=2,
-    look_at="the steps of the counterexample",
-    source="MIT 6.5840 lab 4B: 15 clients, 7 servers, random keys",
+    invariants=INVARIANTS,
 )
 def everything_at_once(program, role="Store"):
     under_trouble(program, role, nodes=7, clients=8, each=5, cuts=True, crashes=True, link=LOSSY, runs=6, rounds=3, keys=("u", "v", "w", "x"))
@@ -1333,9 +1362,8 @@ def everything_at_once(program, role="Store"):
     "10.S",
     "no command is executed twice under random schedules with crashes",
     points=3,
-    look_at="the steps of the counterexample: which duplicate was delayed?",
-    source="section 8; linearizability as in Herlihy & Wing 1990",
     not_shown="that any operation ever completes",
+    invariants=INVARIANTS,
 )
 def once_in_any_order(program, role="Store"):
     for system, limits, count in (

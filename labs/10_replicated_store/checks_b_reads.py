@@ -8,16 +8,21 @@ because a lease guarantees nothing in that case.
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 
 from checks import (
+    INVARIANTS,
     LOSSY,
+    PROGRESS,
     RULES,
     agree,
+    differences,
     done,
     expect_all_done,
     expect_done,
     expect_leader,
     expect_none_done,
+    expect_received,
     expect_same_data,
     holds,
     leads,
@@ -43,11 +48,57 @@ from given import (
     Role,
 )
 
-from labkit import System, Walk, by_hand, checks, expect, walks
+from labkit import Requirement, System, Walk, by_hand, checks, expect, walks
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Link, Stream
 
 LEASE_MS = ELECTION_MS[0] / CLOCK_RATIO
+
+WAITING_UNCHANGED = Requirement(
+    "becoming leader does not change self.waiting",
+    look_at="what become_leader does to self.waiting",
+)
+TAKES_OVER = Requirement(
+    "a new leader does everything that Store.become_leader does",
+    look_at="whether you call Store.become_leader(self), and what you change after it",
+)
+ACCEPTS_GETS = Requirement(
+    "once its no-op is committed, a leader accepts every get",
+    look_at="the conditions under which you refuse a get or return early",
+)
+NO_EARLY_REPLY = Requirement(
+    "an accepted get has no reply until its round is confirmed",
+    look_at="what begin_read sends to the client",
+)
+ONE_ROUND = Requirement("an accepted get starts at most one round", look_at="how often you call self.start_round")
+ONE_READ = Requirement(
+    "an accepted get appends one Read, and leaves earlier Reads alone",
+    look_at="every change to self.reads",
+)
+FRESH_INDEX = Requirement(
+    "a read index covers every entry that was committed before the get arrived",
+    look_at="the index that you store in the Read",
+)
+NO_NEEDLESS_WAIT = Requirement(
+    "a read does not wait for an uncommitted write",
+    look_at="the index that you store in the Read",
+)
+READ_FIELDS = Requirement("a Read has the get's client, number and key, its read index and its round")
+REFUSES_OR_ACCEPTS = Requirement(
+    "a get is either refused, or accepted with one Read and one round",
+    look_at="where each path through begin_read ends, and what it has sent by then",
+)
+READ_REPLY = Requirement("the Reply to a read has its number, done=True and the key's current value")
+READS_REMAIN = Requirement("self.reads keeps exactly the reads that are not ready", look_at="how you update self.reads")
+READ_ONLY = Requirement(
+    "a read does not change the replicated state",
+    look_at="every statement that can change self.data or self.sessions",
+)
+NO_LEASE = Requirement(
+    "lease_end returns 0 until a majority has confirmed a round of this term",
+    look_at="which round you look up in self.sent_ms, and what you return if it is missing",
+)
 
 # -- 10.4 The first entry ------------------------------------------------------------------------
 
@@ -83,8 +134,7 @@ PUT = ("c2", 1, "put", "x", "a")
     "10.4",
     "a new leader appends exactly one no-op in its own term",
     points=2,
-    look_at="self.take(NOOP)",
-    source='section 8 of the paper: "a blank no-op entry into the log at the start of its term"',
+    look_at="which command you append, how often, and under which condition",
 )
 def appends_a_noop(program):
     for log, known in (((), 0), ((PUT,), 0), ((PUT, NOOP, PUT), 0), ((PUT, NOOP), 0), ((PUT, PUT), 2)):
@@ -93,7 +143,7 @@ def appends_a_noop(program):
         wanted = (*(LogEntry(1, command) for command in log), LogEntry(2, NOOP))
         expect(
             got == wanted,
-            f"n1 was elected in term 2 with {len(log)} entries from term 1, {known} of them committed; "
+            f"n1 was elected in term 2 with a log of length {len(log)} and commit index {known}; "
             f"its log is {got}, expected {wanted}",
         )
         node.fire("heartbeat")
@@ -105,7 +155,7 @@ def appends_a_noop(program):
             f"entry, {LogEntry(4, NOOP)}",
         )
         waiting = dict(node.observe()["waiting"])
-        expect(not waiting, f"no client has sent a request, but self.waiting is {waiting}")
+        expect(not waiting, f"no client has sent a request, but self.waiting is {waiting}", rule=WAITING_UNCHANGED)
     node = elected(program)
     node.deliver("c1", Request(1, "put", "x", "a"))
     left = dict(elected_again(node).observe()["waiting"])
@@ -113,16 +163,11 @@ def appends_a_noop(program):
         set(left) == {2},
         "c1 was waiting for entry 2 when n1 lost leadership and was re-elected; self.waiting is "
         f"{left}, expected only index 2",
+        rule=WAITING_UNCHANGED,
     )
 
 
-@checks(
-    "10.4",
-    "the no-op is replicated immediately and commits the entries before it",
-    points=2,
-    look_at="the order of your calls: what state does self.take need?",
-    source="section 6.4, step 1",
-)
+@checks("10.4", "the no-op is replicated immediately and commits the entries before it", points=2)
 def sends_the_noop(program):
     for log in ((), (PUT, PUT)):
         node = elected(program, log=log)
@@ -130,14 +175,15 @@ def sends_the_noop(program):
             sent = [entry for m in node.all_sent_to(peer, AppendEntries) for entry in m.entries]
             expect(
                 LogEntry(2, NOOP) in sent,
-                f"n1 was elected with {len(log)} entries; it sent the entries {sent} to {peer}, "
+                f"n1 was elected with a log of length {len(log)}; it sent the entries {sent} to {peer}, "
                 "expected its no-op among them",
+                look_at="which call sends the entry, and what state that call needs",
             )
         agree(node, len(log) + 1)
         got = node.observe()["commit_index"]
         expect(
             got == len(log) + 1,
-            f"n2 has replicated n1's {len(log)} old entries and the no-op; n1's commit index is {got}, "
+            f"n2 has replicated n1's whole log, including the no-op; n1's commit index is {got}, "
             f"expected {len(log) + 1}",
         )
     for nodes in (2, 4, 7):
@@ -160,13 +206,13 @@ def expect_took_over(node, peers, term, index):
         got == (Role.LEADER, "n1", True, False),
         f"{story}; it is {got[0]} with leader_id {got[1]} and the timers {sorted(node.timers)}, expected a "
         "leader with leader_id n1, a 'heartbeat' timer and no 'election' timer",
-        look_at="Store.become_leader(self)",
+        rule=TAKES_OVER,
     )
     matched = dict(seen["match_index"])
     expect(
         not any(matched.get(peer) for peer in peers),
         f"{story}; self.match_index is {matched}, expected 0 for every peer",
-        look_at="Store.become_leader(self)",
+        rule=TAKES_OVER,
     )
     for peer in peers:
         messages = [m for m in node.all_sent_to(peer, AppendEntries) if m.term == term]
@@ -195,13 +241,7 @@ def reads(node):
     return list(node.observe()["reads"])
 
 
-@checks(
-    "10.5",
-    "a read waits for all committed entries and a confirmation, but not for pending writes",
-    points=2,
-    look_at="the five fields of the Read",
-    source="section 6.4, steps 2 and 3",
-)
+@checks("10.5", "a read waits for all committed entries and a confirmation, but not for pending writes", points=2)
 def remembers_index_and_round(program):
     for role in ("IndexStore", "LateStore"):
         node = ready(program, role)
@@ -230,36 +270,56 @@ def records_reads_between_commits(program):
     expect_recorded(node, "c1", 4, 5, "n1 was re-elected in term 4 and has committed its no-op at index 5")
 
 
-def expect_recorded(node, client, number, index, story):
-    """Deliver a get, which must start one round and add one Read with this read index."""
+def expect_recorded(node, client, number, index, story, key="x", rule=None):
+    """Deliver a get, which must start one round and add one Read with this read index.
+
+    `rule` explains a get that is served, refused or dropped instead.
+    """
     before, count, answered = reads(node), len(pings(node)), len(replies(node, client))
-    node.deliver(client, Request(number, "get", "x"))
+    node.deliver(client, Request(number, "get", key))
     story, new = f"{story}. Then {client}'s get #{number} arrived", pings(node)[count:]
-    sent = replies(node, client)[answered:]
-    expect(not sent, f"{story}; n1 sent {sent}, expected no reply yet")
-    expect(len(new) == 1, f"{story}; n1 sent {new or 'no ping'} to n2, expected one Ping")
-    got, wanted = reads(node), [*before, Read(client, number, "x", index, new[0].round)]
-    expect(got == wanted, f"{story}; self.reads is {got}, expected {wanted}")
+    sent, got = replies(node, client)[answered:], reads(node)
+    is_served = any(reply.done for reply in sent)
+    expect(
+        not sent,
+        f"{story}; n1 sent {sent}, expected no reply yet",
+        rule=rule or (NO_EARLY_REPLY if is_served else ACCEPTS_GETS),
+    )
+    expect(new or got != before, f"{story}; n1 sent no Ping and added no Read", rule=rule or ACCEPTS_GETS)
+    expect(new, f"{story}; n1 sent no Ping to n2, expected one", rule=rounds_begin_after_reads)
+    expect(len(new) == 1, f"{story}; n1 sent {new} to n2, expected one Ping", rule=ONE_ROUND)
+    expect_appended(got, before, Read(client, number, key, index, new[0].round), story)
+
+
+def expect_appended(got, before, wanted, story):
+    """Expect the list of reads `got` to consist of `before` and the Read `wanted`."""
+    is_appended = len(got) == len(before) + 1 and got[:-1] == before and isinstance(got[-1], Read)
+    expect(is_appended, f"{story}; self.reads is {got}, expected {[*before, wanted]}", rule=ONE_READ)
+    expect_read(got[-1], wanted, story)
+
+
+def expect_read(read, wanted, story):
+    """Compare a Read with `wanted`, and name the rule for the field that differs."""
+    what = f"{story}; n1 recorded {read}, in which {differences(read, wanted)}"
+    if replace(read, round=wanted.round) == wanted:
+        expect(read == wanted, what, rule=Requirement("a read waits for the round that was started for it"))
+    if replace(read, index=wanted.index) == wanted and isinstance(read.index, int):
+        expect(read == wanted, what, rule=FRESH_INDEX if read.index < wanted.index else NO_NEEDLESS_WAIT)
+    expect(read == wanted, what, rule=READ_FIELDS)
 
 
 def expect_remembered(node):
-    """Three gets come, and each is noted with commit_index and a round of its own."""
-    for count, (client, number, key) in enumerate((("c1", 7, "x"), ("c2", 3, "y"), ("c1", 8, "x")), 1):
-        before = [len(pings(node, peer)) for peer in ("n2", "n3")]
-        node.deliver(client, Request(number, "get", key))
-        new = [pings(node, peer)[n:] for peer, n in zip(("n2", "n3"), before, strict=True)]
-        story = f"n1 leads term 2 with commit index 2, and received a get of {key} from {client}"
-        expect(all(len(one) == 1 for one in new), f"{story}; it sent {new}, expected one Ping to each peer")
-        wanted = Read(client, number, key, 2, new[0][0].round)
-        got = reads(node)
-        expect(
-            len(got) == count and got[-1] == wanted,
-            f"{story}. It started round {new[0][0].round}; self.reads is {got}, expected it to end with "
-            f"{wanted}",
-        )
+    """Deliver three gets. Each must be recorded with the commit index and a round of its own."""
+    story = "n1 leads term 2 with commit index 2, and has an uncommitted put at index 3"
+    for client, number, key in (("c1", 7, "x"), ("c2", 3, "y"), ("c1", 8, "x")):
+        count = len(pings(node, "n3"))
+        expect_recorded(node, client, number, 2, story, key)
+        new = pings(node, "n3")[count:]
+        expect(len(new) == 1, f"{story}; for a get, it sent {new or 'no Ping'} to n3, expected one Ping")
         expect(
             not replies(node) and not replies(node, "c2"),
             f"{story}; it replied before any peer had confirmed its leadership",
+            rule=NO_EARLY_REPLY,
         )
 
 
@@ -267,8 +327,7 @@ def expect_remembered(node):
     "10.5",
     "each read waits for a round that started after it arrived",
     points=1,
-    look_at="when you call self.start_round()",
-    source="section 6.4, step 3: a peer may have confirmed an earlier round before the read arrived",
+    look_at="whether every accepted get, including a retry, calls self.start_round",
 )
 def rounds_begin_after_reads(program):
     node, last = ready(program), 0
@@ -288,12 +347,12 @@ def rounds_begin_after_reads(program):
     "a new leader's reads miss nothing that an earlier leader may have committed",
     points=3,
     look_at="what self.commit_index proves before the no-op is committed",
-    source="section 6.4, step 1",
+    source="dissertation, section 6.4, step 1",
 )
 def waits_for_its_own_term(program):
     for log, known in (((), 0), ((PUT,), 0), ((PUT, PUT), 0), ((PUT, PUT), 1), ((PUT, PUT), 2), ((NOOP, PUT), 1)):
         node = elected(program, log=log, known=known)
-        story = f"n1 was elected in term 2 with {len(log)} entries from term 1 and commit index {known}"
+        story = f"n1 was elected in term 2 with a log of length {len(log)} and commit index {known}"
         expect_early_read(node, "c1", len(log), story)
         node.deliver("c1", Request(2, "put", "x", "b"))
         expect_early_read(node, "c2", len(log), f"{story}, and appended a put after its no-op")
@@ -320,34 +379,48 @@ def expect_early_read(node, client, inherited, story):
             got == before and not new,
             f"{story}. n1 refused it, but self.reads is {got} and the new pings are {new}; expected no new "
             "read and no ping",
+            rule=REFUSES_OR_ACCEPTS,
         )
         return
-    expect(len(new) == 1, f"{story}; n1 sent {new or 'no ping'} to n2, expected a refusal or one new round")
+    expect(
+        len(new) == 1,
+        f"{story}; n1 sent {new or 'no ping'} to n2, expected a refusal or one new round",
+        rule=REFUSES_OR_ACCEPTS,
+    )
     allowed = [Read(client, 1, "x", index, new[0].round) for index in (inherited, inherited + 1)]
+    index = getattr(got[-1], "index", None) if len(got) == len(before) + 1 else None
+    if not isinstance(index, int) or inherited <= index <= inherited + 1:
+        rule = REFUSES_OR_ACCEPTS if index is None else READ_FIELDS
+    else:
+        rule = None if index < inherited else NO_NEEDLESS_WAIT
     expect(
         any(got == [*before, read] for read in allowed),
         f"{story}. An earlier leader may have committed up to index {inherited}, and the no-op is at "
         f"{inherited + 1}; self.reads is {got}, expected a refusal, or one new Read with one of these "
         f"indexes and round {new[0].round}",
+        rule=rule,
     )
 
 
 # -- 10.6 Answering ------------------------------------------------------------------------------
 
 
+@Requirement("once its no-op is committed, a leader without a lease starts a round for every get")
 def ask(node, number, key="x", client="c1"):
     """A get comes; the round that was begun for it."""
     node.deliver(client, Request(number, "get", key))
     return node.sent_to("n2", Ping).round
 
 
-@checks(
-    "10.6",
-    "a read is served once a majority has confirmed its round",
-    points=2,
-    look_at="self.confirmed_round()",
-    source="section 6.4, step 3",
-)
+def expect_served(got, wanted, story, client="c1", look_at=""):
+    """Compare the replies to reads with `wanted`. `look_at` explains a wrong number of replies."""
+    if len(got) == len(wanted):
+        expect_received(got, wanted, story, client, rule=READ_REPLY)
+    else:
+        expect_received(got, wanted, story, client, look_at)
+
+
+@checks("10.6", "a read is served as soon as its round is confirmed and its index is applied, and no earlier", points=2)
 def answers_confirmed_reads(program):
     for nodes in (2, 3, 4, 5, 7):
         node = ready(program, nodes=nodes)
@@ -355,31 +428,28 @@ def answers_confirmed_reads(program):
         for n, peer in enumerate(node.system[1:nodes], 2):
             node.deliver(peer, Pong(2, number))
             got, wanted = replies(node), [Reply(1, True, "a", "n1")] if 2 * n > nodes else []
-            twice = wanted and len(got) > 1
-            expect(
-                got == wanted,
-                f"{n} of {nodes} nodes, including n1, have confirmed the read's round; the client "
-                f"received {got}, expected {wanted}",
-                look_at="whether you remove a read from self.reads after serving it" if twice else "",
-            )
-        expect(not reads(node), f"the read was served, but self.reads is still {reads(node)}")
+            story = f"the read's index is applied, and {n} of {nodes} nodes, including n1, have confirmed its round"
+            expect(not wanted or len(got) <= 1, f"{story}; c1 received {got}, expected one", rule=answers_many_at_once)
+            expect(wanted or got or reads(node), f"{story}; the read has left self.reads", rule=READS_REMAIN)
+            look_at = "both comparisons, when their sides are equal" if wanted else "how you use self.confirmed_round()"
+            expect_served(got, wanted, story, look_at=look_at)
+        expect(
+            not reads(node),
+            f"the read was served, but self.reads is still {reads(node)}",
+            rule=answers_many_at_once,
+        )
     node = ready(program)
     node.deliver("c2", Request(2, "put", "x", ""))
     agree(node, 3)
     node.deliver("n2", Pong(2, ask(node, 1)))
-    expect(
-        replies(node) == [Reply(1, True, "", "n1")],
-        "x holds the empty string, and the round for a get of x was confirmed; the client received "
-        f"{replies(node)}, expected {Reply(1, True, '', 'n1')}",
-    )
+    expect_served(replies(node), [Reply(1, True, "", "n1")], "x holds the empty string, and a get of x is ready")
 
 
 @checks(
     "10.6",
-    "confirming an earlier round does not release a later read",
+    "a confirmed round releases exactly the reads of that round and of earlier ones",
     points=2,
-    look_at="read.round",
-    source="section 6.4, step 3",
+    look_at="how you compare read.round with the confirmed round",
 )
 def earlier_rounds_confirm_nothing(program):
     node = ready(program)
@@ -390,10 +460,10 @@ def earlier_rounds_confirm_nothing(program):
         "n1 served a read after a Pong with round 0, which confirms nothing",
     )
     node.deliver("n3", Pong(2, first))
-    expect(
-        replies(node) == [Reply(1, True, "a", "n1")],
-        f"round {first}, which c1's read waits for, was confirmed; c1 received {replies(node)}, "
-        f"expected {Reply(1, True, 'a', 'n1')}",
+    expect_served(
+        replies(node),
+        [Reply(1, True, "a", "n1")],
+        f"round {first}, which c1's first read waits for, was confirmed",
     )
     expect(
         not replies(node, "c2"),
@@ -405,22 +475,13 @@ def earlier_rounds_confirm_nothing(program):
         left == [("c1", 2), ("c2", 1)],
         f"c2's read (round {second}) and c1's second read should still be pending; self.reads is "
         f"{reads(node)}",
+        rule=READS_REMAIN,
     )
     node.deliver("n2", Pong(2, second))
-    expect(
-        replies(node, "c2") == [Reply(1, True, "a", "n1")],
-        f"round {second} was then confirmed; c2 received {replies(node, 'c2')}, expected "
-        f"{Reply(1, True, 'a', 'n1')}",
-    )
+    expect_served(replies(node, "c2"), [Reply(1, True, "a", "n1")], f"round {second} was then confirmed", "c2")
 
 
-@checks(
-    "10.6",
-    "one confirmation can release many reads, and each is served once",
-    points=1,
-    look_at="how you update self.reads",
-    source="section 6.4",
-)
+@checks("10.6", "every ready read is served exactly once, and leaves self.reads", points=1)
 def answers_many_at_once(program):
     node = ready(program)
     for number in range(1, 6):
@@ -431,31 +492,28 @@ def answers_many_at_once(program):
         now == 5,
         f"five reads were waiting for rounds up to {last}, and that round was confirmed; n1 served "
         f"{now} of them, expected all five",
+        look_at="how you compare read.round with the confirmed round, and whether your loop visits every read",
     )
     for peer in ("n2", "n3"):
         node.deliver(peer, Pong(2, last))
     wanted = [Reply(number, True, "a" if number % 2 else None, "n1") for number in range(1, 6)]
     got = sorted(replies(node), key=lambda reply: reply.number)
-    expect(
-        got == wanted,
-        "five reads of x and of a missing key arrived, and the last round was confirmed; the client "
-        f"received {got}, expected {wanted}",
-    )
+    expect_served(got, wanted, "five reads of x and of a missing key arrived, and the last round was confirmed")
     expect(not reads(node), f"all reads were served, but self.reads is still {reads(node)}")
     node.deliver("n2", Pong(2, ask(node, 5)))
     expect(
         len(replies(node)) == 6,
-        "c1 retried read #5 after losing the reply, and the new round was confirmed; expected exactly "
-        "one more reply",
+        "c1 retried read #5 after losing the reply, and the new round was confirmed; it received "
+        f"{replies(node)[5:] or 'nothing'}, expected exactly one more reply",
     )
     table = dict(node.observe()["sessions"])
     expect(
         "c1" not in table,
         f"c1 has only read, but n1's session table is {table}; a read that bypasses the log must not "
         "change the table, or the replicas would diverge",
-        look_at="where you write to self.sessions",
+        rule=READ_ONLY,
     )
-    holds(node, {"x": "a"}, "a put of x was followed only by reads, some of them of a missing key")
+    holds(node, {"x": "a"}, "a put of x was followed only by reads, some of them of a missing key", rule=READ_ONLY)
     node = ready(program)
     node.deliver("c2", Request(3, "put", "y", "b"))
     agree(node, 3)
@@ -473,10 +531,9 @@ def answers_many_at_once(program):
 
 @checks(
     "10.6",
-    "a read waits until its read index has been applied",
+    "a confirmed read is served as soon as its read index has been applied, and no earlier",
     points=2,
-    look_at="read.index and self.last_applied",
-    source="section 6.4, step 4",
+    look_at="what you compare read.index with, and how",
 )
 def waits_until_applied(program):
     node = elected(program, "LateStore", log=(PUT,))
@@ -489,30 +546,26 @@ def waits_until_applied(program):
         f"sent {replies(node)}, expected no reply yet",
     )
     node.fire("apply")
-    expect(
-        replies(node) == [Reply(1, True, "a", "n1")],
-        f"the entries were then applied; the client received {replies(node)}, expected "
-        f"{Reply(1, True, 'a', 'n1')}",
-    )
+    expect_served(replies(node), [Reply(1, True, "a", "n1")], "the entries were then applied")
     node.deliver("c2", Request(2, "put", "x", "b"))
     agree(node, 3)
     number = ask(node, 2)
     node.deliver("n3", Pong(2, number))
     node.fire("apply")
-    expect(
-        replies(node)[1:] == [Reply(2, True, "b", "n1")],
-        "a put of b was committed, a read arrived, and then the put was applied; the client received "
-        f"{replies(node)[1:]}, expected the value b",
+    expect_served(
+        replies(node)[1:],
+        [Reply(2, True, "b", "n1")],
+        "a put of b was committed, a read arrived, and then the put was applied",
     )
     number = ask(node, 3)
     node.deliver("c2", Request(3, "put", "x", "c"))
     agree(node, 4)
     node.fire("apply")
     node.deliver("n2", Pong(2, number))
-    expect(
-        replies(node)[2:] == [Reply(3, True, "c", "n1")],
-        "a read arrived, a put of c was applied, and then the read's round was confirmed; the client "
-        f"received {replies(node)[2:]}, expected the value c",
+    expect_served(
+        replies(node)[2:],
+        [Reply(3, True, "c", "n1")],
+        "a read arrived, a put of c was applied, and then the read's round was confirmed",
     )
     ask(node, 4)
     node.deliver("c2", Request(4, "put", "x", "d"))
@@ -535,15 +588,18 @@ def waits_until_applied(program):
 # -- 10.7 The lease ------------------------------------------------------------------------------
 
 
-def lease_is(node, end_ms, story):
+def lease_is(node, end_ms, story, rule=None):
     """`lease_until` is `end_ms`, up to a rounding; never later."""
-    got = node.observe()["lease_until"]
+    got, has_lease = node.observe()["lease_until"], end_ms > 1
     expect(
-        isinstance(got, (int, float)) and end_ms - 1 <= got <= end_ms + 0.01,
-        f"{story}; the lease ends at {got} ms on n1's clock, expected {end_ms:.1f} ms",
-        look_at="CLOCK_RATIO, the bound on clock drift"
-        if got and abs(got - end_ms + LEASE_MS - LEASE_MS * CLOCK_RATIO) < 1
-        else "",
+        isinstance(got, (int, float)),
+        f"{story}; lease_end returned {got!r}, expected {round(end_ms, 1) if has_lease else 0}",
+        rule=Requirement("lease_end always returns a number"),
+    )
+    expect(
+        end_ms - 1 <= got <= end_ms + 0.01,
+        f"{story}; the lease ends at {got:.1f} ms on n1's clock, expected {end_ms:.1f} ms",
+        rule=rule if has_lease else NO_LEASE,
     )
 
 
@@ -556,11 +612,23 @@ def beat(node, after_ms):
 
 @checks(
     "10.7",
-    "a lease starts when the pings are sent",
-    points=3,
-    look_at="whether you use self.sent_ms rather than self.now_ms",
-    source="section 6.4.1: the lease is extended from the time at which the heartbeats were sent",
+    "a lease ends when the peers' promises may first expire",
+    points=2,
+    look_at="when a peer's promise starts at the earliest, and how long it lasts at least on this node's clock",
+    source="dissertation, section 6.4.1",
 )
+def is_shortened(program):
+    node = ready(program, "LeaseStore", at_ms=1_000)
+    number = beat(node, 50)
+    node.deliver("n2", Pong(2, number))
+    story = (
+        "n1 sent pings at 1050 ms on its own clock, and n2 confirmed them at once. A promise lasts "
+        f"{ELECTION_MS[0]} ms on the peer's clock, and CLOCK_RATIO is {CLOCK_RATIO}"
+    )
+    lease_is(node, 1_050 + LEASE_MS, story)
+
+
+@checks("10.7", "a lease starts when the pings are sent", points=3, look_at="the time from which you count the lease")
 def counts_from_sending(program):
     for late_ms in (0, 30, 90, 400):
         node = ready(program, "LeaseStore", at_ms=1_000)
@@ -574,30 +642,11 @@ def counts_from_sending(program):
         )
     node = ready(program, "LeaseStore")
     node.deliver("n3", Pong(2, node.sent_to("n2", Ping).round))
-    lease_is(node, LEASE_MS, "n1 sent pings at 0 ms on its own clock, and n3 confirmed them")
-
-
-@checks(
-    "10.7",
-    "a lease lasts the minimum election timeout divided by the drift bound",
-    points=2,
-    look_at="ELECTION_MS[0] / CLOCK_RATIO",
-    source="section 6.4.1: election timeout / clock drift bound",
-)
-def is_shortened(program):
-    node = ready(program, "LeaseStore", at_ms=1_000)
-    number = beat(node, 50)
-    node.deliver("n2", Pong(2, number))
-    got = node.observe()["lease_until"] - 1_050
-    expect(
-        got <= LEASE_MS + 0.01,
-        f"a peer's {ELECTION_MS[0]} ms may take only {LEASE_MS:.1f} ms on n1's clock, but n1's lease "
-        f"lasts {got:.1f} ms",
-    )
-    expect(
-        got >= LEASE_MS - 1,
-        f"a peer's promise lasts at least {LEASE_MS:.1f} ms on n1's clock, but n1's lease lasts only "
-        f"{got:.1f} ms",
+    lease_is(
+        node,
+        LEASE_MS,
+        "n1 sent pings at 0 ms on its own clock, and n3 confirmed them",
+        rule=Requirement("a confirmed round gives a lease even if its pings were sent at time 0"),
     )
 
 
@@ -605,8 +654,7 @@ def is_shortened(program):
     "10.7",
     "a lease is based on the latest round that a majority has confirmed",
     points=2,
-    look_at="self.confirmed_round()",
-    source="section 6.4.1: once a majority has acknowledged",
+    look_at="which round you look up in self.sent_ms",
 )
 def counts_the_confirmed_round(program):
     node = ready(program, "LeaseStore", nodes=5, at_ms=1_000)
@@ -654,13 +702,7 @@ def counts_the_confirmed_round(program):
 # -- 10.8 Reading on the lease -------------------------------------------------------------------
 
 
-@checks(
-    "10.8",
-    "a leader that holds a lease serves reads without contacting its peers",
-    points=2,
-    look_at="self.now_ms < self.lease_end()",
-    source="section 6.4.1",
-)
+@checks("10.8", "a leader that holds a lease serves reads without contacting its peers", points=2)
 def reads_on_the_lease(program):
     node = ready(program, "LeaseStore", at_ms=1_000)
     node.deliver("c2", Request(2, "append", "x", "b"))
@@ -674,32 +716,39 @@ def reads_on_the_lease(program):
         node.deliver("c1", Request(number, "get", key))
         got = replies(node)[number - 1 :]
         expect(
-            got == [Reply(number, True, value, "n1")],
-            f"n1 received a get of {key}, {40 * number} ms after sending pings that a majority "
-            f"confirmed; it sent {got}, expected an immediate reply with {value!r}",
-            look_at="the empty string, which is a valid value" if value == "" and got else "",
+            all(reply.done for reply in got),
+            f"n1 holds a lease and has committed its no-op, but replied to a get of {key} with {got}",
+            look_at="each condition that a local read must meet",
+        )
+        expect_served(
+            got,
+            [Reply(number, True, value, "n1")],
+            f"n1 received a get of {key}, {40 * number} ms after sending pings that a majority confirmed",
+            look_at="each condition that a local read must meet",
         )
         expect(
             len(pings(node)) == count and not reads(node),
             "n1 served the read under its lease, but also pinged its peers or added the read to self.reads",
+            look_at="what runs after you have sent the Reply",
         )
         table = dict(node.observe()["sessions"])
         expect(
             "c1" not in table,
             f"c1 has only read, but n1's session table is {table}; a read that bypasses the log must "
             "not change the table, or the replicas would diverge",
-            look_at="where you write to self.sessions",
+            rule=READ_ONLY,
         )
     node = ready(program, "LeaseStore", at_ms=1_000)
     earlier = node.sent_to("n2", Ping).round
     ask(node, 1)
+    expect(len(node.observe()["log"]) == 2, "n1 had no lease, and appended a get to its log", rule=asks_without_a_lease)
     node.deliver("n2", Pong(2, earlier))
     node.deliver("c2", Request(1, "get", "x"))
     expect(
         replies(node, "c2") == [Reply(1, True, "a", "n1")],
         "c1's get arrived before n1 had a lease and is still pending. c2's get arrived during the "
         f"lease; c2 received {replies(node, 'c2') or 'nothing'}, expected an immediate reply",
-        look_at="your condition: other pending reads in self.reads do not matter",
+        look_at="whether your condition depends on other pending reads",
     )
     for number, value in ((2, "b"), (3, "")):
         node.deliver("c2", Request(number, "put", "x", value))
@@ -707,22 +756,27 @@ def reads_on_the_lease(program):
         expect_local(node, number, value, f"n1 holds a lease and has just applied a put of {value!r} to x")
     expect_local(node, 3, "", "n1 holds a lease and has already served this request once")
     sent = node.deliver("c1", Request(4, "get", "y"))
-    holds(node, {"x": ""}, f"n1 replied to a get of the missing key y with {sent}")
+    holds(node, {"x": ""}, f"n1 replied to a get of the missing key y with {sent}", rule=READ_ONLY)
 
 
 def expect_local(node, number, value, story):
     """Deliver a get of x, which n1 must serve under its lease, without sending anything else."""
     before, wanted = len(node.sent), [("c1", Reply(number, True, value, "n1"))]
     node.deliver("c1", Request(number, "get", "x"))
-    expect(node.sent[before:] == wanted, f"{story}; for a get of x, it sent {node.sent[before:]}, expected {wanted}")
+    sent = node.sent[before:]
+    is_served = len(sent) == 1 and isinstance(sent[0][1], Reply) and sent[0][1].done
+    expect(
+        sent == wanted,
+        f"{story}; for a get of x, it sent {sent or 'nothing'}, expected {wanted}",
+        rule=READ_REPLY if is_served else reads_on_the_lease,
+    )
 
 
 @checks(
     "10.8",
-    "after the lease expires, reads fall back to ReadIndex",
+    "without a valid lease, a read falls back to ReadIndex",
     points=2,
-    look_at="the case without a valid lease",
-    source="section 6.4.1: without a lease, use the protocol of section 6.4",
+    look_at="how you test the lease, and what you call if it is not valid",
 )
 def asks_without_a_lease(program):
     node = ready(program, "LeaseStore", at_ms=1_000)
@@ -741,22 +795,36 @@ def asks_without_a_lease(program):
         f"{Reply(1, True, 'a', 'n1')}",
     )
     node = ready(program, "LeaseStore")
-    expect_recorded(node, "c1", 1, 2, "n1 has no lease yet, so self.now_ms and self.lease_end() are both 0")
+    expect_recorded(
+        node,
+        "c1",
+        1,
+        2,
+        "n1 has no lease yet, so self.now_ms and self.lease_end() are both 0",
+        rule=asks_without_a_lease,
+    )
     for number in (2, 4):
         node.deliver("n2", Pong(2, beat(node, 50)))
         end_ms = node.observe()["lease_until"]
         node.pass_ms(end_ms - node.now_us / 1000 - 0.01)
         expect_local(node, number, "a", f"n1's latest lease ends in 0.01 ms, at {end_ms:.2f} ms")
         node.pass_ms(0.02)
-        expect_recorded(node, "c1", number + 1, 2, "n1 served a read under its lease, which ended 0.01 ms ago")
+        expect_recorded(
+            node,
+            "c1",
+            number + 1,
+            2,
+            "n1 served a read under its lease, which ended 0.01 ms ago",
+            rule=asks_without_a_lease,
+        )
 
 
 @checks(
     "10.8",
     "a lease read also requires a committed entry in the current term",
     points=2,
-    look_at="whether you check the term of the last committed entry",
-    source="section 6.4, step 1",
+    look_at="whether, and how, you test that an entry of the current term is committed",
+    source="dissertation, section 6.4, step 1",
 )
 def lease_needs_its_own_term(program):
     node = elected(program, "LeaseStore", log=(PUT,), at_ms=1_000)
@@ -769,6 +837,7 @@ def lease_needs_its_own_term(program):
         replies(node)[count:] == [Reply(1, True, "a", "n1")],
         f"the no-op was then committed; the client received {replies(node)[count:]}, expected "
         f"{Reply(1, True, 'a', 'n1')}",
+        rule=reads_on_the_lease,
     )
     elected_again(node).deliver("n2", Pong(4, node.sent_to("n2", Ping).round))
     expect_early_read(node, "c2", 2, "n3 led term 3, and n1 now holds a lease in term 4")
@@ -777,7 +846,7 @@ def lease_needs_its_own_term(program):
     expect_local(node, 1, "a", "n1 holds a lease in term 2")
     agree(elected_again(node), 3, term=4)
     story = "n1 held a lease in term 2. It now leads term 4, in which its no-op is committed but no round is confirmed"
-    expect_recorded(node, "c1", 2, 3, story)
+    expect_recorded(node, "c1", 2, 3, story, rule=asks_without_a_lease)
 
 
 # -- Part R --------------------------------------------------------------------------------------
@@ -805,13 +874,7 @@ def old_leader_with_reader(run):
     mend(run)
 
 
-@checks(
-    "10.R",
-    "ReadIndex: a deposed leader serves no stale reads",
-    points=2,
-    look_at="which round a read waits for",
-    source="section 6.4",
-)
+@checks("10.R", "ReadIndex: a deposed leader serves no stale reads", points=2, invariants=INVARIANTS)
 def old_leader_by_round(program):
     play_all(program, newsroom("IndexStore", writes=60, looks=90), old_leader_with_reader, runs=5, needs=("partition",), rules=RULES)
 
@@ -820,20 +883,13 @@ def old_leader_by_round(program):
     "10.R",
     "leases: a deposed leader serves no stale reads when clocks are accurate",
     points=2,
-    look_at="when the lease expires",
-    source="section 6.4.1",
+    invariants=INVARIANTS,
 )
 def old_leader_by_lease(program):
     play_all(program, newsroom("LeaseStore", writes=60, looks=90), old_leader_with_reader, runs=6, needs=("partition",), rules=RULES)
 
 
-@checks(
-    "10.R",
-    "leases: no stale reads when clocks drift within CLOCK_RATIO",
-    points=2,
-    look_at="CLOCK_RATIO",
-    source="section 6.4.1: bounded clock drift",
-)
+@checks("10.R", "leases: no stale reads when clocks drift within CLOCK_RATIO", points=2, invariants=INVARIANTS)
 def lease_on_drifting_clocks(program):
     def play(run):
         chance = Stream(run.seed, "clocks")
@@ -844,13 +900,7 @@ def lease_on_drifting_clocks(program):
     play_all(program, newsroom("LeaseStore", writes=60, looks=90), play, runs=6, needs=("partition", "clock"), rules=RULES)
 
 
-@checks(
-    "10.R",
-    "a new leader serves reads even if no client writes",
-    points=2,
-    look_at="10.4",
-    source="section 6.4, step 1",
-)
+@checks("10.R", "a new leader serves reads even if no client writes", points=2, invariants=INVARIANTS)
 def answers_without_writes(program):
     def play(run):
         expect_done(run, 1, "five nodes started", "writer")
@@ -868,8 +918,7 @@ def answers_without_writes(program):
     "10.R",
     "reads are linearizable under partitions and crashes (PersistPartition)",
     points=2,
-    look_at="the steps of the counterexample",
-    source="MIT 6.5840 lab 4B, with the reads of section 6.4",
+    invariants=INVARIANTS,
 )
 def split_and_crash(program):
     for role in MODES:
@@ -880,8 +929,7 @@ def split_and_crash(program):
     "10.R",
     "reads are linearizable under partitions, crashes and lossy links (PersistPartitionUnreliable)",
     points=2,
-    look_at="the steps of the counterexample",
-    source="MIT 6.5840 lab 4B, with the reads of section 6.4",
+    invariants=INVARIANTS,
 )
 def split_crash_and_loss(program):
     for role in MODES:
@@ -892,8 +940,7 @@ def split_crash_and_loss(program):
     "10.R",
     "a leader in a minority serves no reads once its lease has expired (OnePartition)",
     points=1,
-    look_at="when the lease expires",
-    source="section 6.4; MIT 6.5840 lab 4B",
+    invariants=INVARIANTS,
 )
 def no_reads_in_minority(program):
     def play(run):
@@ -925,7 +972,7 @@ def cost(run, story):
     run.heal()
     run.run(begin + until - mark)
     answered = [op for op in done(run) if op.returned_us / 1000 > begin]
-    expect(len(answered) > 5, f"{story}; only {len(answered)} reads completed in one second")
+    expect(len(answered) > 5, f"{story}; only {counted(len(answered), 'read')} completed in one second", rule=PROGRESS)
     ms = sorted((op.returned_us - max(op.invoked_us, begin * 1000)) / 1000 for op in answered)
     return (sends(run, busy) - quiet) / max(1, len(answered)), ms[len(ms) // 2] if ms else 0, len(run.observe(leader_id).get("log", ())) - entries
 
@@ -956,41 +1003,23 @@ def read_costs(program, role, messages, ms, *, in_log):
             took <= ms,
             f"{role}: with link delays of 1 to 2 ms, a read took {took:.0f} ms, expected at most {ms} ms",
         )
-        expect(in_log or not entries, f"{role}: reads must bypass the log, but it grew by {entries} entries")
+        expect(in_log or not entries, f"{role}: reads must bypass the log, but its length grew by {entries}")
 
     system = newsroom(role, writes=0, looks=90)
     play_all(program, system, play, runs=3, link=NEAR, rules=RULES)
 
 
-@checks(
-    "10.S",
-    "a read through the log costs one round trip to a majority (Speed)",
-    points=1,
-    look_at="exercise 10.2: do you reply as soon as the entry is applied?",
-    source="section 6.4, introduction",
-)
+@checks("10.S", "a read through the log costs one round trip to a majority (Speed)", points=1, invariants=INVARIANTS)
 def cost_of_log(program):
     read_costs(program, "Store", 12, 15, in_log=True)
 
 
-@checks(
-    "10.R",
-    "a ReadIndex read costs one round of pings and no log entry",
-    points=1,
-    look_at="how many rounds a read starts",
-    source="section 6.4",
-)
+@checks("10.R", "a ReadIndex read costs one round of pings and no log entry", points=1, invariants=INVARIANTS)
 def cost_of_round(program):
     read_costs(program, "IndexStore", 10, 15, in_log=False)
 
 
-@checks(
-    "10.R",
-    "a lease read costs one reply and no round trip to the peers",
-    points=1,
-    look_at="what you send while the lease is valid",
-    source="section 6.4.1",
-)
+@checks("10.R", "a lease read costs one reply and no round trip to the peers", points=1, invariants=INVARIANTS)
 def cost_of_lease(program):
     read_costs(program, "LeaseStore", 2, 8, in_log=False)
 
@@ -999,9 +1028,8 @@ def cost_of_lease(program):
     "10.R",
     "ReadIndex: no stale reads under random schedules with crashes",
     points=3,
-    look_at="the steps of the counterexample: when did the read start, and which node was the leader?",
-    source="section 6.4; linearizability as in Herlihy & Wing 1990",
     not_shown="that any read ever completes",
+    invariants=INVARIANTS,
 )
 def fresh_in_any_order(program):
     def mixed(role, clients, each):

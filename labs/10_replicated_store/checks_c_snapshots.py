@@ -11,6 +11,7 @@ from contextlib import suppress
 from random import Random
 
 from checks import (
+    INVARIANTS,
     LOSSY,
     ONCE,
     RECOVERY_MS,
@@ -22,6 +23,7 @@ from checks import (
     expect_all_done,
     expect_done,
     expect_leader,
+    expect_received,
     expect_same_data,
     leader,
     leads,
@@ -47,12 +49,28 @@ from given import (
     size_of,
 )
 
-from labkit import System, Walk, by_hand, checks, expect, walks
+from labkit import Requirement, System, Walk, by_hand, checks, expect, walks
 from labkit.nodes.program import Unwritten
 
 InstallSnapshot, Snapshot = lab09.InstallSnapshot, lab09.Snapshot
 ROLE = "SnapshotStore"
 FULL = lab09.SNAPSHOT_EVERY
+
+COMPLETE = Requirement(
+    "every snapshot contains the whole state",
+    look_at="anything that state() leaves out, or takes from an earlier snapshot",
+)
+KEEPS_WAITING = Requirement(
+    "requests for entries after the snapshot keep waiting, without a reply",
+    look_at="whether restore, or answer_skipped if you have written it, touches these requests",
+)
+RIGHT_REPLY = Requirement(
+    "a covered request gets the stored result if it matches its client's session, and a refusal otherwise",
+)
+ONE_REPLY_EACH = Requirement(
+    "each index that the snapshot covers gets exactly one Reply",
+    look_at="which entries of self.waiting your loop visits, and whether each path sends a Reply",
+)
 
 # -- one replica in the hand ---------------------------------------------------------------------
 
@@ -109,6 +127,7 @@ def unlike(got, wanted):
     return ", ".join(f"{has.get(key, 'nothing')} for {key}, expected {wants.get(key, 'nothing')}" for key in keys)
 
 
+@Requirement("state() returns the two tuples in the form that the docstring specifies")
 def in_snapshot(node):
     """The two lines of the node's snapshot, as dicts; the check fails if they have another form."""
     book = dict(node.observe()["snapshot"].book)
@@ -130,13 +149,7 @@ def in_snapshot(node):
     return data, sessions
 
 
-@checks(
-    "10.9",
-    "a snapshot contains every key and its value",
-    points=1,
-    look_at="self.data",
-    source="section 5.1: a snapshot is the state of the state machine",
-)
+@checks("10.9", "a snapshot contains every key and its value", points=1, look_at="which items of self.data you include")
 def keeps_the_data(program):
     node = replica(program, "CountingStore")
     hear(node, *DAY)
@@ -148,8 +161,7 @@ def keeps_the_data(program):
     "10.9",
     "a snapshot contains the session table, with sequence numbers and results",
     points=2,
-    look_at="whether you save both the sequence number and the result from self.sessions",
-    source="section 6.3: the table is part of the state machine's state",
+    look_at="which clients of self.sessions you include, and the fields of each triple",
 )
 def keeps_the_sessions(program):
     node = replica(program, "CountingStore")
@@ -162,13 +174,7 @@ def keeps_the_sessions(program):
     )
 
 
-@checks(
-    "10.9",
-    "taking a snapshot leaves the state unchanged, and every snapshot is complete",
-    points=1,
-    look_at="whether state() modifies anything",
-    source="the exercise's docstring",
-)
+@checks("10.9", "taking a snapshot leaves the store unchanged", points=1, look_at="whether state() modifies anything")
 def changes_nothing(program):
     node = replica(program, "CountingStore")
     hear(node, *DAY)
@@ -185,7 +191,7 @@ def changes_nothing(program):
         got == wanted,
         f"n1 took a snapshot, c1 appended to z {FULL} times, and n1 took another; "
         f"{f'its data has {data}' if data else f'its sessions have {sessions}'}",
-        look_at="state(), which must return the whole state, not the changes since the last snapshot",
+        rule=COMPLETE,
     )
     node = leader(program, "CountingStore")
     for number in range(1, FULL + 2):
@@ -210,38 +216,37 @@ def changes_nothing(program):
             expect(
                 got == wanted,
                 f"n1 took snapshot number {turn + 1} after {told(commands)}; its {name!r} has {unlike(got, wanted)}",
+                rule=COMPLETE,
             )
 
 
 # -- 10.10 Back from it ------------------------------------------------------------------------------
 
 
-@checks(
-    "10.10",
-    "a restarted node restores its state from its snapshot",
-    points=2,
-    look_at="self.data and self.sessions",
-    source="section 5.1; section 6.3",
-)
+@checks("10.10", "a restarted node restores its state from its snapshot", points=2)
 def boots_from_a_snapshot(program):
     for data, table in ((AFTER, TABLE), ({"x": "q"}, {"c2": (7, "p")}), ({}, {"c1": (1, None)})):
         node = replica(program, "CountingStore", {"snapshot": snapshot(8, data, table), "log": ()})
         got_data, got_table = held(node)
-        expect(got_data == data, f"n1 restarted from a snapshot; self.data is {got_data}, expected {data}")
+        expect(
+            got_data == data,
+            f"n1 restarted from a snapshot; self.data is {got_data}, expected {data}",
+            look_at="how you build self.data",
+        )
         wrong = next((client for client in {**table, **got_table} if table.get(client) != got_table.get(client)), None)
         expect(
             wrong is None,
-            f"n1 restarted from a snapshot; the session of {wrong} is {got_table.get(wrong)}, expected "
+            f"n1 restarted from a snapshot; the session of {wrong} is {got_table.get(wrong, 'missing')}, expected "
             f"(number, result) = {table.get(wrong)}",
+            look_at="how you build self.sessions",
         )
 
 
 @checks(
     "10.10",
-    "a command that the snapshot covers is not executed again",
+    "a restored store recognizes duplicates, and executes new commands",
     points=3,
-    look_at="the pair (number, result) in self.sessions",
-    source="section 6.3: every replica must filter out the same duplicates",
+    look_at="what self.data and self.sessions hold after restore",
 )
 def copies_do_not_come_back(program):
     copy, old = ("c2", 4, "cas", "x", ("ab", "zz")), ("c1", 2, "append", "x", "b")
@@ -274,10 +279,9 @@ def copies_do_not_come_back(program):
 
 @checks(
     "10.10",
-    "a snapshot from the leader replaces the local state",
+    "a snapshot from the leader replaces the data and the sessions",
     points=2,
-    look_at="what happens to the previous contents of self.data",
-    source="section 5.1; figure 13 of the Raft paper, step 8",
+    look_at="whether the result of restore depends on anything but its argument",
 )
 def leaders_snapshot_replaces(program):
     node = replica(program, "CountingStore")
@@ -311,7 +315,7 @@ def leaders_snapshot_replaces(program):
             left == [2],
             "c1 was waiting for entries 1 and 2 when a snapshot up to index 1 arrived; self.waiting "
             f"has the indexes {left}, expected [2]",
-            look_at="self.waiting, which restore must not change",
+            rule=KEEPS_WAITING,
         )
     for seed in range(3):  # the same runs for every base seed
         expect_restored_repeatedly(program, Random(seed))
@@ -369,10 +373,18 @@ def expect_restored_repeatedly(program, draw):
         model.expect_in(node, story)
         got = {index: one for index, one in dict(node.observe()["waiting"]).items() if index > model.index}
         wanted = {index: one for index, one in waiting.items() if index > model.index}
-        expect(got == wanted, f"{story}; the requests that wait for later indexes are now {got}, expected {wanted}")
+        expect(
+            got == wanted,
+            f"{story}; the requests that wait for later indexes are now {got}, expected {wanted}",
+            rule=KEEPS_WAITING,
+        )
         sent = [(client, reply) for client, reply in node.sent[before:] if isinstance(reply, Reply)]
         covered = len(waiting) - len(wanted)
-        expect(len(sent) <= covered, f"{story}; it sent {sent}, but the snapshot covers only {covered} of these requests")
+        expect(
+            len(sent) <= covered,
+            f"{story}; it sent {sent}, but the snapshot covers only {covered} of these requests",
+            rule=KEEPS_WAITING,
+        )
         if draw.random() < 0.3:
             node.restart()
             model.expect_in(node, f"{story}, and then it restarted")
@@ -406,29 +418,23 @@ def expect_snapshot(node, wanted, story, since=0, look_at=""):
     )
 
 
-@checks(
-    "10.11",
-    "a snapshot is taken only when it would discard more than LOG_BYTES",
-    points=2,
-    look_at="whether you use size_of rather than len",
-    source="section 5.1.2: decide by size, not by the number of entries",
-)
+@checks("10.11", "the first snapshot is due exactly when the applied entries exceed LOG_BYTES", points=2)
 def by_bytes(program):
     for count in (1, 2, 12):
         for size in (LOG_BYTES * 8 // 10, LOG_BYTES * 12 // 10):
             node = replica(program, ROLE)
             hear(node, *entries(size, count))
             story = (
-                f"n1 has no snapshot yet and has applied {count} entries totalling {size} bytes "
+                f"n1 has no snapshot yet and has applied {size} bytes of entries, up to index {count} "
                 f"(LOG_BYTES is {LOG_BYTES})"
             )
             expect_snapshot(
                 node,
                 size > LOG_BYTES,
                 story,
-                look_at="both thresholds: LOG_BYTES, and GROWTH times the size of the snapshot"
+                look_at="how you combine the two thresholds"
                 if size < LOG_BYTES
-                else "",
+                else "which entries you measure, and in which unit",
             )
     node = replica(program, ROLE)
     hear(node, *entries(LOG_BYTES, 1))
@@ -445,10 +451,8 @@ def by_bytes(program):
 
 @checks(
     "10.11",
-    "a larger snapshot raises the threshold for the next one",
+    "after a large snapshot, the next is due exactly when the applied entries exceed GROWTH times its size",
     points=2,
-    look_at="GROWTH, and which of the two thresholds applies",
-    source="section 5.1.2: compare the log with the previous snapshot times an expansion factor",
 )
 def by_growth(program):
     for size in (LOG_BYTES, 3 * LOG_BYTES):
@@ -458,7 +462,7 @@ def by_growth(program):
             hear(node, *entries(int(size * GROWTH * times)))
             story = (
                 f"n1 has a snapshot of {size} bytes and has since applied {int(size * GROWTH * times)} "
-                "bytes of entries"
+                f"bytes of entries (GROWTH is {GROWTH})"
             )
             expect_snapshot(node, times > 1, story, since=8)
     node = replica(program, ROLE)
@@ -478,13 +482,7 @@ def by_growth(program):
     expect_snapshot(node, False, f"n1 took a snapshot and then applied {LOG_BYTES // 10} bytes of entries", since=since)
 
 
-@checks(
-    "10.11",
-    "LOG_BYTES still applies when the snapshot is small",
-    points=1,
-    look_at="LOG_BYTES, and which of the two thresholds applies",
-    source="the exercise's docstring",
-)
+@checks("10.11", "after a small snapshot, the next is due exactly when the applied entries exceed LOG_BYTES", points=1)
 def small_stores(program):
     node = replica(program, ROLE, {"snapshot": store_of(120), "log": ()})
     hear(node, *entries(LOG_BYTES * 8 // 10))
@@ -514,10 +512,9 @@ def small_stores(program):
 
 @checks(
     "10.11",
-    "entries that have not been applied do not count",
+    "exactly the applied entries after the snapshot count",
     points=2,
-    look_at="how much of self.log has been applied",
-    source="section 5.1: a snapshot replaces committed entries only",
+    look_at="which part of self.log you measure; positions in self.log are not log indexes",
 )
 def only_what_is_applied(program):
     disk = {"snapshot": store_of(200), "log": ()}
@@ -570,6 +567,7 @@ def overtaken(program, calls, index, table, term=3):
         f"n1 installed a snapshot and replied to its waiting clients; its data and sessions are {got}, "
         f"expected those of the snapshot, {wanted}",
         look_at="whether answer_skipped changes self.data or self.sessions",
+        rule=Requirement("after a snapshot is installed, the data and the sessions are those of the snapshot"),
     )
     return node
 
@@ -585,18 +583,18 @@ TOOK = (
     "10.12",
     "a request that matches its client's session gets the stored result",
     points=2,
-    look_at="self.sessions[client]",
-    source="section 6.3: the session stores the response for retries",
+    look_at="how you compare the request with its client's session, and the fields of the Reply",
 )
 def answers_from_the_table(program):
     for results in ((True, None), (False, "a"), (True, "")):
         node = overtaken(program, CALLS, 6, {"c1": (5, results[0]), "c2": (2, results[1])})
         for client, number, result in (("c1", 5, results[0]), ("c2", 2, results[1])):
             wanted, got = [Reply(number, True, result, "n3")], replies(node, client)
-            expect(
-                got == wanted,
-                f"{TOOK} in which {client}'s latest command is #{number}, with result {result!r}; "
-                f"{client} received {got}, expected {wanted}",
+            expect_received(
+                got,
+                wanted,
+                f"{TOOK} in which {client}'s latest command is #{number}, with result {result!r}",
+                client,
             )
 
 
@@ -604,27 +602,28 @@ def answers_from_the_table(program):
     "10.12",
     "a request that does not match its client's session is refused",
     points=3,
-    look_at="the sequence number in the session table",
-    source="MIT 6.5840 lab 4A: another command may be at that index; the request may be executed later or "
-    "never",
+    look_at="what each sequence number in the session table proves about this request",
 )
 def refuses_what_is_not_there(program):
     for table in ({}, {"c1": (4, True)}, {"c1": (7, "q")}, {"c2": (5, True)}):
         node = overtaken(program, CALLS[:1], 6, table)
         wanted, got = [Reply(5, False, None, "n3")], replies(node)
-        expect(
-            got == wanted,
-            "as leader, n1 appended c1 #5. The next leader, n3, sent a snapshot with the sessions "
-            f"{table}; c1 received {got}, expected {wanted}",
+        expect_received(
+            got,
+            wanted,
+            f"as leader, n1 appended c1 #5. The next leader, n3, sent a snapshot with the sessions {table}",
+            rule=None if len(got) == 1 else ONE_REPLY_EACH,
         )
+    node = overtaken(program, [("c1", 1, "put", "x", "b")], 6, {})
+    story = "as leader, n1 appended c1 #1. The next leader, n3, sent a snapshot without any sessions"
+    expect_received(replies(node), [Reply(1, False, None, "n3")], story)
 
 
 @checks(
     "10.12",
-    "only requests for entries after the snapshot keep waiting",
+    "exactly the requests for entries after the snapshot keep waiting",
     points=2,
-    look_at="which indexes the snapshot covers",
-    source="the exercise's docstring",
+    look_at="which indexes you remove from self.waiting, here and in restore",
 )
 def later_ones_wait(program):
     calls = [("c1", n, "append", "x", "a") for n in range(1, 5)]
@@ -636,14 +635,14 @@ def later_ones_wait(program):
     )
     expect(
         set(left) == {4, 5, 6},
-        f"{story}; self.waiting has the indexes {sorted(left)}, expected [4, 5, 6] (if it is empty, "
-        "check that restore does not change it)",
+        f"{story}; self.waiting has the indexes {sorted(left)}, expected [4, 5, 6]",
     )
     heard = sorted((reply.number, reply.done) for reply in replies(node))
     expect(
         heard == [(1, False), (2, False), (3, True)],
         f"{story} in which c1's latest command is #3; c1 received (number, done) = {heard}, expected "
         "one refusal each for #1 and #2, and one result for #3",
+        rule=ONE_REPLY_EACH if len(heard) != 3 else RIGHT_REPLY,
     )
     expect(
         not replies(node, "c2"),
@@ -674,6 +673,7 @@ def later_ones_wait(program):
         got == [Reply(5, True, True, "n3")],
         "c1 #5 was refused after one snapshot, retried at n1, and then covered by a second snapshot; "
         f"c1 received {got or 'nothing'}, expected {[Reply(5, True, True, 'n3')]}",
+        rule=ONE_REPLY_EACH if len(got) != 1 else RIGHT_REPLY,
     )
     left = sorted(dict(node.observe()["waiting"]))
     expect(
@@ -698,7 +698,7 @@ def expect_replies(node, wanted, story):
     """Compare all replies so far with `wanted`, which maps each client to its replies."""
     for client, expected in wanted.items():
         got = replies(node, client)
-        expect(got == expected, f"{story}; {client} received {got}, expected {expected}")
+        expect_received(got, expected, story, client, rule=RIGHT_REPLY if len(got) == len(expected) else ONE_REPLY_EACH)
 
 
 # -- Part C: judges --------------------------------------------------------------------------------
@@ -717,6 +717,11 @@ what_snapshots_say.kinds = ("send",)
 
 
 RULES = ONCE | {"derive": [*ONCE["derive"], what_snapshots_say]}
+SNAPSHOT_INVARIANTS = INVARIANTS | {
+    f"there is one {fact}": Requirement("all snapshots up to the same index have the same contents")
+    for fact in ("term of entry", "data in a snapshot up to", "sessions in a snapshot up to")
+}
+COMPACTS = Requirement("a node takes a snapshot when its applied entries exceed both thresholds")
 
 
 def play(program, system, script, **more):
@@ -735,6 +740,7 @@ def expect_short_logs(run, story):
                 size <= most + 50,
                 f"{story}; {id} has {size} bytes of applied entries in its log, but a snapshot is due "
                 f"above {most} bytes",
+                rule=COMPACTS,
             )
 
 
@@ -747,7 +753,11 @@ def expect_nothing_lost(run, story):
     """Whatever was appended, and answered, is there."""
     data = data_of(run, run.system.node_ids[0])
     lost = [op for op in done(run) if op.f == "append" and op.value not in data.get(op.key, "")]
-    expect(not lost, f"{story}; {lost and lost[0]} was acknowledged, but its value is missing from the store")
+    expect(
+        not lost,
+        f"{story}; {lost and lost[0]} was acknowledged, but its value is missing from the store",
+        rule=Requirement("no acknowledged write is lost"),
+    )
 
 
 def expect_calm_end(run, story):
@@ -793,8 +803,7 @@ def through(program, *, each, runs=8, rounds=4, link=None, cuts=False, crashes=F
     "10.C",
     "a lagging node installs a snapshot and can then be part of the majority (SnapshotRPC)",
     points=2,
-    look_at="10.10",
-    source="MIT 6.5840 lab 4C",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_rpc(program):
     def script(run):
@@ -820,8 +829,7 @@ def snapshot_rpc(program):
     "10.C",
     "snapshot size depends on the state, not on the length of the history (SnapshotSize)",
     points=1,
-    look_at="what you put in a snapshot",
-    source="MIT 6.5840 lab 4C: at most 500 bytes",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_size(program):
     def script(run):
@@ -838,6 +846,7 @@ def snapshot_size(program):
             expect(
                 not first or first.last_included_index,
                 f"120 operations completed, but {id} has not taken a snapshot",
+                rule=COMPACTS,
             )
 
     play(program, store(ROLE, 3, 2, 60, f=("put",), keys=("x", "y"), gap_ms=0), script, runs=3)
@@ -849,13 +858,7 @@ def written(run, id):
     return sum(map(size_of, saved))
 
 
-@checks(
-    "10.C",
-    "snapshots add little latency and few disk writes (Speed)",
-    points=1,
-    look_at="how often is_due returns True",
-    source="MIT 6.5840 lab 4C: 1,000 operations, under 33 ms each; section 5.1.2",
-)
+@checks("10.C", "snapshots add little latency and few disk writes (Speed)", points=1, invariants=SNAPSHOT_INVARIANTS)
 def speed_with_snapshots(program):
     def script(run):
         expect_leader(run, "three nodes started")
@@ -884,8 +887,7 @@ def speed_with_snapshots(program):
     "10.C",
     "all nodes crash and recover from their snapshots (SnapshotRecover)",
     points=2,
-    look_at="10.10",
-    source="MIT 6.5840 lab 4C",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_recover(program):
     def script(run):
@@ -897,24 +899,12 @@ def snapshot_recover(program):
     play(program, busy(), script, runs=12, needs=("crash", "restart"))
 
 
-@checks(
-    "10.C",
-    "twenty clients, crashes (SnapshotRecoverManyClients)",
-    points=1,
-    look_at="each client's entry in the session table",
-    source="MIT 6.5840 lab 4C: 20 clients",
-)
+@checks("10.C", "twenty clients, crashes (SnapshotRecoverManyClients)", points=1, invariants=SNAPSHOT_INVARIANTS)
 def snapshot_recover_many_clients(program):
     through(program, clients=20, each=4, crashes=True, runs=4, keys=("x", "y", "z"))
 
 
-@checks(
-    "10.C",
-    "five clients on lossy links (SnapshotUnreliable)",
-    points=2,
-    look_at="duplicates of commands that the snapshot covers",
-    source="MIT 6.5840 lab 4C",
-)
+@checks("10.C", "five clients on lossy links (SnapshotUnreliable)", points=2, invariants=SNAPSHOT_INVARIANTS)
 def snapshot_unreliable(program):
     through(program, clients=5, each=8, link=LOSSY, keys=("x", "y"))
 
@@ -923,8 +913,7 @@ def snapshot_unreliable(program):
     "10.C",
     "five clients, lossy links and crashes (SnapshotUnreliableRecover)",
     points=2,
-    look_at="duplicates of commands that the snapshot covers",
-    source="MIT 6.5840 lab 4C",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_unreliable_recover(program):
     through(program, clients=5, each=8, link=LOSSY, crashes=True, keys=("x", "y"))
@@ -934,8 +923,7 @@ def snapshot_unreliable_recover(program):
     "10.C",
     "lossy links, crashes and partitions (SnapshotUnreliableRecoverConcurrentPartition)",
     points=2,
-    look_at="the steps of the counterexample",
-    source="MIT 6.5840 lab 4C",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_partition(program):
     through(program, nodes=5, clients=5, each=8, link=LOSSY, crashes=True, cuts=True, keys=("x", "y"))
@@ -945,8 +933,7 @@ def snapshot_partition(program):
     "10.C",
     "all faults at once (SnapshotUnreliableRecoverConcurrentPartitionLinearizable)",
     points=2,
-    look_at="the steps of the counterexample",
-    source="MIT 6.5840 lab 4C: 15 clients, 7 servers, random keys",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def snapshot_everything_at_once(program):
     through(program, nodes=7, clients=8, each=8, link=LOSSY, crashes=True, cuts=True, runs=6, keys=("u", "v", "w", "x"))
@@ -956,8 +943,7 @@ def snapshot_everything_at_once(program):
     "10.C",
     "a deposed leader that installs a snapshot replies correctly to its waiting clients",
     points=2,
-    look_at="10.12",
-    source="MIT 6.5840 lab 4A, LeaderFailure, with snapshots",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def old_leader_with_clients(program):
     calls = {c: [("append", "x", f"{c}.{n};") for n in range(12)] for c in ("c1", "c2", "c3")}
@@ -978,9 +964,8 @@ def old_leader_with_clients(program):
     "10.C",
     "no command is executed twice under random schedules with crashes and snapshots",
     points=3,
-    look_at="the steps of the counterexample: which duplicate came after the snapshot?",
-    source="section 6.3; linearizability as in Herlihy & Wing 1990",
     not_shown="that any operation ever completes",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def once_across_snapshots(program):
     for limits, count in (

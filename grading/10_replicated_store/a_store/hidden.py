@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from checks import (
+    INVARIANTS,
     LOSSY,
     ONCE,
     agree,
@@ -54,9 +55,7 @@ def any_command(draw):
     return draw.choice(("c1", "c2")), f, key, value
 
 
-@checks(
-    "10.1", "random logs with duplicates are executed correctly", points=3, source="dissertation, section 6.3"
-)
+@checks("10.1", "random logs with duplicates are executed correctly", points=3)
 def any_log(program):
     draw = dice()
     for _ in range(25):
@@ -84,9 +83,7 @@ def any_log(program):
         )
 
 
-@checks(
-    "10.2", "clients get the right replies wherever leadership is lost", points=3, source="MIT 6.5840 lab 4A"
-)
+@checks("10.2", "clients get the right replies wherever leadership is lost", points=3)
 def any_lost_lead(program):
     draw = dice()
     for _ in range(25):
@@ -118,7 +115,7 @@ def expect_answers(node, calls, kept):
         )
 
 
-@checks("10.3", "the client handles random sequences of replies and timeouts", points=3, source="section 8")
+@checks("10.3", "the client handles random sequences of replies and timeouts", points=3)
 def any_replies(program):
     draw = dice()
     for _ in range(30):
@@ -173,12 +170,7 @@ def one_reply(node, draw, number, call):
     )
 
 
-@checks(
-    "10.S",
-    "the store is linearizable for random cluster sizes and faults",
-    points=3,
-    source="section 8; linearizability",
-)
+@checks("10.S", "the store is linearizable for random cluster sizes and faults", points=3, invariants=INVARIANTS)
 def any_trouble(program, role="Store"):
     draw = dice()
     for _ in range(4):
@@ -188,7 +180,7 @@ def any_trouble(program, role="Store"):
         )  # fmt: skip
 
 
-@checks("10.S", "no command is executed twice under longer random schedules", points=2, source="section 8")
+@checks("10.S", "no command is executed twice under longer random schedules", points=2, invariants=INVARIANTS)
 def longer_orders(program, role="Store"):
     for clients, each in ((2, 4), (3, 3), (4, 2)):
         limits = Walk(steps_max=170, restarts=2, cuts=2, duplicates=True, timers=16, demotions=10)
@@ -199,7 +191,7 @@ def longer_orders(program, role="Store"):
     "10.S",
     "the store is safe under every kind of fault, and makes progress afterwards",
     points=3,
-    source="section 8",
+    invariants=INVARIANTS,
 )
 def everything(program, role="Store"):
     system = store(role, 3, 3, 12, keys=("x", "y"), gap_ms=60)

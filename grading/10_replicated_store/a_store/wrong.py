@@ -95,7 +95,7 @@ def execute(self, command):
 @answer(
     "10.1",
     misconception="an old copy gets the newest result",
-    rejected_by="an old copy of an older command changes nothing",
+    rejected_by=("carries_out_commands", "older_copies_change_nothing"),
 )
 def execute(self, command):
     client, number, f, key, value = command
@@ -106,11 +106,7 @@ def execute(self, command):
     return self.sessions[client][1] if number == last else (result or "old")
 
 
-@answer(
-    "10.1",
-    misconception="to know the number is enough",
-    rejected_by="the table has the last number and result of each client",
-)
+@answer("10.1", misconception="to know the number is enough", rejected_by=("repeats_are_answered", "keeps_the_table"))
 def execute(self, command):
     client, number, f, key, value = command
     last = self.sessions.get(client, (0, None))[0]
@@ -284,7 +280,7 @@ def answer(self, index, command, result):
 @answer(
     "10.3",
     misconception="each request has a number of its own",
-    rejected_by="refused, it asks the node that the reply names, under the same number",
+    rejected_by=("follows_the_hint", "goes_on_after_silence"),
 )
 def go_on(self, reply):
     if self.pending is None or (reply is not None and reply.number != self.number):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from checks import (
+    INVARIANTS,
     LOSSY,
     RULES,
     agree,
@@ -22,12 +23,7 @@ from labkit import Walk, checks, dice, expect, walks
 from labkit.runs.network import Stream
 
 
-@checks(
-    "10.4",
-    "a new leader commits a no-op for any log and cluster size",
-    points=2,
-    source="section 6.4, step 1",
-)
+@checks("10.4", "a new leader appends and commits a no-op for any log and cluster size", points=2)
 def any_log_gets_a_noop(program):
     draw = dice()
     for _ in range(12):
@@ -36,24 +32,19 @@ def any_log_gets_a_noop(program):
         got = tuple(node.observe()["log"])
         expect(
             len(got) == len(log) + 1 and got[-1] == LogEntry(2, NOOP),
-            f"n1 was elected among {nodes} nodes with {len(log)} entries; its log is {got}, expected "
+            f"n1 was elected among {nodes} nodes with a log of length {len(log)}; its log is {got}, expected "
             "one more entry, a no-op of term 2",
         )
         agree(node, len(log) + 1, *node.system[1 : nodes // 2 + 1])
         said = node.observe()["commit_index"]
         expect(
             said == len(log) + 1,
-            f"a majority of the {nodes} nodes has all {len(log) + 1} entries; commit_index is {said}, "
+            f"a majority of the {nodes} nodes has n1's whole log; commit_index is {said}, "
             f"expected {len(log) + 1}",
         )
 
 
-@checks(
-    "10.6",
-    "reads are served correctly in whatever order rounds are confirmed",
-    points=3,
-    source="section 6.4, steps 2 to 5",
-)
+@checks("10.6", "reads are served correctly in whatever order rounds are confirmed", points=3)
 def any_rounds(program):
     draw = dice()
     for _ in range(20):
@@ -79,12 +70,12 @@ def any_rounds(program):
         left = sorted(read.number for read in reads(node))
         expect(
             left == sorted(set(begun) - answered),
-            f"of {len(begun)} reads, {sorted(answered)} were served; the pending reads are {left}, "
+            f"of the reads {sorted(begun)}, {sorted(answered)} were served; the pending reads are {left}, "
             "expected all the others",
         )
 
 
-@checks("10.7", "the lease is correct for random rounds and delays", points=3, source="section 6.4.1")
+@checks("10.7", "the lease is correct for random rounds and delays", points=3)
 def any_leases(program):
     draw = dice()
     for _ in range(15):
@@ -108,7 +99,7 @@ def any_leases(program):
             )
 
 
-@checks("10.8", "a read is served locally only before the lease expires", points=2, source="section 6.4.1")
+@checks("10.8", "a read is served locally before the lease expires, and falls back to ReadIndex afterwards", points=2)
 def any_moment(program):
     draw = dice()
     for _ in range(15):
@@ -130,12 +121,7 @@ def any_moment(program):
         )
 
 
-@checks(
-    "10.R",
-    "reads are linearizable for random cluster sizes and faults",
-    points=3,
-    source="section 6.4; linearizability",
-)
+@checks("10.R", "reads are linearizable for random cluster sizes and faults", points=3, invariants=INVARIANTS)
 def any_trouble_three_ways(program):
     draw = dice()
     for role in MODES:
@@ -149,7 +135,7 @@ def any_trouble_three_ways(program):
     "10.R",
     "leases: partitioned leaders serve no stale reads for any drift within the bound",
     points=3,
-    source="section 6.4.1",
+    invariants=INVARIANTS,
 )
 def any_clocks(program):
     def play(run):
@@ -168,7 +154,7 @@ def any_clocks(program):
     play_all(program, system, play, runs=16, needs=("partition", "clock"), rules=RULES)
 
 
-@checks("10.R", "ReadIndex: no stale reads under longer random schedules", points=2, source="section 6.4")
+@checks("10.R", "ReadIndex: no stale reads under longer random schedules", points=2, invariants=INVARIANTS)
 def longer_orders_of_reads(program):
     for role, clients, each in (("IndexStore", 3, 3), ("LateStore", 2, 4)):
         limits = Walk(steps_max=190, restarts=2, cuts=1, duplicates=True, timers=18, demotions=8)

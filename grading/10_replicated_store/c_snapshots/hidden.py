@@ -23,6 +23,7 @@ from checks_c_snapshots import (
     LONG,
     ROLE,
     RULES,
+    SNAPSHOT_INVARIANTS,
     busy,
     entries,
     expect_short_logs,
@@ -58,7 +59,7 @@ def any_day(draw, count, clients):
     return said, model
 
 
-@checks("10.9", "the snapshot is complete after random commands", points=2, source="sections 5.1 and 6.3")
+@checks("10.9", "the snapshot is complete after random commands", points=2)
 def any_state(program):
     draw = dice()
     for _ in range(20):
@@ -69,7 +70,7 @@ def any_state(program):
         expect(got == wanted, f"the log contained {told(said)}; the snapshot has {got}, expected {wanted}")
 
 
-@checks("10.10", "a restored store detects random duplicates", points=3, source="sections 5.1 and 6.3")
+@checks("10.10", "a restored store detects random duplicates", points=3)
 def any_restore(program):
     draw = dice()
     for _ in range(20):
@@ -91,7 +92,7 @@ def any_restore(program):
             )
 
 
-@checks("10.11", "is_due is correct for random log and snapshot sizes", points=3, source="section 5.1.2")
+@checks("10.11", "is_due is correct for random log and snapshot sizes", points=3)
 def any_sizes(program):
     draw = dice()
     for _ in range(40):
@@ -109,9 +110,7 @@ def any_sizes(program):
         expect_snapshot(node, log > bound, story, since=8)
 
 
-@checks(
-    "10.12", "waiting clients get the right replies for random session tables", points=3, source="section 6.3"
-)
+@checks("10.12", "waiting clients get the right replies for random session tables", points=3)
 def any_skipped(program):
     draw = dice()
     for _ in range(40):
@@ -151,7 +150,7 @@ def expect_told(node, calls, index, table):
     "10.C",
     "the store is linearizable with snapshots for random cluster sizes and faults",
     points=3,
-    source="MIT 6.5840 lab 4C",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def any_trouble_with_snapshots(program):
     draw = dice()
@@ -162,9 +161,7 @@ def any_trouble_with_snapshots(program):
         )  # fmt: skip
 
 
-@checks(
-    "10.C", "leases and snapshots work together in one store", points=3, source="sections 5.1, 6.3 and 6.4"
-)
+@checks("10.C", "leases and snapshots work together in one store", points=3, invariants=SNAPSHOT_INVARIANTS)
 def complete_store(program):
     work = {"writer": [("append", "x", f"v{n};") for n in range(120)], "reader": [("get", "x")] * 200}
 
@@ -193,7 +190,7 @@ def complete_store(program):
     "10.C",
     "no command is executed twice under longer random schedules with more clients",
     points=2,
-    source="section 6.3",
+    invariants=SNAPSHOT_INVARIANTS,
 )
 def longer_orders_with_snapshots(program):
     for clients, each in ((2, 10), (3, 6)):

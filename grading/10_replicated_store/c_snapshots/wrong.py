@@ -1,6 +1,6 @@
 """Lab 10, part `snapshots`: wrong answers, each named after the misconception behind it."""
 
-from grading.answers import answer
+from grading.answers import answer, edit
 
 # -- 10.9 --------------------------------------------------------------------------------------
 
@@ -85,7 +85,7 @@ def state(self):
 @answer(
     "10.10",
     misconception="after a crash, clients begin new sessions",
-    rejected_by="a command from before the snapshot is not carried out again after it",
+    rejected_by=("boots_from_a_snapshot", "copies_do_not_come_back"),
 )
 def restore(self, state):
     self.data = dict(state["data"])
@@ -95,7 +95,7 @@ def restore(self, state):
 @answer(
     "10.10",
     misconception="the numbers come back, the results do not matter",
-    rejected_by="a command from before the snapshot is not carried out again after it",
+    rejected_by=("boots_from_a_snapshot", "copies_do_not_come_back"),
 )
 def restore(self, state):
     self.data = dict(state["data"])
@@ -105,7 +105,7 @@ def restore(self, state):
 @answer(
     "10.10",
     misconception="the next number is what to keep",
-    rejected_by="a command from before the snapshot is not carried out again after it",
+    rejected_by=("boots_from_a_snapshot", "copies_do_not_come_back"),
 )
 def restore(self, state):
     self.data = dict(state["data"])
@@ -155,21 +155,13 @@ def is_due(self):
     return size_of(self.log[:applied]) > LOG_BYTES
 
 
-@answer(
-    "10.11",
-    misconception="one of the two bounds is enough",
-    rejected_by="a large store waits for a longer log",
-)
+@answer("10.11", misconception="one of the two bounds is enough", rejected_by=("by_bytes", "by_growth"))
 def is_due(self):
     applied = self.log[: self.last_applied - self.snapshot.last_included_index]
     return size_of(applied) > LOG_BYTES or size_of(applied) > GROWTH * size_of(self.snapshot)
 
 
-@answer(
-    "10.11",
-    misconception="only the ratio matters",
-    rejected_by="a small snapshot does not make every log worth one",
-)
+@answer("10.11", misconception="only the ratio matters", rejected_by=("by_bytes", "small_stores"))
 def is_due(self):
     applied = self.last_applied - self.snapshot.last_included_index
     return size_of(self.log[:applied]) > GROWTH * size_of(self.snapshot)
@@ -203,13 +195,13 @@ def is_due(self):
     return size_of(self.log[: self.last_applied]) > max(LOG_BYTES, GROWTH * size_of(self.snapshot))
 
 
-@answer("10.11", misconception="what counts is how large the next snapshot will be", rejected_by="a small snapshot does not make every log worth one")
+@answer("10.11", misconception="what counts is how large the next snapshot will be", rejected_by="by_growth")
 def is_due(self):
     applied = self.last_applied - self.snapshot.last_included_index
     return size_of(self.log[:applied]) > max(LOG_BYTES, GROWTH * size_of(tuple(self.state().items())))
 
 
-@answer("10.11", misconception="of two bounds, the sum counts", rejected_by="a small snapshot does not make every log worth one")
+@answer("10.11", misconception="of two bounds, the sum counts", rejected_by=("by_bytes", "small_stores"))
 def is_due(self):
     applied = self.last_applied - self.snapshot.last_included_index
     return size_of(self.log[:applied]) > LOG_BYTES + GROWTH * size_of(self.snapshot)
@@ -369,11 +361,7 @@ def is_due(self):
     return size_of(self.log[:applied]) >= max(LOG_BYTES, GROWTH * size_of(self.snapshot))
 
 
-@answer(
-    "10.11",
-    misconception="the snapshot is measured once",
-    rejected_by="what is not applied yet does not count",
-)
+@answer("10.11", misconception="the snapshot is measured once", rejected_by="by_growth")
 def is_due(self):
     applied = self.last_applied - self.snapshot.last_included_index
     self.size = getattr(self, "size", size_of(self.snapshot))
@@ -408,11 +396,7 @@ def state(self):
     return {"data": tuple(self.data.items()), "sessions": sessions}
 
 
-@answer(
-    "10.10",
-    misconception="a store that begins anew has nobody waiting",
-    rejected_by="whoever waits for a later entry goes on waiting, the others do not",
-)
+@answer("10.10", misconception="a store that begins anew has nobody waiting", rejected_by="leaders_snapshot_replaces")
 def restore(self, state):
     self.data = dict(state["data"])
     self.sessions = {client: (number, result) for client, number, result in state["sessions"]}
@@ -616,3 +600,11 @@ def answer_skipped(self):
         client, number = self.waiting.pop(index)
         latest, result = self.sessions.setdefault(client, (0, None))
         self.send(client, Reply(number, latest == number, result if latest == number else None, self.leader_id))
+
+
+edit(
+    "10.12",
+    misconception="a client without a session is at sequence number 1",
+    rejected_by="refuses_what_is_not_there",
+    replace=[("(0, None)", "(1, None)")],
+)
