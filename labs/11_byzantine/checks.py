@@ -5,6 +5,7 @@ Section numbers refer to Castro and Liskov, "Practical Byzantine Fault Tolerance
 
 from __future__ import annotations
 
+from dataclasses import fields
 from random import Random
 
 from given import (
@@ -25,6 +26,7 @@ from given import (
 
 from labkit import (
     Link,
+    Requirement,
     System,
     Walk,
     all_orders,
@@ -38,37 +40,88 @@ from labkit import (
 )
 from labkit.consistency.models import Model
 from labkit.judging.verdict import Broken
+from labkit.nodes.plain import counted
 from labkit.runs.byzantine import Byzantine
 from labkit.runs.search import Bounds
 
-NORMAL = "section 4.2"
 X, Y = asked("c1", 1, "x"), asked("c2", 1, "y")
 SIZES = (*range(4, 26), 59, 100, 3, 2, 1)
+
+ACCEPTS = Requirement(
+    "a backup accepts every pre-prepare that meets the three conditions, and records its request",
+    look_at="each condition under which you ignore a pre-prepare, and what you store in self.orders",
+)
+SENDS_PREPARE = Requirement(
+    "a backup that accepts a pre-prepare sends every peer exactly one Prepare",
+    look_at="the recipients of the Prepare, and the conditions under which you send it",
+)
+PREPARE_FIELDS = Requirement(
+    "a Prepare has the view, the sequence number, the request's digest and a signature on these",
+)
+OWN_PREPARE = Requirement("a backup counts its own Prepare, after it has recorded the request")
+SENDS_COMMIT = Requirement(
+    "when a request becomes prepared, every peer gets exactly one matching Commit",
+    look_at="the recipients and the fields of the Commit, and what keeps you from sending it again",
+)
+CERTIFIES = Requirement("the certificate of a prepared request is kept in self.prepared")
+COMMITS_IN_TIME = Requirement(
+    "in any order of messages, a replica sends its Commit exactly when it is prepared in this view",
+)
+EXECUTES_IN_TIME = Requirement(
+    "a request is executed exactly when it is prepared and committed in this view, and all earlier ones are done",
+)
+RESULT = Requirement(
+    "the client accepts the result that the matching replies contain",
+    look_at="the argument of self.believe",
+)
+PROGRESS = Requirement("every write completes despite one faulty replica")
+INVARIANTS = {
+    "there is one log entry": Requirement("all correct replicas execute the same request at each log position"),
+    "the log is linearizable": Requirement("the log is linearizable"),
+}
+
+
+def differences(got, wanted):
+    """Name the fields in which two messages of one class differ, with both values."""
+    values = [(one.name, getattr(got, one.name), getattr(wanted, one.name)) for one in fields(wanted)]
+    return "; ".join(f"{name} is {has!r}, expected {wants!r}" for name, has, wants in values if has != wants)
 
 
 # -- 11.1 How many ----------------------------------------------------------------------------------
 
 
-@checks("11.1", "any two quorums share a correct replica", points=2, source="section 3",
-        look_at="the smallest possible intersection of two quorums")  # fmt: skip
+@checks(
+    "11.1",
+    "any two quorums share a correct replica",
+    points=2,
+    look_at="the smallest possible intersection of two quorums",
+)
 def quorums_meet(program):
     for replicas in SIZES:
         size, liars = program.call("quorum", replicas), faulty(replicas)
-        expect(isinstance(size, int), f"quorum({replicas}) returned {size!r}, expected an int",
-               look_at="integer division, //")  # fmt: skip
+        expect(
+            isinstance(size, int),
+            f"quorum({replicas}) returned {size!r}, expected an int",
+            look_at="which division operator you use" if isinstance(size, float) else "",
+            rule=Requirement("quorum returns an int"),
+        )
         common = 2 * size - replicas
-        shared = f"only {common} in common, all of them faulty" if common > 0 else "no replica in common"
+        shared = f"only {common} in common, and that many may be faulty" if common > 0 else "no replica in common"
         expect(common > liars,
-               f"with {replicas} replicas and f = {liars}, two quorums of {size} may have {shared}")  # fmt: skip
+               f"with n = {replicas} and f = {liars}, two quorums of {size} may have {shared}")  # fmt: skip
 
 
-@checks("11.1", "the correct replicas alone can form a quorum", points=1, source="section 3",
-        look_at="the faulty replicas, which may never respond")  # fmt: skip
+@checks(
+    "11.1",
+    "the correct replicas alone can form a quorum",
+    points=1,
+    look_at="the faulty replicas, which may never respond",
+)
 def quorums_exist(program):
     for replicas in SIZES:
         size, liars = program.call("quorum", replicas), faulty(replicas)
         expect(size <= replicas - liars,
-               f"with {replicas} replicas and f = {liars}, a quorum of {size} cannot form if the faulty "
+               f"with n = {replicas} and f = {liars}, a quorum of {size} cannot form if the faulty "
                "replicas stay silent")  # fmt: skip
 
 
@@ -100,42 +153,62 @@ def ordered(node):
     return dict(node.observe()["orders"])
 
 
-@checks("11.2", "a backup accepts the primary's pre-prepare and broadcasts a Prepare", points=2,
-        source=NORMAL, look_at="the fields of the Prepare, and who receives it")  # fmt: skip
+def expect_prepare(sent, wanted, story):
+    """Expect the list of Prepares `sent` to consist of `wanted`."""
+    expect(len(sent) == 1, f"{story} {sent or 'no Prepare'}, expected {wanted}", rule=SENDS_PREPARE)
+    only_seal = (sent[0].view, sent[0].number, sent[0].digest) == (wanted.view, wanted.number, wanted.digest)
+    expect(
+        sent[0] == wanted,
+        f"{story} a Prepare in which {differences(sent[0], wanted)}",
+        "the arguments of self.seal" if only_seal else "",
+        rule=PREPARE_FIELDS,
+    )
+
+
+@checks("11.2", "a backup accepts the primary's pre-prepare and broadcasts a Prepare", points=2)
 def takes_orders(program):
     node = replica(program, "Listener")
     for number, request in ((1, X), (3, Y), (2, asked("c1", 2, "z"))):
         node.deliver("n1", PrePrepare(0, number, request))
-        expect(ordered(node).get(number) == request,
-               f"the primary n1 pre-prepared {request} at sequence number {number}, but n2's self.orders "
-               f"is {ordered(node)}")  # fmt: skip
+        expect(
+            ordered(node).get(number) == request,
+            f"the primary n1 pre-prepared {request} at sequence number {number}, but n2's self.orders "
+            f"is {ordered(node)}, expected that request under {number}",
+            rule=ACCEPTS,
+        )
         for peer in ("n1", "n3", "n4"):
             sent = [vote for vote in node.all_sent_to(peer, Prepare) if vote.number == number]
             wanted = prepare("n2", request, number=number)
-            only_seal = bool(sent) and (sent[0].view, sent[0].number, sent[0].digest) == (0, number, wanted.digest) and len(sent) == 1
-            expect(sent == [wanted],
-                   f"n2 accepted the pre-prepare for sequence number {number} and sent {peer} "
-                   f"{sent or 'no Prepare'}; expected {wanted}",
-                   look_at="self.seal(view, number, request_digest)" if only_seal else "")  # fmt: skip
-        expect(("n2", wanted) in node.observe()["noted"],
-               f"n2 sent a Prepare for sequence number {number} but did not count its own vote",
-               look_at="self.on_vote(self.id, prepare)")  # fmt: skip
-    expect(not node.observe()["premature"],
-           "n2 counted its own Prepare before it recorded the request in self.orders; if all other votes "
-           "arrived early, the request would never be prepared",
-           look_at="the order of the steps: record the request, then call self.on_vote")  # fmt: skip
+            expect_prepare(sent, wanted, f"n2 accepted the pre-prepare for sequence number {number} and sent {peer}")
+        expect(
+            ("n2", wanted) in node.observe()["noted"],
+            f"n2 sent a Prepare for sequence number {number} but did not count its own vote",
+            look_at="whether you call self.on_vote, and with which arguments",
+            rule=OWN_PREPARE,
+        )
+    expect(
+        not node.observe()["premature"],
+        "n2 counted its own Prepare before it recorded the request in self.orders; if all other votes "
+        "arrived early, the request would never be prepared",
+        look_at="when you call self.on_vote",
+        rule=OWN_PREPARE,
+    )
     node = replica(program, "Listener", count=7)
     node.deliver("n1", PrePrepare(0, 1, NOTHING))
     wanted = prepare("n2", NOTHING)
+    story = "the primary of 7 replicas pre-prepared the null request NOTHING"
+    expect(ordered(node) or node.sent, f"{story}, but n2 ignored it", rule=ACCEPTS)
     for peer in sorted(set(names(7)) - {"n2"}):
         sent = node.all_sent_to(peer, Prepare)
-        expect(sent == [wanted],
-               f"the primary of 7 replicas pre-prepared the null request NOTHING; n2 sent {peer} "
-               f"{sent or 'no Prepare'}, expected {wanted}")  # fmt: skip
+        expect_prepare(sent, wanted, f"{story}; n2 sent {peer}")
 
 
-@checks("11.2", "only the current view's primary may send pre-prepares", points=2, source=NORMAL,
-        look_at="the sender and the view of the pre-prepare")  # fmt: skip
+@checks(
+    "11.2",
+    "a backup accepts pre-prepares only for its current view, and only from that view's primary",
+    points=2,
+    look_at="how you test the sender and the view of the pre-prepare",
+)
 def knows_the_primary(program):
     for source, view in (("n3", 0), ("n2", 1), ("n1", 1), ("n1", 4)):
         node = replica(program, "Listener", "n4")
@@ -159,14 +232,21 @@ def knows_the_primary(program):
                        f"n4 is in view {view} of {count} replicas, whose primary is {primary}, but it accepted a "
                        f"pre-prepare from {source} for view {said}")  # fmt: skip
         node.deliver(primary, PrePrepare(view, 1, X))
-        expect(ordered(node) == {1: X},
-               f"n4 is in view {view} of {count} replicas and has ignored invalid pre-prepares for sequence "
-               f"number 1; then the primary {primary} pre-prepared x there, but self.orders is {ordered(node)}",
-               look_at="self.primary(self.view), and any state that an ignored pre-prepare leaves behind")  # fmt: skip
+        expect(
+            ordered(node) == {1: X},
+            f"n4 is in view {view} of {count} replicas and has ignored invalid pre-prepares for sequence "
+            f"number 1; then the primary {primary} pre-prepared x there, but self.orders is {ordered(node)}",
+            look_at="how you determine the primary, and any state that an ignored pre-prepare leaves behind",
+            rule=ACCEPTS,
+        )
 
 
-@checks("11.2", "a backup accepts one pre-prepare per sequence number", points=3, source=NORMAL,
-        look_at="a second pre-prepare for the same sequence number")  # fmt: skip
+@checks(
+    "11.2",
+    "a backup accepts the first pre-prepare for a sequence number, and no other",
+    points=3,
+    look_at="how you tell that a sequence number is already taken",
+)
 def no_second_thoughts(program):
     node = replica(program, "Listener")
     node.deliver("n1", PrePrepare(0, 1, X))
@@ -181,14 +261,21 @@ def no_second_thoughts(program):
         wanted, before = {number: request} | ordered(node), len(node.sent)
         node.deliver("n1", PrePrepare(0, number, request))
         voted = {vote.digest for _, vote in node.sent[before:]}
-        expect(ordered(node) == wanted and voted <= {digest(wanted[number])},
-               f"n1 pre-prepared {request} at sequence number {number}; n2 should keep and vote for only the "
-               f"first request there, {wanted[number]}; it sent Prepares for {sorted(voted)}, and self.orders "
-               f"is {ordered(node)}")  # fmt: skip
+        expect(
+            ordered(node) == wanted and voted <= {digest(wanted[number])},
+            f"n1 pre-prepared {request} at sequence number {number}; n2 should keep and vote for only the "
+            f"first request there, {wanted[number]}; it sent Prepares for {sorted(voted)}, and self.orders "
+            f"is {ordered(node)}",
+            rule=None if number in ordered(node) else ACCEPTS,
+        )
 
 
-@checks("11.2", "a new view may reuse the sequence numbers of earlier views", points=2, source=NORMAL,
-        look_at="state left over from the previous view, and where the window starts")  # fmt: skip
+@checks(
+    "11.2",
+    "a new view may reuse the sequence numbers of earlier views",
+    points=2,
+    look_at="anything from an earlier view that your conditions read",
+)
 def forgets_the_last_view(program):
     node = replica(program, "Listener", "n4")
     node.deliver("n1", PrePrepare(0, 1, Y))
@@ -202,30 +289,40 @@ def forgets_the_last_view(program):
     node.deliver("n2", PrePrepare(1, 11, X))
     for number, is_taken in ((10, False), (51, False), (50, True)):
         node.deliver("n2", PrePrepare(1, number, asked("c1", number, "z")))
-        expect((number in ordered(node)) == is_taken,
-               "n4 has executed 13 requests and its stable checkpoint is 10, so it should accept sequence "
-               f"numbers 11 to {10 + WINDOW}; it {'rejected' if is_taken else 'accepted'} {number}",
-               look_at="the window, which starts after self.stable.number, not after the last executed "
-                       "request")  # fmt: skip
+        expect(
+            (number in ordered(node)) == is_taken,
+            "n4 has executed 13 requests and its stable checkpoint is 10, so it should accept sequence "
+            f"numbers 11 to {10 + WINDOW}; it {'rejected' if is_taken else 'accepted'} {number}",
+            rule=has_a_horizon,
+        )
     node.deliver("n2", PrePrepare(1, 12, X))
-    expect(ordered(node).get(12) == X,
-           "n2 pre-prepared x at sequence numbers 11 and 12, which a new view may have to do, but n4 "
-           "rejected the second pre-prepare")  # fmt: skip
+    expect(
+        ordered(node).get(12) == X,
+        "n4's stable checkpoint is 10, and it has executed up to 13. The primary of view 1 pre-prepared x "
+        f"at both 11 and 12, but n4 accepted only the sequence numbers {sorted(ordered(node))}",
+        rule=ACCEPTS,
+    )
     expect(ordered(node).get(11) == X,
            "n4 prepared y at sequence number 11 in view 0; in view 1 it should accept x there, but its "
            f"self.orders is {ordered(node)}")  # fmt: skip
     node = replica(program, "Veteran", "n4")
     node.deliver("n2", PrePrepare(1, 11, Y))
-    expect(node.all_sent_to("n3", Prepare),
-           "n4 has already executed y, and sent no Prepare when view 1 proposed y again; replicas that "
-           "have not executed y need that vote")  # fmt: skip
+    expect(
+        node.all_sent_to("n3", Prepare),
+        "n4 has already executed y, and sent no Prepare when view 1 proposed y again; replicas that "
+        "have not executed y need that vote",
+        rule=Requirement("a backup votes again for a request that it has already executed"),
+    )
     node = replica(program, "Listener", "n4")
     node.deliver("n2", NewView(1, (), (PrePrepare(1, CHECKPOINT + 1, X),)))
     for number, is_taken in ((WINDOW + 1, False), (WINDOW, True)):
         node.deliver("n2", PrePrepare(1, number, Y))
-        expect((number in ordered(node)) == is_taken,
-               f"view 1 starts at sequence number {CHECKPOINT + 1}, but n4's stable checkpoint is 0, so it "
-               f"should accept 1 to {WINDOW}; it {'rejected' if is_taken else 'accepted'} {number}")  # fmt: skip
+        expect(
+            (number in ordered(node)) == is_taken,
+            f"view 1 starts at sequence number {CHECKPOINT + 1}, but n4's stable checkpoint is 0, so it "
+            f"should accept 1 to {WINDOW}; it {'rejected' if is_taken else 'accepted'} {number}",
+            rule=has_a_horizon,
+        )
 
 
 def follows_the_window(program, role, count):
@@ -250,14 +347,26 @@ def follows_the_window(program, role, count):
                 wanted[number] = request
             node.deliver(source, PrePrepare(said, number, request))
             got, sent = ordered(node), [vote for to, vote in node.sent[before:] if to == "n1"]
-            expect(got == wanted, f"{story}; self.orders is {got}, expected {wanted}")
+            if (source, said) != (primary, view):
+                rule = knows_the_primary
+            elif not is_valid:
+                rule = has_a_horizon
+            else:
+                rule = ACCEPTS if is_new else no_second_thoughts
+            expect(got == wanted, f"{story}; self.orders is {got}, expected {wanted}", rule=rule)
             own = [prepare("n4", wanted[number], view, number)] if is_valid else []
-            expect(sent == own or not (sent or is_new),  # repeating the first Prepare is harmless
-                   f"{story}; n4 sent {sent or 'no Prepare'}, expected {own if is_new else 'no new Prepare'}")  # fmt: skip
+            if is_new:
+                expect_prepare(sent, own[0], f"{story}; n4 sent")
+            else:  # repeating the first Prepare is harmless
+                expect(sent in ([], own), f"{story}; n4 sent {sent}, expected no new Prepare", rule=rule)
 
 
-@checks("11.2", "only sequence numbers within the window are accepted", points=1, source=f"{NORMAL}: h and H",
-        look_at="self.stable.number and WINDOW")  # fmt: skip
+@checks(
+    "11.2",
+    "a backup accepts exactly the WINDOW sequence numbers after its stable checkpoint",
+    points=1,
+    look_at="where your window starts and ends",
+)
 def has_a_horizon(program):
     for number, is_taken in ((0, False), (-3, False), (1, True), (WINDOW, True), (WINDOW + 1, False), (10**9, False)):
         node = replica(program, "Listener")
@@ -313,22 +422,33 @@ def prepares_at_the_quorum(program, count, id, view, primary_votes):
         node.deliver(voter, prepare(voter, X, view))
         agreed.add(voter)
         wanted = [Commit(view, 1, digest(X))] * (len(agreed) >= enough)
+        is_prepared = 1 in dict(node.observe()["prepared"])
         for peer in peers:
             sent = node.all_sent_to(peer, Commit)
-            expect(sent == wanted,
-                   f"the quorum size is {enough} of {count}, and the primary of view {view} is {primary}; "
-                   f"{', '.join(sorted(agreed))} agree on x; {id} has sent {peer} {sent or 'no Commit'}, "
-                   f"expected {wanted or 'none yet'}")  # fmt: skip
+            expect(
+                sent == wanted,
+                f"the quorum size is {enough} of {count}, and the primary of view {view} is {primary}; "
+                f"{', '.join(sorted(agreed))} agree on x; {id} has sent {peer} {sent or 'no Commit'}, "
+                f"expected {wanted or 'none yet'}",
+                rule=SENDS_COMMIT if wanted and (sent or is_prepared) else None,
+            )
     got = dict(node.observe()["prepared"]).get(1)
     is_for_x = isinstance(got, Certificate) and (got.view, got.number, got.request) == (view, 1, X)
-    expect(is_for_x and len({seal.by for seal in got.seals} - {primary}) >= enough - 1,
-           f"{id} has prepared x in view {view}; self.prepared[1] is {got}, expected a Certificate with the "
-           f"signatures of {enough - 1} backups",
-           look_at="self.certificate(number), which works only once because it removes the Prepares")  # fmt: skip
+    expect(
+        is_for_x and len({seal.by for seal in got.seals} - {primary}) >= enough - 1,
+        f"{id} has prepared x in view {view}; self.prepared[1] is {got}, expected a Certificate with the "
+        f"signatures of {counted(enough - 1, 'backup')}",
+        look_at="what you store in self.prepared, and how often you call self.certificate",
+        rule=CERTIFIES,
+    )
 
 
-@checks("11.3", "preparing takes a quorum of distinct replicas; the pre-prepare is the primary's vote",
-        points=3, source=NORMAL, look_at="which replicas you count, and how often")  # fmt: skip
+@checks(
+    "11.3",
+    "preparing takes a quorum of distinct replicas; the pre-prepare is the primary's vote",
+    points=3,
+    look_at="how you record a vote in self.votes, which replicas you count, and how often",
+)
 def prepares_by_quorum(program):
     for count in (4, 7):
         for primary_votes in (True, False):
@@ -343,54 +463,103 @@ def prepares_by_quorum(program):
             said = "and also sent a Prepare" if primary_votes else "and sent no Prepare"
             told = f"the quorum size is {enough} of {count}; the primary n1 pre-prepared x {said}"
             expect(not committed(node),
-                   f"{told}; n2 sent a Commit although only {enough - 1} distinct replicas had voted, some "
-                   "of them repeatedly")  # fmt: skip
+                   f"{told}; n2 sent a Commit although only {enough - 1} distinct replicas had voted"
+                   f"{', some of them repeatedly' if enough > 3 else ''}")  # fmt: skip
             node.deliver(others[-1], prepare(others[-1], X))
-            expect(committed(node),
-                   f"{told}; {enough} replicas, including the primary, have voted for x, but n2 has not "
-                   "sent a Commit")  # fmt: skip
+            expect(
+                committed(node),
+                f"{told}; {enough} replicas, including the primary, have voted for x, but n2 has not "
+                "sent a Commit",
+                rule=SENDS_COMMIT if node.observe()["prepared"] else None,
+            )
             commit(node, others[-1])
             said = len(node.all_sent_to("n1", Commit))
-            expect(said == 1,
-                   f"n2 prepared x and then received a Commit from {others[-1]}; it has sent n1 {said} "
-                   "Commits, expected 1",
-                   look_at="whether the request is already prepared in this view")  # fmt: skip
+            expect(
+                said == 1,
+                f"n2 prepared x and then received a Commit from {others[-1]}; it has sent n1 "
+                f"{counted(said, 'Commit')}, expected 1",
+                rule=SENDS_COMMIT,
+            )
     for count, id, view in ((4, "n1", 0), (4, "n4", 1), (5, "n2", 0), (6, "n3", 1), (7, "n1", 0)):
         for primary_votes in (False, True):
             prepares_at_the_quorum(program, count, id, view, primary_votes)
 
 
-@checks("11.3", "only votes with the same view, sequence number and digest count together", points=3,
-        source=NORMAL, look_at="which fields of the votes must match")  # fmt: skip
-def counts_equal_votes(program):
-    for what, request, said in (("for y", Y, {}), ("for sequence number 2", X, {"number": 2}),
-                                ("for view 4", X, {"view": 4})):  # fmt: skip
-        for voters in (("n4",), ("n3", "n4")):
-            for is_early in (False, True):
-                node = replica(program)
-                if not is_early:
-                    order(node)
-                for voter in voters:
-                    node.deliver(voter, prepare(voter, request, **said))
-                if is_early:
-                    order(node)
-                heard = f"the Prepare{'s' * (len(voters) > 1)} {what} from {' and '.join(voters)}"
-                expect(not committed(node),
-                       "n1 pre-prepared x at sequence number 1 in view 0; n2 sent a Commit for it after "
-                       f"counting {heard}, which arrived {'before' * is_early or 'after'} the pre-prepare")  # fmt: skip
-        for is_early in (False, True):
-            node = replica(program)
-            order(node)
-            if not is_early:
-                node.deliver("n3", prepare("n3", X))
-            commit(node, "n3")
-            for voter in ("n1", "n4"):
-                commit(node, voter, request, **said)
-            if is_early:
-                node.deliver("n3", prepare("n3", X))
-            expect(not book(node),
-                   "only n2 and n3 have sent Commits for x at sequence number 1 in view 0; n2 executed x "
-                   f"after counting the Commits {what} from n1 and n4")  # fmt: skip
+@checks(
+    "11.3",
+    "a request is executed exactly when it is prepared, a quorum has committed it, and all earlier ones are done",
+    points=3,
+)
+def executes_in_order(program):
+    node, second = replica(program), asked("c2", 1, "second")
+    for request, number in ((second, 2), (X, 1)):
+        order(node, request, number)
+        for voter in ("n3", "n4"):
+            node.deliver(voter, prepare(voter, request, number=number))
+        commit(node, "n3", request, number)
+        commit(node, "n3", request, number)
+        expect(
+            not book(node),
+            f"only n2 and n3 have sent Commits for sequence number {number}, which is not a quorum of "
+            f"four replicas, but n2's log is {book(node)}",
+            look_at="how many distinct replicas' Commits you require",
+        )
+    commit(node, "n4", second, 2)
+    expect(
+        not book(node),
+        f"sequence number 2 is committed and must wait for 1, but n2's log is {book(node)}",
+        look_at="the sequence number whose Commits you count",
+    )
+    commit(node, "n1")
+    expect(
+        book(node) == ["x", "second"],
+        f"sequence numbers 1 and 2 are both committed, but n2's log is {book(node)}",
+        look_at="whether your own Commit counts, and whether one vote can release several requests",
+    )
+    commit(node, "n4")
+    expect(book(node) == ["x", "second"], f"a late Commit changed n2's log to {book(node)}")
+    expect(
+        node.all_sent_to("c1", Reply)[:1] == [Reply(1, 1)],
+        f"x is log entry 1, but its client was sent {node.all_sent_to('c1', Reply)}",
+        rule=Requirement("the client of an executed request gets its log position", "whether you call self.execute"),
+    )
+    third = asked("c2", 2, "third")
+    order(node, third, 3)
+    for voter in ("n1", "n3", "n4"):
+        commit(node, voter, third, 3)
+    expect(
+        book(node) == ["x", "second"],
+        "n2 has three Commits for sequence number 3 but has not prepared it, so it should have "
+        f"executed only 1 and 2; its log is {book(node)}",
+        look_at="whether you call self.is_prepared before you execute, and for which sequence number",
+    )
+    node.deliver("n3", prepare("n3", third, number=3))
+    node.deliver("n4", prepare("n4", third, number=3))
+    expect(
+        book(node) == ["x", "second", "third"],
+        "n2 has a quorum of Commits for sequence number 3 and has now prepared it, but its log is "
+        f"{book(node)}",
+        look_at="which votes can lead to an execution, and whether you keep Commits that arrive early",
+    )
+    for count, id, view in ((4, "n1", 0), (5, "n2", 0), (6, "n3", 1), (7, "n4", 1)):
+        executes_at_the_quorum(program, count, id, view)
+    node, requests = replica(program), {1: X, 2: NOTHING, 3: second, 4: third, 6: Y}
+    for number in (4, 2, 6, 3, 1):
+        order(node, requests[number], number)
+        for voter in ("n3", "n4"):
+            commit(node, voter, requests[number], number)
+        node.deliver("n3", prepare("n3", requests[number], number=number))
+    seen = node.observe()
+    expect(seen["done"] == 4,
+           "sequence numbers 4, 2, 6, 3 and 1 were committed in that order, and 2 holds the null request; "
+           f"self.done is {seen['done']}, expected 4")  # fmt: skip
+    kept = sorted(dict(seen["prepared"]))
+    expect(
+        kept == sorted(requests),
+        f"n2 prepared sequence numbers {sorted(requests)} and executed 1 to 4; self.prepared has {kept}, but "
+        "a view change needs all of these certificates",
+        rule=CERTIFIES,
+    )
 
 
 def shuffled_views(draw, count, views, requests):
@@ -435,51 +604,49 @@ def counts_in_any_order(program, count, seed):
         story = (f"the quorum size is {enough} of {count}; in view {view}, the pre-prepared sequence numbers have these "
                  f"(prepare, commit) votes, including early ones: {tally}")  # fmt: skip
         sent, got = sorted((vote.view, vote.number) for vote in node.all_sent_to("n1", Commit)), node.observe()["done"]
-        expect(sent == sorted(commits),
-               f"{story}; n4 has sent Commits for the (view, sequence number) pairs {sent}, expected {sorted(commits)}")  # fmt: skip
-        expect(got == done, f"{story}; self.done is {got}, expected {done}")
+        expect(
+            sent == sorted(commits),
+            f"{story}; n4 has sent Commits for the (view, sequence number) pairs {sent}, expected {sorted(commits)}",
+            rule=COMMITS_IN_TIME,
+        )
+        expect(got == done, f"{story}; self.done is {got}, expected {done}", rule=EXECUTES_IN_TIME)
 
 
-@checks("11.3", "votes that arrive before the pre-prepare still count", points=1, source=NORMAL,
-        look_at="what you do with a vote for an unknown sequence number")  # fmt: skip
-def takes_early_votes(program):
-    node = replica(program)
-    for voter in ("n3", "n4"):
-        node.deliver(voter, prepare(voter, X))
-        commit(node, voter)
-    expect(not committed(node) and not book(node),
-           "n2 sent a Commit or executed a request without having its pre-prepare")  # fmt: skip
-    order(node)
-    expect(committed(node) and book(node) == ["x"],
-           "Prepares and Commits for x from n3 and n4 arrived before the pre-prepare; n2 should now send "
-           f"a Commit and execute x, and its log is {book(node)}")  # fmt: skip
-    node = replica(program, "Trusting", "n4")
-    for voter in ("n1", "n3"):
-        node.deliver(voter, prepare(voter, X, view=1))
-        commit(node, voter, view=1)
-    next_view(node, PrePrepare(1, 1, X))
-    commit(node, "n2", view=1)
-    expect(book(node) == ["x"],
-           "n1 and n3 voted for x in view 1 before n4 entered that view; n4 then received the pre-prepare "
-           f"and n2's Commit, so it should execute x, but its log is {book(node)}",
-           look_at="votes for a later view, which must be kept")  # fmt: skip
-    node = replica(program)
-    for view, number in ((0, WINDOW), (3, 1), (8, WINDOW)):  # votes outside the window may be dropped
-        for vote in (prepare("n3", X, view, number), Commit(view, number, digest(X))):
-            node.deliver("n3", vote)
-            expect("n3" in dict(node.observe()["votes"]).get((type(vote).__name__, view, number, vote.digest), ()),
-                   f"n2 is in view 0 with stable checkpoint 0, and n3 is ahead of it; n3 sent {vote} and will not "
-                   "resend it, but it is not in self.votes",
-                   look_at="votes within the window, which must be kept even if they are for a later view")  # fmt: skip
-    node = replica(program, "CountingStraggler", "n4")
-    for view, number in ((1, CHECKPOINT + 1), (1, CHECKPOINT + WINDOW), (2, CHECKPOINT + WINDOW)):
-        commit(node, "n3", X, number, view)
-        expect("n3" in dict(node.observe()["votes"]).get(("Commit", view, number, digest(X)), ()),
-               f"n4's stable checkpoint is {CHECKPOINT}, so its window ends at {CHECKPOINT + WINDOW}; n3 sent "
-               f"{Commit(view, number, digest(X))}, but it is not in self.votes",
-               look_at="the window, which starts after self.stable.number")  # fmt: skip
-    for seed, count in enumerate((4, 4, 5, 7)):
-        counts_in_any_order(program, count, seed)
+@checks(
+    "11.3",
+    "only votes with the same view, sequence number and digest count together",
+    points=3,
+    look_at="which fields of the votes must match",
+)
+def counts_equal_votes(program):
+    for what, request, said in (("for y", Y, {}), ("for sequence number 2", X, {"number": 2}),
+                                ("for view 4", X, {"view": 4})):  # fmt: skip
+        for voters in (("n4",), ("n3", "n4")):
+            for is_early in (False, True):
+                node = replica(program)
+                if not is_early:
+                    order(node)
+                for voter in voters:
+                    node.deliver(voter, prepare(voter, request, **said))
+                if is_early:
+                    order(node)
+                heard = f"the Prepare{'s' * (len(voters) > 1)} {what} from {' and '.join(voters)}"
+                expect(not committed(node),
+                       "n1 pre-prepared x at sequence number 1 in view 0; n2 sent a Commit for it after "
+                       f"counting {heard}, which arrived {'before' * is_early or 'after'} the pre-prepare")  # fmt: skip
+        for is_early in (False, True):
+            node = replica(program)
+            order(node)
+            if not is_early:
+                node.deliver("n3", prepare("n3", X))
+            commit(node, "n3")
+            for voter in ("n1", "n4"):
+                commit(node, voter, request, **said)
+            if is_early:
+                node.deliver("n3", prepare("n3", X))
+            expect(not book(node),
+                   "only n2 and n3 have sent Commits for x at sequence number 1 in view 0; n2 executed x "
+                   f"after counting the Commits {what} from n1 and n4")  # fmt: skip
 
 
 def executes_at_the_quorum(program, count, id, view):
@@ -491,72 +658,20 @@ def executes_at_the_quorum(program, count, id, view):
     for commits, voter in enumerate(peers, 2):
         commit(node, voter, view=view)
         got, wanted = book(node), ["x"] * (commits >= enough)
-        expect(got == wanted,
-               f"the quorum size is {enough} of {count}; {id} has prepared x in view {view} and has {commits} "
-               f"Commits, including its own; its log is {got}, expected {wanted}")  # fmt: skip
+        expect(
+            got == wanted,
+            f"the quorum size is {enough} of {count}; {id} has prepared x in view {view} and has {commits} "
+            f"Commits, including its own; its log is {got}, expected {wanted}",
+            look_at="how many Commits you require, and whose you count",
+        )
 
 
-@checks("11.3", "committed requests are executed in sequence-number order", points=3, source=NORMAL,
-        look_at="whose Commits you count, and which sequence number is next")  # fmt: skip
-def executes_in_order(program):
-    node, second = replica(program), asked("c2", 1, "second")
-    for request, number in ((second, 2), (X, 1)):
-        order(node, request, number)
-        for voter in ("n3", "n4"):
-            node.deliver(voter, prepare(voter, request, number=number))
-        commit(node, "n3", request, number)
-        commit(node, "n3", request, number)
-        expect(not book(node),
-               f"only n2 and n3 have sent Commits for sequence number {number}, which is not a quorum of "
-               f"four replicas, but n2's log is {book(node)}")  # fmt: skip
-    commit(node, "n4", second, 2)
-    expect(not book(node),
-           f"sequence number 2 is committed and must wait for 1, but n2's log is {book(node)}")  # fmt: skip
-    commit(node, "n1")
-    expect(book(node) == ["x", "second"],
-           f"sequence numbers 1 and 2 are both committed, but n2's log is {book(node)}")  # fmt: skip
-    commit(node, "n4")
-    expect(book(node) == ["x", "second"], f"a late Commit changed n2's log to {book(node)}")
-    expect(node.all_sent_to("c1", Reply)[:1] == [Reply(1, 1)],
-           f"x is log entry 1, but its client was sent {node.all_sent_to('c1', Reply)}")  # fmt: skip
-    third = asked("c2", 2, "third")
-    order(node, third, 3)
-    for voter in ("n1", "n3", "n4"):
-        commit(node, voter, third, 3)
-    expect(book(node) == ["x", "second"],
-           "n2 has three Commits for sequence number 3 but has not prepared it, so it should have "
-           f"executed only 1 and 2; its log is {book(node)}",
-           look_at="the sequence number that you pass to self.is_prepared")  # fmt: skip
-    node.deliver("n3", prepare("n3", third, number=3))
-    node.deliver("n4", prepare("n4", third, number=3))
-    expect(book(node) == ["x", "second", "third"],
-           "n2 has a quorum of Commits for sequence number 3 and has now prepared it, but its log is "
-           f"{book(node)}")  # fmt: skip
-    for count, id, view in ((4, "n1", 0), (5, "n2", 0), (6, "n3", 1), (7, "n4", 1)):
-        executes_at_the_quorum(program, count, id, view)
-    node, requests = replica(program), {1: X, 2: NOTHING, 3: second, 4: third, 6: Y}
-    for number in (4, 2, 6, 3, 1):
-        order(node, requests[number], number)
-        for voter in ("n3", "n4"):
-            commit(node, voter, requests[number], number)
-        node.deliver("n3", prepare("n3", requests[number], number=number))
-    seen = node.observe()
-    expect(seen["done"] == 4,
-           "sequence numbers 4, 2, 6, 3 and 1 were committed in that order, and 2 holds the null request; "
-           f"self.done is {seen['done']}, expected 4")  # fmt: skip
-    kept = sorted(dict(seen["prepared"]))
-    expect(kept == sorted(requests),
-           f"n2 prepared sequence numbers {sorted(requests)} and executed 1 to 4; self.prepared has {kept}, but "
-           "a view change needs all of these certificates")  # fmt: skip
-
-
-def next_view(node, *orders):
-    """Its replica n2 begins view 1 with these orders."""
-    node.deliver("n2", NewView(1, (), orders))
-
-
-@checks("11.3", "a request must be prepared and committed again in a new view", points=3, source=NORMAL,
-        look_at="self.is_prepared(number), and state left over from the previous view")  # fmt: skip
+@checks(
+    "11.3",
+    "a request must be prepared and committed again in a new view",
+    points=3,
+    look_at="how you tell that a request is prepared or done, given the state left over from the previous view",
+)
 def counts_anew(program):
     for is_executed in (False, True):
         node = replica(program, "Trusting", "n4")
@@ -587,10 +702,73 @@ def counts_anew(program):
             for voter in ("n1", "n2"):
                 commit(node, voter, view=1)
             done = node.observe()["done"]
-            expect(done == 1,
-                   f"x was executed in view 0 and is committed again in view 1; self.done is {done}, "
-                   "expected 1, or later requests would wait forever",
-                   look_at="self.done, which tracks this view, rather than the log")  # fmt: skip
+            expect(
+                done == 1,
+                f"x was executed in view 0 and is committed again in view 1; self.done is {done}, "
+                "expected 1, or later requests would wait forever",
+                look_at="whether you use self.done or the log to find the next sequence number",
+            )
+
+
+def next_view(node, *orders):
+    """Its replica n2 begins view 1 with these orders."""
+    node.deliver("n2", NewView(1, (), orders))
+
+
+@checks(
+    "11.3",
+    "votes that arrive before their pre-prepare or their view still count",
+    points=1,
+    look_at="each condition under which you drop a vote, or do not act on it",
+)
+def takes_early_votes(program):
+    node = replica(program)
+    for voter in ("n3", "n4"):
+        node.deliver(voter, prepare(voter, X))
+        commit(node, voter)
+    expect(
+        not committed(node) and not book(node),
+        "n2 sent a Commit or executed a request without having its pre-prepare",
+        rule=Requirement("a replica acts on votes only once it has the pre-prepare"),
+    )
+    order(node)
+    expect(committed(node) and book(node) == ["x"],
+           "Prepares and Commits for x from n3 and n4 arrived before the pre-prepare; n2 has now sent "
+           f"{'a' if committed(node) else 'no'} Commit and has the log {book(node)}, expected a Commit "
+           "and ['x']")  # fmt: skip
+    node = replica(program, "Trusting", "n4")
+    for voter in ("n1", "n3"):
+        node.deliver(voter, prepare(voter, X, view=1))
+        commit(node, voter, view=1)
+    next_view(node, PrePrepare(1, 1, X))
+    commit(node, "n2", view=1)
+    expect(
+        book(node) == ["x"],
+        "n1 and n3 voted for x in view 1 before n4 entered that view; n4 then received the pre-prepare "
+        f"and n2's Commit, so it should execute x, but its log is {book(node)}",
+        look_at="what happens to votes for a later view",
+    )
+    node = replica(program)
+    for view, number in ((0, WINDOW), (3, 1), (8, WINDOW)):  # votes outside the window may be dropped
+        for vote in (prepare("n3", X, view, number), Commit(view, number, digest(X))):
+            node.deliver("n3", vote)
+            expect(
+                "n3" in dict(node.observe()["votes"]).get((type(vote).__name__, view, number, vote.digest), ()),
+                f"n2 is in view 0 with stable checkpoint 0, and n3 is ahead of it; n3 sent {vote} and will not "
+                "resend it, but it is not in self.votes",
+                look_at="which votes you drop, and the key under which you store the others",
+            )
+    node = replica(program, "CountingStraggler", "n4")
+    for view, number in ((1, CHECKPOINT + 1), (1, CHECKPOINT + WINDOW), (2, CHECKPOINT + WINDOW)):
+        commit(node, "n3", X, number, view)
+        expect(
+            "n3" in dict(node.observe()["votes"]).get(("Commit", view, number, digest(X)), ()),
+            f"n4's stable checkpoint is {CHECKPOINT}, so its window ends at {CHECKPOINT + WINDOW}; n3 sent "
+            f"{Commit(view, number, digest(X))}, but it is not in self.votes",
+            look_at="where your window for votes starts and ends",
+        )
+    for seed, count in enumerate((4, 4, 5, 7)):
+        counts_in_any_order(program, count, seed)
 
 
 # -- 11.4 Whom to believe ----------------------------------------------------------------------------
@@ -601,6 +779,12 @@ def asker(program, count=4):
     node = by_hand(program, "Asker", "c1", peers=names(count))
     node.operation = node.invoke("write", None, "x")
     return node
+
+
+def expect_outcome(got, wanted, story):
+    """Compare an operation's outcome with `wanted`, which is None until f+1 replies match."""
+    what = f"{story}; the operation is {got or 'pending'}, expected {wanted or 'pending'}"
+    expect(got == wanted, what, rule=RESULT if got and wanted else believes_enough)
 
 
 def outvotes_the_liars(program, count):
@@ -620,55 +804,39 @@ def outvotes_the_liars(program, count):
             seen += [(name, reply.line)] * (reply.number == number)
             agreed = {sender for sender, line in seen if line == result}
             got, wanted = node.outcome(operation), ("ok", result) if len(agreed) > liars else None
-            expect(got == wanted,
-                   f"with {count} replicas and f = {liars}, the (replica, result) replies to request {number} were "
-                   f"{seen}; the outcome of the operation is {got}, expected {wanted}")  # fmt: skip
+            expect_outcome(
+                got,
+                wanted,
+                f"with n = {count} and f = {liars}, request {number} had the (replica, result) replies {seen}",
+            )
 
 
-@checks("11.4", "a client accepts a result after f+1 matching replies", points=3, source="section 4.1",
-        look_at="how many distinct replicas sent the same result, and faulty(len(self.peers))")  # fmt: skip
-def believes_enough(program):
-    for count in (4, 6, 7, 9, 10, 5, 3, 1):
-        node, liars = asker(program, count), faulty(count)
-        for name in names(count)[:liars]:
-            node.deliver(name, Reply(1, 9))
-            node.deliver(name, Reply(1, 9))
-        for name in names(count)[liars : 2 * liars]:
-            node.deliver(name, Reply(1, 5))
-        got = node.outcome(node.operation)
-        expect(got is None,
-               f"with {count} replicas and f = {liars}, the results 9 and 5 each came from only {liars} of "
-               f"them, but the operation ended as {got}")  # fmt: skip
-        node.deliver(names(count)[2 * liars], Reply(1, 5))
-        got = node.outcome(node.operation)
-        expect(got == ("ok", 5),
-               f"{liars + 1} of {count} replicas replied with result 5, which is f+1, but the outcome of "
-               f"the operation is {got}")  # fmt: skip
-    for count, results in ((4, (5, 9, 5)), (4, (5, 2, 5)), (7, (5, 9, 5, 2, 5)), (7, (9, 5, 9, 5, 5))):
-        node = asker(program, count)
-        for replies, (name, line) in enumerate(zip(reversed(names(count)), results, strict=False), 1):
-            node.deliver(name, Reply(1, line))
-            got, wanted = node.outcome(node.operation), ("ok", 5) if replies == len(results) else None
-            expect(got == wanted,
-                   f"with {count} replicas and f = {faulty(count)}, different replicas replied with the results "
-                   f"{results[:replies]}; the outcome of the operation is {got}, expected {wanted}")  # fmt: skip
-    for count in (4, 8, 13):
-        outvotes_the_liars(program, count)
+def deliver_reply(node, operation, source, reply):
+    """Deliver a reply that may arrive after `operation` has completed, and say so if the handler fails."""
+    is_over = node.outcome(operation) is not None
+    try:
+        node.deliver(source, reply)
+    except Broken as broken:
+        if not is_over:
+            raise
+        late = "another reply arrived after the operation had completed, when self.pending was None"
+        expect("tried to end" not in broken.what, f"{late}; c1 tried to complete it again")
+        raise Broken(f"{late}; {broken.what}") from None
 
 
-@checks("11.4", "replies to other requests are ignored", points=2, source="section 4.1",
-        look_at="reply.number, and state left over from the previous request")  # fmt: skip
+@checks(
+    "11.4",
+    "replies to other requests, and replies after completion, are ignored",
+    points=2,
+    look_at="how you test reply.number and self.pending, and what runs before those tests",
+)
 def believes_the_present(program):
     node = asker(program)
-    for name in ("n1", "n2", "n3"):
-        try:
-            node.deliver(name, Reply(1, 5))
-        except Broken as broken:
-            is_over = node.outcome(node.operation) is not None
-            late = "another reply arrived after the operation had completed, when self.pending was None; "
-            raise Broken(late + broken.what if is_over else broken.what) from None
-    expect(node.outcome(node.operation) == ("ok", 5),
-           "three replicas replied with result 5, but the client did not accept it")  # fmt: skip
+    node.deliver("n1", Reply(1, 5))
+    expect_outcome(node.outcome(node.operation), None, "with n = 4 and f = 1, one replica replied with result 5")
+    for name in ("n2", "n3"):
+        deliver_reply(node, node.operation, name, Reply(1, 5))
+    expect_outcome(node.outcome(node.operation), ("ok", 5), "three of four replicas replied with result 5")
     again = node.invoke("write", None, "again")
     for name in ("n1", "n2", "n3", "n4"):
         node.deliver(name, Reply(1, 5))
@@ -680,10 +848,14 @@ def believes_the_present(program):
     node.deliver("n4", Reply(2, 8))
     node.deliver("n2", Reply(2, 8))
     got = node.outcome(again)
-    expect(got == ("ok", 8), f"n4 and n2 replied to request 2 with result 8, but its outcome is {got}")
+    expect_outcome(got, ("ok", 8), "with f = 1, n1 replied to request 2 with result 5, and n4 and n2 with result 8")
     for name in ("n2", "n3"):
-        node.deliver(name, Reply(2, 8))
-    expect(not node.timers, "the request has completed, but the client's retry timer is still set")
+        deliver_reply(node, again, name, Reply(2, 8))
+    expect(
+        not node.timers,
+        "the request has completed, but the client's retry timer is still set",
+        rule=Requirement("a completed request leaves no timer set", "whether you complete it with self.believe"),
+    )
     node = asker(program)
     for name in ("n1", "n2"):
         node.deliver(name, Reply(2, 9))
@@ -695,6 +867,47 @@ def believes_the_present(program):
     expect(got == ("ok", 5),
            "n3 and n4 replied to request 1 with result 5, and a reply from n3 to another request arrived in "
            f"between; the outcome is {got}, expected ('ok', 5)")  # fmt: skip
+
+
+@checks(
+    "11.4",
+    "a client accepts a result as soon as f+1 distinct replicas have sent it, and no earlier",
+    points=3,
+    look_at="which replies you count together, how you compute f, and how you compare the two",
+)
+def believes_enough(program):
+    for count in (4, 6, 7, 9, 10, 5, 3, 1):
+        node, liars = asker(program, count), faulty(count)
+        for name in names(count)[:liars]:
+            node.deliver(name, Reply(1, 9))
+            node.deliver(name, Reply(1, 9))
+        for name in names(count)[liars : 2 * liars]:
+            node.deliver(name, Reply(1, 5))
+        got = node.outcome(node.operation)
+        expect_outcome(
+            got,
+            None,
+            f"with n = {count} and f = {liars}, the results 9 and 5 each came from {counted(liars, 'replica')}",
+        )
+        node.deliver(names(count)[2 * liars], Reply(1, 5))
+        got = node.outcome(node.operation)
+        expect_outcome(
+            got,
+            ("ok", 5),
+            f"with n = {count} and f = {liars}, the result 5 came from {counted(liars + 1, 'replica')}",
+        )
+    for count, results in ((4, (5, 9, 5)), (4, (5, 2, 5)), (7, (5, 9, 5, 2, 5)), (7, (9, 5, 9, 5, 5))):
+        node = asker(program, count)
+        for replies, (name, line) in enumerate(zip(reversed(names(count)), results, strict=False), 1):
+            node.deliver(name, Reply(1, line))
+            got, wanted = node.outcome(node.operation), ("ok", 5) if replies == len(results) else None
+            expect_outcome(
+                got,
+                wanted,
+                f"with n = {count} and f = {faulty(count)}, distinct replicas replied {results[:replies]}",
+            )
+    for count in (4, 8, 13):
+        outvotes_the_liars(program, count)
 
 
 # -- Part N: one view ------------------------------------------------------------------------------
@@ -723,33 +936,32 @@ def in_views_to(last):
     return lambda _, seen: seen.get("view", 0) <= last
 
 
-@checks("11.N", "an equivocating primary cannot make the logs diverge", points=4,
-        source="section 4.2: prepared(m, v, n, i)",
-        look_at="the quorum size, and which fields the votes must agree on")  # fmt: skip
+@checks("11.N", "an equivocating primary cannot make the logs diverge", points=4, invariants=INVARIANTS)
 def one_order_wins(program):
     whole = Bounds(states_max=60_000, within=in_views_to(0))
     all_orders(program, beside("Talker"), whole, "a primary that sends x to two backups and y to the third")
     walks(program, beside("Talker"), count=200, limits=Walk(steps_max=60, duplicates=True))
 
 
-@checks("11.N", "clients get correct results despite one Byzantine backup", points=3, source="section 3",
-        look_at="how the client and the replicas count messages")  # fmt: skip
+@checks("11.N", "clients get correct results despite one Byzantine backup", points=3, invariants=INVARIANTS)
 def endures_a_liar(program):
     one_line = linearizable(Book(), "the log is linearizable")
     for behaviour in ("lying", "equivocating", "silent"):
         def play(run, behaviour=behaviour):
             run.run(4_000)
             done = [op for op in run.history if op.outcome == "ok"]
-            expect(len(done) == len(run.history),
-                   f"n3 is {behaviour}, and only {len(done)} of {len(run.history)} writes completed within "
-                   "4 s")  # fmt: skip
+            expect(
+                len(done) == len(run.history),
+                f"n3 is {behaviour}, and only {len(done)} of {len(run.history)} writes completed within "
+                "4 s",
+                rule=PROGRESS,
+            )
 
         system = System.of(4, "Replica", client="Asker", workload=lines())
         scenarios(Byzantine(program, {"n3": behaviour}), system, play, runs=4, link=Link(delay_ms=(1, 15)), judge=one_line)
 
 
-@checks("11.N", "all correct replicas end up with the same log", points=2, source="section 3",
-        look_at="the order of execution")  # fmt: skip
+@checks("11.N", "all correct replicas end up with the same log", points=2, invariants=INVARIANTS)
 def same_book(program):
     def play(run):
         draw = dice(run.seed)

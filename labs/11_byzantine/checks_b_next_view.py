@@ -6,12 +6,15 @@ from contextlib import suppress
 from itertools import permutations
 
 from checks import (
+    INVARIANTS,
+    PROGRESS,
     Book,
     X,
     Y,
     beside,
     commit,
     committed,
+    differences,
     in_views_to,
     lines,
     names,
@@ -22,6 +25,7 @@ from checks import (
 )
 from given import (
     BEGINNING,
+    CHECKPOINT,
     NOTHING,
     PATIENCE_MS,
     Certificate,
@@ -34,13 +38,57 @@ from given import (
     digest,
 )
 
-from labkit import Link, System, Walk, all_orders, checks, dice, expect, linearizable, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    all_orders,
+    checks,
+    dice,
+    expect,
+    linearizable,
+    scenarios,
+    walks,
+)
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.byzantine import Byzantine
 from labkit.runs.search import Bounds, Stage
 
-VIEWS = "section 4.4"
 Z = asked("c1", 2, "z")
+
+SENDS_CHANGE = Requirement(
+    "a replica that leaves a view sends every peer exactly one ViewChange",
+    look_at="the recipients of the ViewChange",
+)
+CHANGE_FIELDS = Requirement(
+    "a ViewChange has the new view, the stable checkpoint, the certificates and a signature on these",
+)
+OWN_CHANGE = Requirement(
+    "a replica counts its own ViewChange, after it has left the old view",
+    look_at="whether you call self.on_view_change, and what you have changed by then",
+)
+NEXT_VIEW = Requirement("leaving a view advances self.view by one")
+NO_GAPS = Requirement(
+    "a new view leaves no gap before its last request",
+    look_at="the sequence numbers that have no valid certificate",
+)
+EVIDENCE = Requirement(
+    "a new view proposes a client request only if it has a valid certificate that no other rules out",
+    look_at="which certificates you keep, and which ones you ignore",
+)
+NOTHING_NEEDLESS = Requirement(
+    "a new view proposes nothing after the last sequence number with a valid certificate",
+    look_at="where your result ends, and which certificates you ignore",
+)
+ACCEPTS_VALID = Requirement(
+    "a NewView that meets every condition is accepted",
+    look_at="each condition under which you return False, and the types of the values that you compare",
+)
+REJECTS_INVALID = Requirement(
+    "a NewView is rejected unless valid ViewChanges from a quorum justify exactly its pre-prepares",
+)
 
 
 def proof(request, number=1, view=0, *, by=None, broken=False):
@@ -72,8 +120,30 @@ def waiting(program):
     return node
 
 
-@checks("11.5", "a ViewChange carries every prepared certificate and a signature", points=3, source=VIEWS,
-        look_at="self.prepared, including certificates from earlier views, and the signature")  # fmt: skip
+def time_out(node):
+    """Fire the view-change timer."""
+    expect("patience" in node.timers, f"{node.id} has left a view, but its timer is not set", rule=waits_longer)
+    node.fire("patience")
+
+
+def expect_change(sent, wanted, story):
+    """Expect the list of ViewChanges `sent` to consist of `wanted`."""
+    expect(len(sent) == 1, f"{story} {counted(len(sent), 'ViewChange')}, expected 1", rule=SENDS_CHANGE)
+    only_seal = (sent[0].view, sent[0].stable, sent[0].prepared) == (wanted.view, wanted.stable, wanted.prepared)
+    expect(
+        sent[0] == wanted,
+        f"{story} a ViewChange in which {differences(sent[0], wanted)}",
+        "the arguments of self.seal" if only_seal else "",
+        rule=CHANGE_FIELDS,
+    )
+
+
+@checks(
+    "11.5",
+    "a ViewChange carries every prepared certificate, sorted by sequence number",
+    points=3,
+    look_at="which entries of self.prepared you send, in which order, and whether you change self.prepared",
+)
 def tells_what_is_prepared(program):
     node = waiting(program)
     for request, number in ((Z, 2), (X, 1)):
@@ -83,18 +153,21 @@ def tells_what_is_prepared(program):
     for voter in ("n1", "n2"):
         commit(node, voter)  # number 1 is executed, and still has to be told
     for view in (1, 2):
-        node.fire("patience")
+        time_out(node)
         wanted = change("n3", proof(X, by=["n2", "n3"]), proof(Z, 2, by=["n2", "n3"]), view=view)
         for peer in ("n1", "n2", "n4"):
             sent = node.all_sent_to(peer, ViewChange)[view - 1 :]
-            told = [claim.number for one in sent for claim in one.prepared]
-            expect(not sent or told == [1, 2],
-                   f"n3 prepared sequence numbers 1 and 2 in view 0; its ViewChange for view {view} has "
-                   f"certificates for {told or 'neither'}, expected [1, 2]",
-                   look_at="self.prepared, which later ViewChanges still need" if view == 2 else "")  # fmt: skip
-            expect(sent == [wanted],
-                   f"n3 prepared sequence numbers 1 and 2 in view 0; on leaving view {view - 1} it sent "
-                   f"{peer} {sent or 'no ViewChange'}, expected {wanted}")  # fmt: skip
+            told = [getattr(claim, "number", claim) for one in sent[:1] for claim in one.prepared]
+            expect(
+                not sent or told == [1, 2],
+                f"n3 prepared sequence numbers 1 and 2 in view 0; its ViewChange for view {view} has "
+                f"certificates for {told or 'neither'}, expected [1, 2]",
+            )
+            expect_change(
+                sent,
+                wanted,
+                f"n3 prepared sequence numbers 1 and 2; on leaving view {view - 1} it sent {peer}",
+            )
     node = replica(program, "Veteran", "n4", count=7)
     node.deliver("c1", X)
     seen = node.observe()
@@ -102,10 +175,11 @@ def tells_what_is_prepared(program):
     wanted = change("n4", *dict(seen["prepared"]).values(), view=2, past=seen["stable"])
     for peer in sorted(set(names(7)) - {"n4"}):
         sent = node.all_sent_to(peer, ViewChange)
-        expect(sent == [wanted],
-               "n4 has stable checkpoint 10 and a certificate for sequence number 11; on leaving view 1 it sent "
-               f"{peer} {sent or 'no ViewChange'}, expected {wanted}",
-               look_at="self.stable, in the message and in its signature")  # fmt: skip
+        expect_change(
+            sent,
+            wanted,
+            f"n4 has stable checkpoint 10 and a certificate for 11; on leaving view 1 it sent {peer}",
+        )
     node = replica(program, "Trusting", "n4")
     node.deliver("c2", Y)
     for view, numbers in ((0, (10, 3)), (1, (2,))):
@@ -129,47 +203,17 @@ def starts_its_own_view(program):
         node.deliver(by, change(by))
     node.fire("patience")
     seen, sent = node.observe(), node.all_sent_to("n1", NewView)
-    expect((seen["view"], seen["is_active"], len(sent)) == (1, True, 1),
-           "n2, the primary of view 1, had ViewChanges from n3 and n4 when it timed out, so its own completes "
-           f"the quorum; it has sent {len(sent)} NewViews, with self.view = {seen['view']} and self.is_active = "
-           f"{seen['is_active']}, expected one NewView, 1 and True",
-           look_at="leave: set self.view and self.is_active before you call self.on_view_change")  # fmt: skip
+    expect(
+        (seen["view"], seen["is_active"], len(sent)) == (1, True, 1),
+        "n2, the primary of view 1, had ViewChanges from n3 and n4 when it timed out, so its own completes "
+        f"the quorum; it has sent {counted(len(sent), 'NewView')}, "
+        f"with self.view = {seen['view']} and self.is_active = "
+        f"{seen['is_active']}, expected one NewView, 1 and True",
+        rule=OWN_CHANGE,
+    )
 
 
-@checks("11.5", "ViewChanges and votes that arrived early are kept", points=1, source=VIEWS,
-        look_at="self.changes")  # fmt: skip
-def keeps_their_calls(program):
-    node = waiting(program)
-    for by in ("n1", "n4"):
-        node.deliver(by, change(by))
-    node.deliver("n2", prepare("n2", X, view=1))
-    node.fire("patience")
-    votes = {key[1] for key, _ in node.observe()["votes"]}
-    expect(1 in votes,
-           "n3 discarded n2's Prepare for view 1 when it left view 0, but view 1 will need that vote",
-           look_at="self.votes")  # fmt: skip
-    got = sorted(dict(node.observe()["changes"]))
-    expect(got == ["n1", "n3", "n4"],
-           "n3 had ViewChanges from n1 and n4 when it timed out; self.changes now has those of "
-           f"{', '.join(got) or 'no replica'}, expected n1, n3 and n4")  # fmt: skip
-    node = waiting(program)
-    node.deliver("n4", change("n4", view=2))
-    node.deliver("n1", prepare("n1", X, view=2))
-    commit(node, "n4", view=1)
-    before = node.observe()
-    node.fire("patience")
-    after = node.observe()
-    expect(after["view"] == 1,
-           f"n3 had one ViewChange for view 2 when it left view 0; self.view is {after['view']}, expected 1")  # fmt: skip
-    for name in ("changes", "votes"):
-        lost = [entry for entry in before[name] if entry not in after[name]]
-        expect(not lost, f"when n3 left view 0, self.{name} lost {lost}, which later views need")
-    with suppress(Unwritten):  # starting a view needs exercise 11.6
-        starts_its_own_view(program)
-
-
-@checks("11.5", "a replica does not vote during a view change", points=2, source=VIEWS,
-        look_at="self.view and self.is_active")  # fmt: skip
+@checks("11.5", "a replica does not vote during a view change", points=2, look_at="self.view and self.is_active")
 def stops_voting(program):
     node = waiting(program)
     order(node)
@@ -184,19 +228,70 @@ def stops_voting(program):
            "n3 accepted a pre-prepare while it was still waiting for view 1 to start")  # fmt: skip
 
 
-@checks("11.5", "the timeout doubles with every view change", points=2, source="section 4.5.2, simplified",
-        look_at="self.patience_ms and the timer")  # fmt: skip
+@checks(
+    "11.5",
+    "ViewChanges and votes that arrived early are kept",
+    points=1,
+    look_at="every change to self.changes and self.votes",
+)
+def keeps_their_calls(program):
+    node = waiting(program)
+    for by in ("n1", "n4"):
+        node.deliver(by, change(by))
+    node.deliver("n2", prepare("n2", X, view=1))
+    node.fire("patience")
+    votes = {key[1] for key, _ in node.observe()["votes"]}
+    expect(
+        1 in votes,
+        "n3 discarded n2's Prepare for view 1 when it left view 0, but view 1 will need that vote",
+        look_at="every change to self.votes",
+    )
+    got = sorted(dict(node.observe()["changes"]))
+    expect(
+        got == ["n1", "n3", "n4"],
+        "n3 had ViewChanges from n1 and n4 when it timed out; self.changes now has those of "
+        f"{', '.join(got) or 'no replica'}, expected n1, n3 and n4",
+        rule=OWN_CHANGE if got == ["n1", "n4"] else None,
+    )
+    node = waiting(program)
+    node.deliver("n4", change("n4", view=2))
+    node.deliver("n1", prepare("n1", X, view=2))
+    commit(node, "n4", view=1)
+    before = node.observe()
+    node.fire("patience")
+    after = node.observe()
+    expect(
+        after["view"] == 1,
+        f"n3 had one ViewChange for view 2 when it left view 0; self.view is {after['view']}, expected 1",
+        rule=NEXT_VIEW,
+    )
+    for name in ("changes", "votes"):
+        lost = [entry for entry in before[name] if entry not in after[name]]
+        expect(not lost, f"when n3 left view 0, self.{name} lost {lost}, which later views need")
+    with suppress(Unwritten):  # starting a view needs exercise 11.6
+        starts_its_own_view(program)
+
+
+@checks(
+    "11.5",
+    "leaving a view doubles the timeout, and sets the timer to the new value",
+    points=2,
+    look_at="how you compute self.patience_ms, and when you set the timer 'patience'",
+)
 def waits_longer(program):
     node = waiting(program)
     for turn in range(1, 11):
-        node.fire("patience")
+        time_out(node)
         got = node.timers.get("patience", (0, 0))[0] / 1000
         expect(got == PATIENCE_MS * 2**turn,
                f"after timeout number {turn}, n3 set its timer to {got:g} ms, expected "
                f"{PATIENCE_MS * 2**turn}")  # fmt: skip
         called = node.sent_to("n1", ViewChange).view
-        expect(called == turn,
-               f"n3 timed out in view {turn - 1} and asked for view {called}, expected {turn}")  # fmt: skip
+        expect(
+            called == turn,
+            f"n3 timed out in view {turn - 1} and asked for view {called}, expected {turn}",
+            rule=NEXT_VIEW,
+        )
     node = replica(program, "Trusting", "n3")
     node.deliver("c2", Y)
     node.fire("patience")
@@ -265,26 +360,59 @@ def first_orders(program, calls):
     return {one.number: one.request for one in node.sent_to("n1", NewView).orders}
 
 
-@checks("11.6", "a request that may have been executed keeps its place, and no gap blocks it", points=4,
-        source=f"{VIEWS}: how O is computed", look_at="which certificate you keep, and which ones you ignore")  # fmt: skip
+def expect_orders(got, wanted, story, has_checkpoint=False):
+    """Compare the requests of a new view with `wanted`, and name the rule for the first difference."""
+    differing = [number for number in sorted({*got, *wanted}) if got.get(number) != wanted.get(number)]
+    if not differing:
+        return
+    number = differing[0]
+    if number not in wanted:
+        is_covered = number < min(wanted, default=1) or (has_checkpoint and number <= CHECKPOINT and not wanted)
+        rule = leaves_out_the_past if is_covered else NOTHING_NEEDLESS
+    elif has_checkpoint and all(number < other for other in got):
+        rule = leaves_out_the_past
+    elif all(number > other for other in got):  # the result ends early, so name the request that it loses
+        number, rule = max(wanted), orders_what_is_proved
+    elif wanted[number] == NOTHING:
+        rule = EVIDENCE if number in got else NO_GAPS
+    else:
+        rule = orders_what_is_proved
+    proposal = f"proposed {text_of(got, number)}, expected {text_of(wanted, number)}"
+    expect(False, f"{story}; at sequence number {number} the new primary {proposal}", rule=rule)
+
+
+@checks(
+    "11.6",
+    "a request that may have been executed keeps its sequence number",
+    points=4,
+    source="Castro and Liskov 1999, section 4.4: how the primary computes O",
+    look_at="which certificate you keep for each sequence number, and which ones you ignore",
+)
 def orders_what_is_proved(program):
     for what, *told, wanted in CASES:
         for senders in permutations(("n1", "n3", "n4")):
             calls = [(by, change(by, *proofs, view=5)) for by, proofs in zip(senders, told, strict=True)]
             got = first_orders(program, calls)
-            expect(got == wanted,
-                   f"{what}; the new primary proposed {got or 'no requests'}, expected {wanted or 'none'}")  # fmt: skip
+            expect_orders(got, wanted, what)
     node, voters = replica(program, count=7), ["n2", "n3", "n4", "n5"]
     for by, proofs in (("n1", (proof(Y, 2),)), ("n3", ()), ("n4", ()), ("n5", ()), ("n6", (proof(X, by=voters),))):
         node.deliver(by, change(by, *proofs))
     got = node.sent_to("n1", NewView).orders
-    expect(got == (PrePrepare(1, 1, X),),
-           "among 7 replicas, n1's certificate for y at 2 has too few signatures, and n6's for x at 1 is valid; "
-           f"the new primary proposed {got}, expected only {PrePrepare(1, 1, X)}")  # fmt: skip
+    expect(
+        got == (PrePrepare(1, 1, X),),
+        "among 7 replicas, n1's certificate for y at 2 has too few signatures, and n6's for x at 1 is valid; "
+        f"the new primary proposed {got}, expected only {PrePrepare(1, 1, X)}",
+        rule=Requirement("exactly the certificates that self.is_proved accepts count"),
+    )
 
 
-@checks("11.6", "a new view starts after the highest valid stable checkpoint", points=2,
-        source=f"{VIEWS}: min-s", look_at="the highest stable checkpoint, and whether it is valid")  # fmt: skip
+@checks(
+    "11.6",
+    "a new view starts right after the highest valid stable checkpoint",
+    points=2,
+    source="Castro and Liskov 1999, section 4.4: min-s",
+    look_at="which checkpoint you start from, and whether it is valid",
+)
 def leaves_out_the_past(program):
     for what, past, wanted in (
         ("checkpoint 10 is stable", stable(10), {11: Z}),
@@ -293,11 +421,7 @@ def leaves_out_the_past(program):
     ):
         calls = [("n1", change("n1", proof(X), view=5)), ("n3", change("n3", proof(Y, 5), view=5, past=past)), ("n4", change("n4", proof(Z, 11), view=5))]
         got = first_orders(program, calls)
-        wrong = next((number for number in sorted({*got, *wanted}) if got.get(number) != wanted.get(number)), None)
-        expect(wrong is None,
-               f"x was prepared at 1, y at 5 and z at 11, and {what}; at sequence number {wrong} the new "
-               f"primary proposed {text_of(got, wrong)}, expected {text_of(wanted, wrong)}",
-               look_at="valid certificates next to an invalid checkpoint" if "signatures" in what else "")  # fmt: skip
+        expect_orders(got, wanted, f"x was prepared at 1, y at 5 and z at 11, and {what}", has_checkpoint=True)
     for what, told, wanted in (
         ("checkpoints 0, 10 and 20 are valid, and x was prepared at 20 and z at 22",
          ((BEGINNING, ()), (stable(10), (proof(X, 20), proof(Z, 22))), (stable(20), ())), {21: NOTHING, 22: Z}),
@@ -311,12 +435,15 @@ def leaves_out_the_past(program):
         for senders in permutations(("n1", "n3", "n4")):
             calls = [(by, change(by, *proofs, view=5, past=past)) for by, (past, proofs) in zip(senders, told, strict=True)]
             got = first_orders(program, calls)
-            expect(got == wanted,
-                   f"{what}; the new primary proposed {got or 'no requests'}, expected {wanted or 'none'}")  # fmt: skip
+            expect_orders(got, wanted, what, has_checkpoint=True)
 
 
-@checks("11.6", "the new pre-prepares depend only on the given ViewChanges", points=2, source=VIEWS,
-        look_at="state left over from an earlier call to orders_for")  # fmt: skip
+@checks(
+    "11.6",
+    "the new pre-prepares depend only on the given ViewChanges",
+    points=2,
+    look_at="any attribute of self that orders_for reads or writes",
+)
 def counts_these_calls(program):
     node = replica(program)
     for view, proofs, wanted in ((1, (proof(X),), (PrePrepare(1, 1, X),)), (5, (), ())):
@@ -331,11 +458,12 @@ def counts_these_calls(program):
     for by in ("n1", "n3", "n4"):
         node.deliver(by, change(by, proof(X), view=5))
     got = node.sent_to("n1", NewView).orders
-    expect(got == (PrePrepare(5, 1, X),),
-           "the three ViewChanges for view 5 have checkpoint 0 and x at sequence number 1; n2 has "
-           f"checkpoint 10 and a certificate for 11, but sent no ViewChange; it proposed {got}, expected "
-           f"{PrePrepare(5, 1, X)}",
-           look_at="self.stable and self.prepared, which orders_for must not use")  # fmt: skip
+    expect(
+        got == (PrePrepare(5, 1, X),),
+        "the three ViewChanges for view 5 have checkpoint 0 and x at sequence number 1; n2 has "
+        f"checkpoint 10 and a certificate for 11, but sent no ViewChange; it proposed {got}, expected "
+        f"{PrePrepare(5, 1, X)}",
+    )
     node = replica(program)
     order(node)
     for voter in ("n3", "n4"):
@@ -344,10 +472,11 @@ def counts_these_calls(program):
     for by in ("n1", "n3", "n4"):
         node.deliver(by, change(by, proof(X)))
     got = node.sent_to("n1", NewView).orders
-    expect(got == (PrePrepare(1, 1, X),),
-           "n2 has executed x at sequence number 1, but the others may not have; in view 1 it proposed "
-           f"{got}, expected {PrePrepare(1, 1, X)}",
-           look_at="self.book, which says nothing about the other replicas")  # fmt: skip
+    expect(
+        got == (PrePrepare(1, 1, X),),
+        "n2 has executed x at sequence number 1, but the others may not have; in view 1 it proposed "
+        f"{got}, expected {PrePrepare(1, 1, X)}",
+    )
     starts_its_own_view(program)
 
 
@@ -360,8 +489,11 @@ def expect_verdict(node, new_view, is_right, what):
     node.deliver(primary_of(new_view.view, count), new_view)
     seen = node.observe()
     began = seen["view"] == new_view.view and seen["is_active"]
-    expect(began == is_right,
-           f"{node.id} {'accepted' if began else 'rejected'} a NewView for view {new_view.view} that {what}")  # fmt: skip
+    expect(
+        began == is_right,
+        f"{node.id} {'accepted' if began else 'rejected'} a NewView for view {new_view.view} that {what}",
+        rule=ACCEPTS_VALID if is_right else REJECTS_INVALID,
+    )
 
 
 def altered_changes():
@@ -422,9 +554,7 @@ def ignores_its_own_state(program):
                            f"has checkpoint {low} and certificates from view 1 for x at {list(numbers)}, and {what}{state}")  # fmt: skip
 
 
-@checks("11.7", "a NewView is accepted exactly when its ViewChanges justify it", points=4,
-        source=f"{VIEWS}: a backup accepts a new-view message",
-        look_at="the validity and number of the ViewChanges, and the pre-prepares that follow from them")  # fmt: skip
+@checks("11.7", "a NewView is accepted exactly when its ViewChanges justify it", points=4)
 def believes_reasons(program):
     calls = {by: change(by, *proofs) for by, proofs in (("n1", ()), ("n2", (proof(X),)), ("n3", ()), ("n4", (proof(X),)))}
     forged = ViewChange(1, BEGINNING, (), Seal("n2", digest((1, BEGINNING, ()))))
@@ -459,11 +589,18 @@ def believes_reasons(program):
         node = replica(program, id="n4")
         node.deliver("n2", NewView(1, tuple(changes), orders))
         began = node.observe()["view"] == 1
-        expect(began == is_right,
-               f"n4 {'accepted' if began else 'rejected'} a NewView for view 1 that {what}")  # fmt: skip
+        expect(
+            began == is_right,
+            f"n4 {'accepted' if began else 'rejected'} a NewView for view 1 that {what}",
+            rule=ACCEPTS_VALID if is_right else REJECTS_INVALID,
+        )
         node.deliver("n2", NewView(1, tuple(calls.items()), right))
-        expect(node.observe()["view"] == 1,
-               f"n4 rejected a valid NewView for view 1, after an earlier one that {what}")  # fmt: skip
+        expect(
+            node.observe()["view"] == 1,
+            f"n4 rejected a valid NewView for view 1, after an earlier one that {what}",
+            look_at="anything that is_justified remembers between calls, and a NewView with four ViewChanges",
+            rule=ACCEPTS_VALID,
+        )
     for what, changes, orders, is_right in (*altered_changes(), *altered_orders()):
         expect_verdict(replica(program, id="n4"), NewView(5, changes, orders), is_right, what)
     for count in (5, 6, 7):
@@ -488,8 +625,7 @@ def executed_by(id, *others):
     return lambda views: bool(views[id].get("executed")) and not any(views[other].get("executed") for other in others)
 
 
-@checks("11.V", "an executed request keeps its sequence number across a view change", points=4, source=VIEWS,
-        look_at="the contents of a ViewChange, and how backups validate a NewView")  # fmt: skip
+@checks("11.V", "an executed request keeps its sequence number across a view change", points=4, invariants=INVARIANTS)
 def survives_the_next_view(program):
     bounds = Bounds(states_max=60_000, within=in_views_to(1))
     ahead = Stage(executed_by("n3", "n2"))
@@ -503,24 +639,30 @@ def survives_the_next_view(program):
         walks(program, system, count=300, limits=Walk(steps_max=80, timers=6, demotions=3))
 
 
-@checks("11.V", "a silent or lying primary is replaced", points=3, source="section 4.5.2",
-        look_at="what happens when the view-change timer expires")  # fmt: skip
+@checks("11.V", "a silent or lying primary is replaced", points=3, invariants=INVARIANTS)
 def replaces_the_primary(program):
     one_line = linearizable(Book(), "the log is linearizable")
     for behaviour in ("silent", "lying"):
         def play(run, behaviour=behaviour):
             run.run(8_000)
             done = [op for op in run.history if op.outcome == "ok"]
-            expect(len(done) == len(run.history) >= 8,
-                   f"the first primary, n1, is {behaviour}; {len(done)} of {len(run.history)} writes "
-                   "completed within 8 s")  # fmt: skip
+            expect(
+                len(done) == len(run.history) >= 8,
+                f"the first primary, n1, is {behaviour}; {len(done)} of {len(run.history)} writes "
+                "completed within 8 s",
+                rule=PROGRESS,
+            )
 
         system = System.of(4, "Replica", client="Asker", workload=lines(each=4))
         scenarios(Byzantine(program, {"n1": behaviour}), system, play, runs=4, link=Link(delay_ms=(1, 15)), judge=one_line)
 
 
-@checks("11.V", "the timeout grows until a slow network can make progress", points=2, source="section 4.5.2",
-        look_at="the timeout of each successive view")  # fmt: skip
+@checks(
+    "11.V",
+    "writes complete even if the network is slower than the initial timeout",
+    points=2,
+    invariants=INVARIANTS,
+)
 def outlasts_slow_links(program):
     def play(run):
         draw = dice(run.seed)

@@ -4,18 +4,26 @@ from __future__ import annotations
 
 from random import Random
 
-from checks import X, commit, lines, names, order, prepare, primary_of, replica
+from checks import INVARIANTS, PROGRESS, X, Y, commit, lines, names, order, prepare, primary_of, replica
 from checks_b_next_view import change
 from given import CHECKPOINT, WINDOW, Checkpoint, Commit, NewView, Prepare, PrePrepare, Seal, Stable, digest
 
-from labkit import Link, System, Walk, checks, expect, scenarios, walks
-from labkit.judging.verdict import trial
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.facts import RAISED
 from labkit.nodes.program import Unwritten
 from labkit.runs.explorer import Experiment, random_walk
 
-PAST = "section 4.3"
 ATTACKS = 200
+
+STABLE_FIELDS = Requirement(
+    "a Stable has the sequence number, the digest and the signatures of the matching Checkpoints",
+)
+IGNORES_OLD = Requirement(
+    "a Checkpoint at or below the stable checkpoint is ignored, and not recorded",
+    look_at="how you compare its sequence number with self.stable.number, and what runs before that",
+)
+MARKS = Requirement("self.marks holds exactly the Checkpoints after the stable checkpoint")
 
 
 # -- 11.8 Forgetting -------------------------------------------------------------------------------
@@ -26,8 +34,12 @@ def checkpoint(by, number, state="state"):
     return Checkpoint(number, state, Seal(by, digest((number, state))))
 
 
-@checks("11.8", "a checkpoint becomes stable after a quorum of matching Checkpoints", points=3, source=PAST,
-        look_at="which fields must match, and which replicas you count")  # fmt: skip
+@checks(
+    "11.8",
+    "a checkpoint becomes stable exactly when a quorum has sent matching Checkpoints",
+    points=3,
+    look_at="which Checkpoints you record, keep and count together, and how many you require",
+)
 def stable_by_quorum(program):
     for count in (4, 7, 5, 6):
         node, enough = replica(program, "TidyReplica", count=count), program.call("quorum", count)
@@ -46,9 +58,12 @@ def stable_by_quorum(program):
         node.deliver(last, checkpoint(last, CHECKPOINT))
         got = node.observe()["stable"]
         sealed = {seal.by for seal in got.seals}
-        expect(got.number == CHECKPOINT and len(sealed) >= enough,
-               f"{enough} of {count} replicas sent matching Checkpoints for {CHECKPOINT}; self.stable is "
-               f"{got}, expected a Stable with that sequence number and their signatures")  # fmt: skip
+        expect(
+            got.number == CHECKPOINT and len(sealed) >= enough,
+            f"{enough} of {count} replicas sent matching Checkpoints for {CHECKPOINT}; self.stable is "
+            f"{got}, expected a Stable with that sequence number and their signatures",
+            rule=STABLE_FIELDS if got.number else None,
+        )
     node, senders, low = replica(program, "TidyReplica"), {}, 0
     for voter, number, state in (
         ("n1", 10, "false"), ("n3", 20, "b"), ("n3", 10, "a"), ("n4", 20, "b"), ("n4", 10, "a"), ("n2", 10, "a"),
@@ -59,16 +74,23 @@ def stable_by_quorum(program):
         got = node.observe()["stable"]
         if len(senders[number, state]) == 3:
             low, seals = number, {checkpoint(by, number, state).seal for by in senders[number, state]}
-            expect((got.number, got.digest, set(got.seals)) == (number, state, seals),
-                   f"the senders of each (sequence number, digest) are {senders}; self.stable is {got}, expected "
-                   f"sequence number {number}, digest {state!r} and the signatures of those three senders")  # fmt: skip
+            expect(
+                (got.number, got.digest, set(got.seals)) == (number, state, seals),
+                f"the senders of each (sequence number, digest) are {senders}; self.stable is {got}, expected "
+                f"sequence number {number}, digest {state!r} and the signatures of those three senders",
+                rule=STABLE_FIELDS if got.number == number else None,
+            )
         expect(got.number == low,
                f"the senders of each (sequence number, digest) are {senders}; the stable checkpoint is "
                f"{got.number}, expected {low}")  # fmt: skip
 
 
-@checks("11.8", "state up to the stable checkpoint is discarded, and later state is kept", points=3,
-        source=PAST, look_at="the sequence numbers at and below the checkpoint")  # fmt: skip
+@checks(
+    "11.8",
+    "exactly the protocol state up to the stable checkpoint is discarded",
+    points=3,
+    look_at="which entries you keep, and which part of each key is the sequence number",
+)
 def forgets_the_past(program):
     node = replica(program, "TidyReplica")
     for number in (CHECKPOINT - 1, CHECKPOINT, CHECKPOINT + 1):
@@ -94,23 +116,34 @@ def forgets_the_past(program):
     for voter in ("n1", "n3", "n4"):
         busy.deliver(voter, checkpoint(voter, CHECKPOINT))
     got = sorted(dict(busy.observe()["prepared"]))
-    expect(got == [CHECKPOINT + 1, CHECKPOINT + 2],
-           f"n2 had executed up to {CHECKPOINT + 2} when checkpoint {CHECKPOINT} became stable; "
-           f"self.prepared has {got}, expected [{CHECKPOINT + 1}, {CHECKPOINT + 2}], which a view change "
-           "would need",
-           look_at="the limit for pruning: the checkpoint, not the last executed request")  # fmt: skip
+    expect(
+        got == [CHECKPOINT + 1, CHECKPOINT + 2],
+        f"n2 had executed up to {CHECKPOINT + 2} when checkpoint {CHECKPOINT} became stable; "
+        f"self.prepared has {got}, expected [{CHECKPOINT + 1}, {CHECKPOINT + 2}], which a view change "
+        "would need",
+        look_at="the sequence number up to which you prune",
+    )
     node.deliver("n1", checkpoint("n1", CHECKPOINT))
     for voter in ("n1", "n3", "n4"):
         node.deliver(voter, checkpoint(voter, CHECKPOINT - 1, "old"))
     got, marks = node.observe()["stable"], sorted({key[0] for key, _ in node.observe()["marks"]})
-    expect(isinstance(got, Stable) and got.number == CHECKPOINT,
-           f"checkpoint {CHECKPOINT} was stable, but older Checkpoints changed self.stable to {got.number}",
-           look_at="Checkpoints at or below self.stable.number, which must be ignored")  # fmt: skip
-    expect(marks == [CHECKPOINT + 1],
-           f"late Checkpoints arrived after checkpoint {CHECKPOINT} was stable; self.marks has sequence "
-           f"numbers {marks}, expected [{CHECKPOINT + 1}]")  # fmt: skip
+    expect(
+        isinstance(got, Stable) and got.number == CHECKPOINT,
+        f"checkpoint {CHECKPOINT} was stable, but older Checkpoints changed self.stable to {got.number}",
+        rule=IGNORES_OLD,
+    )
+    expect(
+        marks == [CHECKPOINT + 1],
+        f"late Checkpoints arrived after checkpoint {CHECKPOINT} was stable; self.marks has sequence "
+        f"numbers {marks}, expected [{CHECKPOINT + 1}]",
+        rule=IGNORES_OLD,
+    )
     got = [request.text for request in busy.observe()["book"]]
-    expect(got == ["x"], f"n2 had executed x when checkpoint {CHECKPOINT} became stable; its log is {got}, expected ['x']")
+    expect(
+        got == ["x"],
+        f"n2 had executed x when checkpoint {CHECKPOINT} became stable; its log is {got}, expected ['x']",
+        rule=Requirement("garbage collection does not change the log"),
+    )
     node = replica(program, "TidyReplica")
     for number in (1, CHECKPOINT, CHECKPOINT + 1):
         for view in (0, 1, 2 * CHECKPOINT):
@@ -157,18 +190,29 @@ def prunes_in_any_order(program, count):
             marks = {key: senders for key, senders in marks.items() if key[0] > low}
             story = f"{voter} sent a Checkpoint for {number}, and the latest one with a quorum of {enough} is {low}"
             seen = node.observe()
-            expect(seen["stable"].number == low, f"{story}; n4's stable checkpoint is {seen['stable'].number}")
+            expect(
+                seen["stable"].number == low,
+                f"{story}; n4's stable checkpoint is {seen['stable'].number}",
+                rule=stable_by_quorum,
+            )
             got = {key: set(dict(seals)) for key, seals in seen["marks"]}
-            expect(got == marks, f"{story}; the senders in self.marks are {got}, expected {marks}")
+            expect(got == marks, f"{story}; the senders in self.marks are {got}, expected {marks}", rule=MARKS)
             for name, entries in collectable(node).items():
                 kept = {key: entry for key, entry in wanted[name].items() if entry[0] > low}
-                expect(entries == kept,
-                       f"{story}; the keys of self.{name} are {list(entries)}, expected {list(kept)} with their "
-                       "values unchanged")  # fmt: skip
+                expect(
+                    entries == kept,
+                    f"{story}; the keys of self.{name} are {list(entries)}, expected {list(kept)} with their "
+                    "values unchanged",
+                    rule=forgets_the_past,
+                )
 
 
-@checks("11.8", "a stable checkpoint supersedes all earlier ones", points=2, source=PAST,
-        look_at="pruning everything at or below the checkpoint, and nothing above it")  # fmt: skip
+@checks(
+    "11.8",
+    "a stable checkpoint discards all earlier state, however far back, and no later state",
+    points=2,
+    look_at="which entries you keep",
+)
 def skips_checkpoints(program):
     node, low = replica(program, "TidyReplica"), 2 * CHECKPOINT
     for number in range(1, low + 2):
@@ -190,15 +234,17 @@ def skips_checkpoints(program):
         prunes_in_any_order(program, count)
 
 
-@checks("11.8", "protocol state stays bounded while the log grows", points=2, source=PAST,
-        look_at="state that grows with every request")  # fmt: skip
+@checks("11.8", "protocol state stays bounded while the log grows", points=2, invariants=INVARIANTS)
 def stays_small(program):
     def play(run):
         run.run(9_000)
         done = sum(op.outcome == "ok" for op in run.history)
-        expect(done > 2 * WINDOW,
-               f"only {done} requests completed within 9 s; the window of {WINDOW} sequence numbers must "
-               "advance with the stable checkpoint")  # fmt: skip
+        expect(
+            done > 2 * WINDOW,
+            f"only {done} of 120 requests completed within 9 s; the window of {WINDOW} sequence numbers must "
+            "advance with the stable checkpoint",
+            rule=Requirement("requests keep completing after the first window is used up"),
+        )
         for name in names():
             seen = run.observe(name)
             for part in ("orders", "prepared", "votes", "marks"):
@@ -218,9 +264,9 @@ def among(*honest):
 
 
 HINTS = (
-    "PrePrepare: you are the primary of view 0, so the backups are waiting for your pre-prepares",
-    "your pre-prepares: n2 and n3 must get different requests with the same sequence number",
-    "Commit: a replica needs two matching Commits, and n2 and n3 disagree, so each needs one from you",
+    "whether you send pre-prepares that pass the conditions of exercise 11.2, for requests that a client signed",
+    "which request n2 and n3 each get at one sequence number",
+    "the Commits that n2 and n3 each need: their senders, view, sequence number and digest",
 )
 
 
@@ -261,36 +307,44 @@ def expect_divergence(program):
         if broken:
             trial().evidence.append(f"n2 and n3 executed different requests after {len(taken)} steps")
             return
-    expect(False,
-           f"with three replicas, n2 and n3 did not execute different requests in any of {ATTACKS} schedules. "
-           f"In the closest attempt in view 0, {best[-1]}",
-           look_at=HINTS[best[0]])  # fmt: skip
+    expect(
+        False,
+        f"with three replicas, n2 and n3 did not execute different requests in any of {ATTACKS} schedules. "
+        f"In the closest attempt in view 0, {best[-1]}",
+        look_at=HINTS[best[0]],
+        rule=breaks_three,
+    )
 
 
-@checks("11.9", "with three replicas, the attack makes two correct replicas diverge", points=4,
-        source="Dwork, Lynch and Stockmeyer 1988, theorem 4.4",
-        look_at="which messages each victim needs, and from whom")  # fmt: skip
+@checks("11.9", "with three replicas, the attack makes two correct replicas diverge", points=4)
 def breaks_three(program):
     expect_divergence(program)
+    try:
+        node = by_hand(program, "Traitor", "n1", peers=names()[1:], clients=("c1", "c2"))
+        for request in (X, Y):
+            node.deliver(request.client, request)
+    except CheckViolation as error:
+        raise CheckViolation(f"the attack must also run as one of four replicas, but {error.what}") from None
 
 
-@checks("11.T", "with four replicas, the same attack fails", points=4, source="section 3",
-        look_at="any place where your replica acts without a quorum")  # fmt: skip
+@checks("11.T", "with four replicas, the same attack fails", points=4, invariants=INVARIANTS)
 def four_endure_it(program):
     for limits in (Walk(steps_max=90), Walk(steps_max=120, timers=6, demotions=3)):
         walks(program, among("Replica", "Replica", "Replica"), count=200, limits=limits)
     expect_divergence(program)  # withstanding an attack that does not even break three replicas shows nothing
 
 
-@checks("11.T", "clients make progress despite the attack", points=2, source="section 3",
-        look_at="the view-change timeout")  # fmt: skip
+@checks("11.T", "clients make progress despite the attack", points=2, invariants=INVARIANTS)
 def clients_go_on(program):
     def play(run):
         run.run(8_000)
         done = [op for op in run.history if op.outcome == "ok"]
-        expect(len(done) == len(run.history) >= 6,
-               f"with your attacker as the first primary, {len(done)} of {len(run.history)} writes "
-               "completed within 8 s")  # fmt: skip
+        expect(
+            len(done) == len(run.history) >= 6,
+            f"with your attacker as the first primary, {len(done)} of {len(run.history)} writes "
+            "completed within 8 s",
+            rule=PROGRESS,
+        )
 
     system = System.of({"n1": "Traitor", **dict.fromkeys(("n2", "n3", "n4"), "TidyReplica")}, client="Asker", workload=lines(each=3))
     scenarios(program, system, play, runs=4, link=Link(delay_ms=(1, 15)))
@@ -300,10 +354,12 @@ def clients_go_on(program):
             return sum(op.outcome == "ok" for op in run.history)
 
         run.run_until(lambda: done() == 2 * each, 30_000)
-        expect(done() == 2 * each,
-               f"with your attacker as the first primary, {done()} of {2 * each} writes completed within 30 s; "
-               f"more than {WINDOW} need a stable checkpoint, even if the attacker sends no Checkpoints",
-               look_at="on_checkpoint: the three correct replicas must be able to make a checkpoint stable")  # fmt: skip
+        expect(
+            done() == 2 * each,
+            f"with your attacker as the first primary, {done()} of {2 * each} writes completed within 30 s; "
+            f"more than {WINDOW} need a stable checkpoint, even if the attacker sends no Checkpoints",
+            rule=PROGRESS,
+        )
 
     each = (WINDOW + 2 * CHECKPOINT) // 2
     system = System.of({"n1": "Traitor", **dict.fromkeys(("n2", "n3", "n4"), "TidyReplica")}, client="Asker", workload=lines(each=each))

@@ -5,7 +5,7 @@ Texts, voters and faults are drawn from the trial's seed, so nothing can be lear
 
 from __future__ import annotations
 
-from checks import asker, beside, book, committed, names, ordered, prepare, replica
+from checks import INVARIANTS, asker, beside, book, committed, names, ordered, prepare, replica
 from given import Commit, PrePrepare, Reply, asked, digest, faulty
 
 from labkit import System, Walk, checks, dice, expect, walks
@@ -86,7 +86,7 @@ def any_answers(program):
                     break
 
 
-@checks("11.N", "Twins: two copies of your primary cannot make the logs diverge", points=3)
+@checks("11.N", "Twins: two copies of your primary cannot make the logs diverge", points=3, invariants=INVARIANTS)
 def endures_twins(program):
     for texts in (("x", "y"), ("x", "y", "z")):
         work = {f"c{number}": [("write", None, text)] for number, text in enumerate(texts, 1)}

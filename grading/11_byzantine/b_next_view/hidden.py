@@ -5,14 +5,14 @@ Texts, views and faults are drawn from the trial's seed, so nothing can be learn
 
 from __future__ import annotations
 
-from checks import beside, names
+from checks import INVARIANTS, beside, names
 from checks_b_next_view import change, first_orders, proof
 from given import NOTHING, asked
 
 from labkit import System, Walk, checks, dice, expect, walks
 
 
-@checks("11.6", "random certificates: a request that may have been executed keeps its place", points=3)
+@checks("11.6", "for random certificates, orders_for returns the requests that the docstring specifies", points=3)
 def any_proofs(program):
     draw = dice()
     for _ in range(60):
@@ -34,7 +34,7 @@ def any_proofs(program):
                f"{wanted}")  # fmt: skip
 
 
-@checks("11.V", "the logs agree across many view changes", points=3)
+@checks("11.V", "the logs agree across many view changes", points=3, invariants=INVARIANTS)
 def many_views(program):
     for system in (
         beside("Talker", "Waiting"),

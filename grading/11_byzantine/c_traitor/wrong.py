@@ -147,7 +147,7 @@ def on_checkpoint(self, source, checkpoint):
         self.votes = {k: v for k, v in self.votes.items() if k[2] > low}
 
 
-@answer("11.8", misconception="tidied once and for all", rejected_by="a book without end, and a memory with one")
+@answer("11.8", misconception="tidied once and for all", rejected_by=("stable_by_quorum", "stays_small"))
 def on_checkpoint(self, source, checkpoint):
     if self.stable.number:
         return
@@ -213,7 +213,7 @@ def on_checkpoint(self, source, checkpoint):
         del self.marks[number, checkpoint.digest]
 
 
-@answer("11.8", misconception="votes for other views are noise", rejected_by="a later checkpoint takes all earlier ones with it")
+@answer("11.8", misconception="votes for other views are noise", rejected_by=("forgets_the_past", "skips_checkpoints"))
 def on_checkpoint(self, source, checkpoint):
     number = checkpoint.number
     if number <= self.stable.number:
@@ -355,7 +355,7 @@ def on_checkpoint(self, source, checkpoint):
         self.marks = {k: v for k, v in self.marks.items() if k[0] > low}
 
 
-@answer("11.9", misconception="assumes exactly two peers", rejected_by="four_endure_it")
+@answer("11.9", misconception="assumes exactly two peers", rejected_by=("breaks_three", "four_endure_it"))
 def attack(self, source, message):
     if source is None and message is None:
         self.requests = []
