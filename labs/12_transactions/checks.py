@@ -9,6 +9,7 @@ from given import SHARDS, Confirmed, Plan, Reply, Request, Shard, shard_of
 
 from labkit import (
     Link,
+    Requirement,
     System,
     Walk,
     all_orders,
@@ -31,7 +32,6 @@ from labkit.runs.search import Bounds, stuck
 from labkit.runs.shrink import retell
 
 RING = "Karger et al. 1997, section 4; DeCandia et al. 2007, section 4.2"
-MOVES = "MIT 6.5840, lab 5"
 KEYS = [f"account {number}" for number in range(400)]
 SERVERS = ("s1", "s2", "s3")
 AT_THE_SEAM = [f"account {number}" for number in (
@@ -44,6 +44,11 @@ AT_THE_SEAM = [f"account {number}" for number in (
 """Of 10,000 keys, the first and last 40 on the ring.  They are listed because every check loads this file."""
 KEY = {shard_of(name): name for name in KEYS}
 """A key of each shard."""
+
+MOVES_AT_ONCE = Requirement("a shard starts moving as soon as its server knows that it belongs elsewhere")
+WHOLE_SHARD = Requirement("a shard in transit carries all its state, and the number of the configuration that moves it")
+SHARD_ON_DISK = Requirement("a shard is on disk before it is acknowledged", "whether you call self.keep(), and when")
+COMPLETES = Requirement("every operation completes once the faults have ended")
 
 
 # -- 12.1 The ring ---------------------------------------------------------------------------------
@@ -64,22 +69,25 @@ def hash_in_another_process(value):
     return hash(("another seed", value)) if "'" in repr(value) else hash(value)
 
 
-@checks("12.1", "every key has an owner that does not depend on the order of the servers", points=2,
-        source=RING, look_at="keys beyond the last token, and what you sort by")  # fmt: skip
+@checks("12.1", "a key's owner depends only on the key and the set of servers", points=2)
 def one_owner(program):
     for servers in (("s1",), ("s2", "s1"), ("s1", "s11", "s111"), towns()[0]):
         keys = [*AT_THE_SEAM, *KEYS[:100], ""]
         found = owners(program, keys, servers)
         strange = next((key for key, owner in found.items() if owner not in servers), None)
+        is_partly_unowned = None in found.values() and any(found.values())
         expect(strange is None,
                f"the owner of {strange!r} is {found.get(strange)!r}, which is not one of the servers "
-               f"{servers}")  # fmt: skip
+               f"{servers}",
+               rule=Requirement("the owner of every key is one of the servers"),
+               look_at="keys beyond the last token" if is_partly_unowned else "")  # fmt: skip
         again = owners(program, keys, tuple(reversed(servers)))
         moved = next((key for key in found if found[key] != again[key]), None)
         expect(moved is None,
                f"{moved!r} belongs to {found.get(moved)}, but to {again.get(moved)} when the servers are "
                "listed in reverse order",
-               look_at="whether a server's tokens depend on its index in `servers`")  # fmt: skip
+               look_at="whether two servers can get the same token, such as 's1' + '10' and 's11' + '0'"
+               if "s11" in servers else "anything that depends on the order of `servers`, or varies between calls")
     if isinstance(program, LocalProgram) and "hash" not in program.namespace:
         here = owners(program, KEYS[:20], SERVERS)
         with patch.dict(program.namespace, hash=hash_in_another_process):
@@ -90,7 +98,8 @@ def one_owner(program):
                look_at="place(text), which is the same on every machine")  # fmt: skip
 
 
-@checks("12.1", "the load is balanced", points=1, source=RING, look_at="the number of tokens per server")
+@checks("12.1", "the load is balanced", points=1, source=RING,
+        look_at="how many distinct tokens each server gets, and which token a key goes to, if you build a ring")
 def spread_evenly(program):
     fullest = []
     for servers in towns():
@@ -101,8 +110,7 @@ def spread_evenly(program):
            "average; the limit is 1.45")  # fmt: skip
 
 
-@checks("12.1", "when a server joins, few keys move, and only to that server", points=2, source=RING,
-        look_at="whether a server's tokens depend on the number of servers")  # fmt: skip
+@checks("12.1", "when a server joins, it takes its share of the keys, and no other key moves", points=2, source=RING)
 def few_keys_move(program):
     shares = []
     for servers in towns(9):
@@ -115,7 +123,8 @@ def few_keys_move(program):
                    f"when {servers[-1]} joined, {astray!r} moved from {before.get(astray)} to "
                    f"{after.get(astray)}")  # fmt: skip
     expect(mean(shares) <= 0.2,
-           f"when a ninth server joined, {mean(shares):.0%} of the keys moved; expected about 11%")  # fmt: skip
+           f"when a ninth server joined, {mean(shares):.0%} of the keys moved; expected about 11%",
+           look_at="whether the result depends on the number of servers, or on a server's index")  # fmt: skip
     for first, second, *newcomers in towns(6):
         before = owners(program, AT_THE_SEAM, (first, second))
         for newcomer in newcomers:
@@ -125,7 +134,7 @@ def few_keys_move(program):
                    f"when {newcomer} joined, {astray!r}, which is close to where the ring wraps around, "
                    f"moved from {before.get(astray)} to {after.get(astray)}; keys may move only to the new "
                    "server",
-                   look_at="keys beyond the last token, which wrap around to the first one")  # fmt: skip
+                   look_at="keys beyond the last token")  # fmt: skip
     servers = ("s2", "s10", "db", "s1", "t7")
     after = owners(program, KEYS[:60], servers)
     for newcomer in servers:
@@ -178,8 +187,20 @@ def copies(node, server, *, fire=True):
     return known[seen.get(server, 0) :]
 
 
+def expect_sent(sent, wanted, story, look_at=""):
+    """Expect that `sent` holds copies of the shard `wanted`, and nothing else.  `look_at` applies if it is empty."""
+    expect(sent, f"{story}; s1 did not send it shard {wanted.number}", look_at)
+    for copy in sent:
+        expect(copy.number == wanted.number, f"{story}; s1 sent it shard {copy.number}, expected {wanted.number}")
+        for name in ("plan", "entries", "answered"):
+            got, expected = getattr(copy, name), getattr(wanted, name)
+            expect(got == expected,
+                   f"{story}; in the copy of shard {copy.number} that s1 sent, `{name}` is {got}, expected {expected}",
+                   rule=WHOLE_SHARD)  # fmt: skip
+
+
 @checks("12.2", "a server stops serving exactly the shards that are assigned elsewhere", points=2,
-        source=MOVES, look_at="self.home")  # fmt: skip
+        look_at="which shards remain in self.home")  # fmt: skip
 def stops_serving(program):
     node = server(program, home=[full(0), full(1), full(2)])
     node.deliver("r1", Plan(2, owned("s2", "s1", "s3")))
@@ -188,24 +209,26 @@ def stops_serving(program):
         expect(got == wanted,
                "configuration 2 assigns shards 0, 1 and 2 to s2, s1 and s3; s1's reply to a read of shard "
                f"{number} was {got!r}, expected {wanted!r}")  # fmt: skip
+    node = server(program, "s2", plan=Plan(2, owned("s2")), home=[full(0, plan=2)])
+    node.deliver("r1", Plan(3, owned("s1")))
+    expect(served(node, 0) is None, "configuration 3 moves shard 0 from s2 to s1, but s2 still serves it")
 
 
-@checks("12.2", "the whole shard is sent to its new owner until it is acknowledged", points=3, source=MOVES,
-        look_at="the contents of self.leaving, and when it is persisted")  # fmt: skip
+@checks("12.2", "each shard that moves is sent to its new owner until it is acknowledged", points=3)
 def sends_copies(program):
     node = server(program, home=[full(0), full(1)])
     served(node, 0, "d", client="c1")
     node.deliver("r1", Plan(2, owned("s2")))
     wanted = Shard(2, 0, ((KEY[0], "abcd"),), (("c1", Reply(11, "abcd")),))
-    for after in ("", " on the retry", " after a crash"):
+    for after, look_at in (
+        ("", "self.leaving, and whether you call self.push()"),
+        (", and it is time to retry", "self.leaving, which self.push() retries from"),
+        (", and s1 has crashed", "whether you call self.keep() after changing self.leaving"),
+    ):
         if "crash" in after:
             node.restart()
-        sent = copies(node, "s2")
-        expect(not sent or sent[-1].answered,
-               f"the copy of shard 0 that s1 sent to s2{after} has an empty deduplication table, `answered`")  # fmt: skip
-        expect(sent and set(sent) == {wanted},
-               "configuration 2 assigns shard 0 to s2, which has not acknowledged it; s1 sent "
-               f"{sent[-1] if sent else 'nothing'}{after}, expected {wanted}")  # fmt: skip
+        story = f"configuration 2 assigns shard 0 to s2, which has not acknowledged it{after}"
+        expect_sent(copies(node, "s2"), wanted, story, look_at)
     expect(not copies(node, "s3"), "configuration 2 assigns shard 0 to s2, but s1 sent a shard to s3")
     copies(node, "s2")
     node.deliver("s2", Confirmed(2, 0))
@@ -217,14 +240,21 @@ def sends_copies(program):
     plan = Plan(7, ("s3", "s2", "s2", "s1", "s2", "s3"))
     node.deliver("r1", plan)
     for to, numbers in (("s2", (2, 4)), ("s3", (0, 5))):
-        got, wanted = set(copies(node, to)), {Shard(7, n, home[n].entries, home[n].answered) for n in numbers}
-        expect(got == wanted,
-               f"s1 had all six shards: shard 1 arrived under configuration 9, and shard 2 is empty. After {plan}, "
-               f"s1 sent {to} {sorted(got, key=repr)}, expected {sorted(wanted, key=repr)}",
-               look_at="the loop over self.home, and the configuration number of each copy")  # fmt: skip
+        sent = copies(node, to)
+        got = sorted({copy.number for copy in sent})
+        expect(1 not in got,
+               "shard 1 arrived at s1 under configuration 9, but s1 handed it off because of the older configuration 7",
+               look_at="shard.plan, the configuration that last moved the shard", rule=ignores_the_past)  # fmt: skip
+        expect(got == list(numbers),
+               "s1 had all six shards: shard 1 arrived under configuration 9, and shard 2 is empty. "
+               f"After {plan}, s1 sent {to} the shards {got}, expected {list(numbers)}")  # fmt: skip
+        for number in numbers:
+            wanted = Shard(7, number, home[number].entries, home[number].answered)
+            story = f"s1 had shard {number} since configuration {home[number].plan}; configuration 7 assigns it to {to}"
+            expect_sent([copy for copy in sent if copy.number == number], wanted, story)
 
 
-@checks("12.2", "a shard in transit cannot end up with two owners", points=1, source=MOVES,
+@checks("12.2", "a later configuration does not change a handoff that is in progress", points=1,
         look_at="what happens to self.leaving when the next configuration arrives")  # fmt: skip
 def keeps_the_way(program):
     node = server(program, home=[full(0), full(1)])
@@ -236,14 +266,15 @@ def keeps_the_way(program):
            "shard 0 was in transit to s2 when configuration 3 assigned it to s3; s2 may already have it, "
            f"so s1 must keep sending it to s2, but s1 sent {old or 'nothing'}")  # fmt: skip
     expect({copy.number for copy in new} == {1},
-           f"configuration 3 moves only shard 1 from s1 to s3, but s1 sent s3 {new or 'nothing'}")  # fmt: skip
+           f"configuration 3 moves only shard 1 from s1 to s3, but s1 sent s3 {new or 'nothing'}",
+           rule=None if any(copy.number == 0 for copy in new) else MOVES_AT_ONCE)  # fmt: skip
     node.deliver("r1", Plan(4, owned("s1", "s3")))
     expect(served(node, 0) is None,
            "shard 0 is in transit to s2, which may already have it, but s1 served its old copy when "
            "configuration 4 assigned the shard back to s1")  # fmt: skip
 
 
-@checks("12.2", "a shard can be handed off more than once", points=1, source=MOVES,
+@checks("12.2", "a shard can be handed off more than once", points=1,
         look_at="state left over from the previous handoff")  # fmt: skip
 def leaves_again(program):
     node = server(program, home=[full(0, plan=3, text="new")], leaving=((0, ("s2", full(0, plan=2, text="old"))),), arrived=((0, 3),))
@@ -257,47 +288,54 @@ def leaves_again(program):
     arrived = dict(node.observe()["arrived"])
     expect(arrived == {0: 3},
            f"shard 0 arrived under configuration 3 and has left again; self.arrived is {arrived}, so a "
-           "late duplicate could be installed")  # fmt: skip
+           "late duplicate could be installed",
+           rule=Requirement("on_plan leaves self.arrived unchanged"))  # fmt: skip
 
 
-@checks("12.2", "an old configuration cannot move a shard", points=2, source=MOVES,
-        look_at="both configuration numbers: plan.number and shard.plan")  # fmt: skip
+@checks("12.2", "an outdated configuration never moves a shard", points=2)
 def ignores_the_past(program):
     node = server(program, home=[full(0)])
     node.deliver("r1", Plan(4, owned("s1")))
     node.deliver("r1", Plan(3, owned("s2")))
     expect(served(node, 0) == "abc",
-           "configuration 4 keeps shard 0 on s1, but s1 handed it off when configuration 3 arrived late")  # fmt: skip
+           "configuration 4 keeps shard 0 on s1, but s1 handed it off when configuration 3 arrived late",
+           look_at="when self.plan is updated, and how its number is compared with plan.number")  # fmt: skip
     node = server(program, "s2", plan=Plan(3, owned("s1")), home=[full(0, plan=5)])
     node.deliver("r1", Plan(4, owned("s1")))
     expect(served(node, 0) == "abc" and not copies(node, "s1"),
            "shard 0 arrived at s2 under configuration 5, but s2 handed it off because of the older "
-           "configuration 4")  # fmt: skip
+           "configuration 4",
+           look_at="shard.plan, the configuration that last moved the shard")  # fmt: skip
     node.deliver("r1", Plan(6, owned("s3")))
     expect(served(node, 0) is None and copies(node, "s3"),
            "shard 0 arrived at s2 under configuration 5, and configuration 6 assigns it to s3, but s2 did "
-           "not hand it off")  # fmt: skip
+           "not hand it off",
+           rule=MOVES_AT_ONCE)  # fmt: skip
     node = server(program, "s2", plan=Plan(6, owned("s3")), home=[full(0, plan=5)])
     node.deliver("r1", Plan(6, owned("s3")))
     expect(served(node, 0) is None and copies(node, "s3"),
            "s2 already had configuration 6, which assigns shard 0 to s3, when the shard arrived under "
-           "configuration 5; on_plan was called with configuration 6 again, but s2 did not hand it off")  # fmt: skip
+           "configuration 5; on_plan was called with configuration 6 again, but s2 did not hand it off",
+           rule=MOVES_AT_ONCE, look_at="a configuration whose number equals self.plan.number")  # fmt: skip
     node = server(program, "s2", plan=Plan(4, owned("s1")), home=[full(0, plan=5)])
     node.deliver("r1", Plan(5, owned("s2")))
     expect(served(node, 0) == "abc",
            "shard 0 arrived at s2 ahead of configuration 5, which assigns it to s2, but s2 stopped serving it "
-           "when that configuration arrived")  # fmt: skip
+           "when that configuration arrived",
+           rule=stops_serving)  # fmt: skip
     node, newest = server(program, home=[full(0)]), Plan(10, owned("s1"))
     for plan in (newest, Plan(2, owned("s2")), Plan(9, owned("s2"))):
         node.deliver("r1", plan)
         got = node.observe()["plan"]
-        expect(got == newest and served(node, 0) == "abc",
-               f"s1 had configuration 10 when configuration {plan.number} arrived; self.plan is {got}, and s1 "
-               "must still have configuration 10 and serve shard 0")  # fmt: skip
+        story = f"s1 had configuration 10, which keeps shard 0 on s1, when configuration {plan.number} arrived"
+        story = "s1 received configuration 10, which keeps shard 0 on s1" if plan is newest else story
+        expect(got == newest, f"{story}; self.plan is {got}, expected {newest}",
+               rule=Requirement("self.plan is the newest configuration that the server has seen"))  # fmt: skip
+        expect(served(node, 0) == "abc", f"{story}; s1 no longer serves shard 0")
 
 
-@checks("12.2", "after a crash, a shard is either served or in transit", points=2, source=MOVES,
-        look_at="when you call self.keep()")  # fmt: skip
+@checks("12.2", "after a crash at any point, a shard is either served or in transit, never both", points=2,
+        look_at="where you call self.keep(), relative to each change and to self.push()")  # fmt: skip
 def gives_away_safely(program):
     node = server(program, home=[full(0), full(1)])
     disk, sent = dict(node.storage), False
@@ -309,8 +347,7 @@ def gives_away_safely(program):
         home, leaving = 0 in {shard.number for shard in disk["home"]}, 0 in dict(disk["leaving"])
         expect(home != leaving,
                "after a crash in the middle of on_plan, shard 0 would be "
-               f"{'in both self.home and' if home else 'in neither self.home nor'} self.leaving; "
-               "update both in one self.keep()")  # fmt: skip
+               f"{'in both self.home and' if home else 'in neither self.home nor'} self.leaving")  # fmt: skip
         expect(not (home and sent),
                "s1 sent shard 0 while its disk still had it in self.home; after a crash at that moment, "
                "two servers would serve it")  # fmt: skip
@@ -330,33 +367,38 @@ def gives_away_safely(program):
 # -- 12.3 Taking a shard in ------------------------------------------------------------------------
 
 
-@checks("12.3", "a received shard is served, with its deduplication table", points=2, source=MOVES,
-        look_at="self.home")  # fmt: skip
+@checks("12.3", "a received shard is installed with all of its state", points=2)
 def takes_in(program):
     for plan, when in ((Plan(2, owned("s2")), "after"), (None, "before")):
         node = server(program, "s2", plan=plan)
         node.deliver("s1", full(0, plan=2))
-        expect(served(node, 0) == "abc",
-               f"shard 0 reached s2 {when} the configuration that moved it, and s2 does not serve it")  # fmt: skip
+        text = served(node, 0)
+        expect(text == "abc",
+               f"shard 0, with the value 'abc', reached s2 {when} the configuration that moved it; "
+               + ("s2 does not serve it" if text is None else f"a read returned {text!r}"),
+               look_at="whether on_shard depends on self.plan" if when == "before" else "")  # fmt: skip
         node.deliver("c1", Request(7, KEY[0], "c"))
         text = served(node, 0)
         expect(text == "abc",
                f"s1 had already executed c1's request 7, but s2 executed the retry; the value is {text!r}, "
-               "expected 'abc'")  # fmt: skip
+               "expected 'abc'",
+               look_at="the shard's deduplication table, `answered`")  # fmt: skip
         node.restart()
-        expect(served(node, 0) == "abc", "s2 installed shard 0, but lost it in a crash")
+        expect(served(node, 0) == "abc", "s2 installed shard 0, but lost it in a crash", rule=SHARD_ON_DISK)
     leaving = ((4, ("s3", full(4, plan=3, text="old"))),)
     for shard in (full(4, plan=8), Shard(8, 4, (), ())):
         node = server(program, "s2", plan=Plan(3, owned(default="s3")), leaving=leaving, arrived=((4, 2),))
         node.deliver("s1", shard)
         got, sent = dict(node.observe()["home"]).get(4), node.all_sent_to("s1", Confirmed)
-        expect(got == shard and set(sent) == {Confirmed(8, 4)},
-               f"s2 is still waiting for s3 to acknowledge shard 4 when s1 returns it under configuration 8; "
-               f"self.home[4] is {got} and s2 responded with {sent}, expected {shard} and {Confirmed(8, 4)}")  # fmt: skip
+        story = ("s2 received shard 4 under configuration 2 and is still handing it off to s3, when s1 returns it "
+                 f"under configuration 8{'' if shard.entries else ', empty'}")  # fmt: skip
+        expect(got == shard, f"{story}; self.home[4] is {got}, expected {shard}",
+               rule=taken_in_once if got is None else None)  # fmt: skip
+        expect(set(sent) == {Confirmed(8, 4)},
+               f"{story}; s2 responded with {sent or 'nothing'}, expected {Confirmed(8, 4)}", rule=confirms)
 
 
-@checks("12.3", "every Shard message is acknowledged, but only after the shard is on disk", points=2,
-        source=MOVES, look_at="the order of persisting and sending")  # fmt: skip
+@checks("12.3", "every Shard message is acknowledged, with its own configuration number and shard number", points=2)
 def confirms(program):
     node, disk = server(program, "s2", plan=Plan(2, owned("s2"))), {}
     for copy in ("the shard", "a duplicate", "a second duplicate"):
@@ -368,23 +410,24 @@ def confirms(program):
             if effect[0] == "send" and isinstance(effect[2], Confirmed):
                 expect(disk["home"],
                        "s2 acknowledged the shard before persisting it; if s1 deletes its copy and s2 "
-                       "crashes, the shard is lost")  # fmt: skip
+                       "crashes, the shard is lost",
+                       rule=SHARD_ON_DISK)  # fmt: skip
         sent = node.all_sent_to("s1", Confirmed)[before:]
         expect(set(sent) == {Confirmed(2, 0)},
                f"s1 sent {copy} under configuration 2; s2 responded with {sent or 'nothing'}, expected "
                f"{Confirmed(2, 0)}",
-               look_at="duplicates, which must be acknowledged too" if copy != "the shard" and not sent else "")  # fmt: skip
+               look_at="what you send for a duplicate" if copy != "the shard" else "")  # fmt: skip
     node = server(program, "s2", plan=Plan(5, owned("s2")), home=[full(0, plan=5)], arrived=((0, 5),))
     node.deliver("s3", full(0, plan=3))
     sent = node.all_sent_to("s3", Confirmed)
     expect(set(sent) == {Confirmed(3, 0)},
            "s2 has had shard 0 since configuration 5, and s3 is still retrying its handoff from "
            f"configuration 3; s2 responded with {sent or 'nothing'}, expected {Confirmed(3, 0)}",
-           look_at="the configuration number in Confirmed, which must come from the message")  # fmt: skip
+           look_at="where the configuration number in Confirmed comes from" if sent else "late duplicates")  # fmt: skip
 
 
-@checks("12.3", "a duplicate changes nothing, however late it arrives", points=3, source=MOVES,
-        look_at="self.arrived")  # fmt: skip
+@checks("12.3", "a shard is installed exactly once for each handoff", points=3,
+        look_at="how you tell a new handoff from a duplicate, and what self.arrived holds")  # fmt: skip
 def taken_in_once(program):
     node = server(program, "s2", plan=Plan(2, owned("s2")))
     node.deliver("s1", full(0, plan=2))
@@ -424,11 +467,30 @@ def taken_in_once(program):
     expect(sent and all(dict(copy.entries) == {KEY[0]: "abcd"} for copy in sent),
            f"a duplicate arrived while s2 was handing off the value 'abcd'; s2 sent s1 {sent}")  # fmt: skip
     expect(len(node.all_sent_to("s3", Confirmed)) >= 4,
-           "s3 sent shard 0 four times, the last time after it had left s2, and one copy was not acknowledged")  # fmt: skip
+           "s3 sent shard 0 four times, the last time after it had left s2, and one copy was not acknowledged",
+           rule=confirms)  # fmt: skip
 
 
-@checks("12.3", "duplicates are detected separately for each shard", points=1, source=MOVES,
-        look_at="how you index self.arrived")  # fmt: skip
+@checks("12.3", "a shard is installed even if a later configuration assigns it elsewhere", points=2)
+def passes_on(program):
+    node = server(program, "s2", plan=Plan(3, owned("s3")))
+    node.deliver("s1", full(0, plan=2))
+    sent = copies(node, "s3")
+    expect(sent and set(sent) == {full(0, plan=3)},
+           "shard 0 reached s2 under configuration 2, after configuration 3 had assigned it to s3; s2 "
+           f"sent s3 {sent[-1] if sent else 'nothing'}, expected {full(0, plan=3)}",
+           look_at="" if sent else "whether on_shard depends on self.plan")  # fmt: skip
+    expect(served(node, 0) is None,
+           "configuration 3 assigns shard 0 to s3, but s2 still serves it",
+           rule=stops_serving)  # fmt: skip
+    sent = node.all_sent_to("s1", Confirmed)
+    expect(set(sent) == {Confirmed(2, 0)},
+           f"s2 forwarded shard 0, which s1 had sent under configuration 2; it responded to s1 with "
+           f"{sent or 'nothing'}, expected {Confirmed(2, 0)}",
+           rule=confirms)  # fmt: skip
+
+
+@checks("12.3", "duplicates are detected separately for each shard", points=1, look_at="how you index self.arrived")
 def arrives_beside_others(program):
     node = server(program, "s2", plan=Plan(3, owned("s2", "s2")))
     node.deliver("s1", full(0, plan=3))
@@ -439,7 +501,7 @@ def arrives_beside_others(program):
                f"not serve shard {number}")  # fmt: skip
 
 
-@checks("12.3", "installing a shard is atomic across crashes", points=1, source=MOVES,
+@checks("12.3", "installing a shard is atomic across crashes", points=1,
         look_at="what is on disk after each self.keep()")  # fmt: skip
 def taken_in_whole(program):
     node = server(program, "s2", plan=Plan(2, owned("s2")))
@@ -459,22 +521,6 @@ def taken_in_whole(program):
             expect(served(after, 0) == "abc",
                    "s2 crashed while installing shard 0, and did not have it after the restart; s1 resent the "
                    "shard, but s2 took it for a duplicate")  # fmt: skip
-
-
-@checks("12.3", "a shard that was reassigned in transit is forwarded", points=2, source=MOVES,
-        look_at="whether you acknowledge a shard without installing it")  # fmt: skip
-def passes_on(program):
-    node = server(program, "s2", plan=Plan(3, owned("s3")))
-    node.deliver("s1", full(0, plan=2))
-    sent = copies(node, "s3")
-    expect(sent and set(sent) == {full(0, plan=3)},
-           "shard 0 reached s2 under configuration 2, after configuration 3 had assigned it to s3; s2 "
-           f"should forward it, but sent s3 {sent[-1] if sent else 'nothing'}")  # fmt: skip
-    expect(served(node, 0) is None, "configuration 3 assigns shard 0 to s3, but s2 still serves it")
-    sent = node.all_sent_to("s1", Confirmed)
-    expect(set(sent) == {Confirmed(2, 0)},
-           f"s2 forwarded shard 0, which s1 had sent under configuration 2; it responded to s1 with "
-           f"{sent or 'nothing'}, expected {Confirmed(2, 0)}")  # fmt: skip
 
 
 # -- Part M: moving --------------------------------------------------------------------------------
@@ -528,8 +574,7 @@ def no_dead_end(program, system, goal, bounds, what):
     trial().evidence.append("progress is possible from every explored state")
 
 
-@checks("12.M", "no append is lost or duplicated in any explored schedule", points=3, source=MOVES,
-        look_at="the interval between sending a shard and its acknowledgement")  # fmt: skip
+@checks("12.M", "no append is lost or duplicated in any explored schedule", points=3)
 def moves_in_any_order(program):
     whole = Bounds(restarts=1, cuts=True, states_max=8_000)
     all_orders(program, there_and_back(), whole, "a shard moves to s2 and back", derive=[letters])
@@ -537,8 +582,7 @@ def moves_in_any_order(program):
     walks(program, there_and_back("abcd", SERVERS), count=150, limits=limits, derive=[letters])
 
 
-@checks("12.M", "a shard in transit is never lost", points=2, source=MOVES,
-        look_at="a shard that is acknowledged but not stored anywhere")  # fmt: skip
+@checks("12.M", "a shard in transit is never lost", points=2)
 def shards_arrive(program):
     no_dead_end(program, there_and_back("a"), is_served, Bounds(restarts=1, cuts=True, states_max=8_000),
                 "shard 0 is lost: no server will ever serve it again")  # fmt: skip
@@ -562,8 +606,7 @@ def library(clients=3):
     return System.of(SERVERS, "ShardServer", client="Registrar", workload={**work, "r1": []}, gap_ms=20)
 
 
-@checks("12.M", "the store stays linearizable while shards move and servers crash", points=2, source=MOVES,
-        look_at="whether the deduplication table moves with the shard")  # fmt: skip
+@checks("12.M", "the store stays linearizable while shards move and servers crash", points=2)
 def moves_through_faults(program):
     def play(run):
         draw = dice(run.seed)
@@ -575,7 +618,7 @@ def moves_through_faults(program):
         calm(run)
         run.run(6_000)
         left = [op for op in run.history if op.outcome == "info"]
-        expect(not left, f"{left[0] if left else ''} is still incomplete 3 s after the last fault")
+        expect(not left, f"{left[0] if left else ''} is still incomplete 3 s after the last fault", rule=COMPLETES)
 
     link = Link(delay_ms=(1, 15), loss=0.05, duplication=0.1, tail=0.05, tail_ms=200)
     scenarios(program, library(), play, runs=6, link=link, needs=("crash",),

@@ -7,7 +7,19 @@ from random import Random
 from checks import no_dead_end
 from given import ASK_MS, Ask, Began, Begin, Decision, Prepare, Submit, Vote, server_of
 
-from labkit import Link, System, Walk, all_orders, by_hand, checks, dice, expect, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    all_orders,
+    by_hand,
+    checks,
+    dice,
+    expect,
+    scenarios,
+    walks,
+)
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 from labkit.runs.nemesis import calm
@@ -18,6 +30,19 @@ SHARDS = ("s1", "s2")
 NAMES = [f"account {number}" for number in range(60)]
 AT = {shard: [name for name in NAMES if server_of(name, SHARDS) == shard] for shard in SHARDS}
 """Accounts by the shard that has them."""
+
+ONE_VOTE = Requirement("the sender of each Prepare for an undecided transaction gets one Vote")
+JUSTIFIED_NO = Requirement("a participant votes no only if a written key is locked or validation fails")
+ISOLATION = Requirement("no two prepared transactions write the same key")
+VALIDATION = Requirement("a transaction must pass validation to become prepared", "where you call self.may_prepare")
+ACCURATE = Requirement("self.versions, self.prepared, self.decided and self.locks stay accurate")
+WRITES_ONCE = Requirement("each write of a committed transaction takes effect once, in order")
+DURABLE = Requirement("every decision that a participant has handled survives a crash")
+ANNOUNCED = Requirement("decide announces the decision, whether it is new or not", "when you call self.tell")
+UNKNOWN_VOTES = Requirement("a vote for a transaction that is not in self.running is ignored")
+OWN_COORDINATOR = Requirement("a participant in doubt asks only the transaction's own coordinator")
+ASK_INTERVAL = Requirement("a participant in doubt asks again every ASK_MS milliseconds", "the duration of the timer")
+PROGRESS = Requirement("transactions keep committing")
 
 
 # -- 12.4 A shard ----------------------------------------------------------------------------------
@@ -40,7 +65,8 @@ def vote(node, transaction, *writes, start=0, reads=()):
     sent = node.sent[before:]
     strange = [message for to, message in sent if to != "k1" or not isinstance(message, Vote) or message.transaction != transaction]
     expect(len(sent) <= 1 and not strange,
-           f"s1 responded to Prepare({transaction!r}) with {sent}; expected one Vote, sent to k1")  # fmt: skip
+           f"s1 responded to Prepare({transaction!r}) with {sent}; expected one Vote, sent to k1",
+           rule=ONE_VOTE)  # fmt: skip
     return sent[0][1].is_yes if sent else None
 
 
@@ -49,20 +75,30 @@ def versions(node):
     return dict(node.observe()["versions"])
 
 
-def expect_state(node, story, **wanted):
-    """Expect these contents of the participant's dicts, both now and after a crash."""
-    for after in ("", ", and then crashed"):
+def expect_vote(got, wanted, story, rule=None, look_at=""):
+    """Expect the vote `wanted`.  `rule` and `look_at` apply to the opposite vote, and not to a missing one."""
+    expect(got is not None, f"{story}; s1 sent no Vote, expected {spelled(wanted)}", rule=ONE_VOTE)
+    expect(got is wanted, f"{story}; s1 voted {spelled(got)}, expected {spelled(wanted)}", look_at, rule=rule)
+
+
+def locked(node):
+    """Return the participant's locks, as a dict."""
+    return dict(node.observe()["locks"])
+
+
+def expect_state(node, story, *, rules=(None, None), **wanted):
+    """Expect these contents of the participant's dicts, now and after a crash.  `rules` has a rule for each."""
+    for after, rule in zip(("", ", and then crashed"), rules, strict=True):
         if after:
             node.restart()
         seen = node.observe()
         for name, contents in wanted.items():
             got = {key: value for key, value in seen[name] if value != ()}
             expect(got == contents, f"{story}{after}; self.{name} is {got}, expected {contents}",
-                   look_at="whether you call self.keep(), and when" if after else "")  # fmt: skip
+                   look_at="whether you call self.keep(), and when" if after else "", rule=rule)  # fmt: skip
 
 
-@checks("12.4", "a yes vote needs every written key to be free, and a no vote leaves no locks", points=2,
-        source=COMMIT, look_at="which keys you lock, and when")  # fmt: skip
+@checks("12.4", "a yes vote needs every written key to be free, and a no vote leaves no locks", points=2)
 def locks_all_or_none(program):
     node = participant(program)
     for transaction, names, wanted, why in (
@@ -72,25 +108,31 @@ def locks_all_or_none(program):
         ("k1/c3.1", ("ben", "cem"), True, "k1/c2.1 and k1/c2.2 were rejected, so ben is not locked"),
         ("k1/c2.3", ("cem",), False, "k1/c3.1 has locked cem"),
     ):
+        story, leaked = f"{why}; {transaction} writes {' and '.join(names)}", locked(node).get("ben", "")
         got = vote(node, transaction, *((name, 5) for name in names))
-        expect(got == wanted,
-               f"{why}; {transaction} writes {' and '.join(names)}; s1 voted {spelled(got)}, expected "
-               f"{spelled(wanted)}")  # fmt: skip
+        if not wanted:
+            expect_vote(got, False, story, ISOLATION, "which keys you add to self.locks, and which you look up there")
+        elif leaked:
+            expect_vote(got, True, story, look_at=f"self.locks, in which {leaked} still holds ben")
+        else:
+            expect_vote(got, True, story, JUSTIFIED_NO)
+    prepared = sorted(dict(node.observe()["prepared"]))
+    expect("k1/c1.1" in prepared, f"s1 voted yes on k1/c1.1, but self.prepared has only {prepared}", rule=ACCURATE)
+    expect(locked(node).get("ana") == "k1/c1.1",
+           f"s1 voted yes on k1/c1.1, which writes ana; self.locks is {locked(node)}, expected 'ana': 'k1/c1.1' in it",
+           rule=ACCURATE)  # fmt: skip
     vote(node, "k1/c5.1", ("dan", 5), reads=("eva",))
     got = vote(node, "k1/c5.2", ("eva", 5))
-    expect(got is True,
-           "k1/c5.1 writes dan and only reads eva, so eva is not locked; k1/c5.2 writes eva; s1 voted "
-           f"{spelled(got)}, expected yes")  # fmt: skip
+    expect_vote(got, True, "k1/c5.1 writes dan and only reads eva, so eva is not locked; k1/c5.2 writes eva",
+                JUSTIFIED_NO, "any use of prepare.reads")  # fmt: skip
     node.deliver("k1", Decision("k1/c1.1", None))
-    for name, wanted in (("cem", False), ("ana", True)):
-        got = vote(node, f"k1/c4.{name}", (name, 5))
-        expect(got == wanted,
-               "k1/c1.1 has aborted, which releases ana, while k1/c3.1 still holds ben and cem; a new "
-               f"transaction writes {name}; s1 voted {spelled(got)}, expected {spelled(wanted)}",
-               look_at="on_decision: an abort releases locks too" if wanted
-               else "on_decision: whose locks it releases")  # fmt: skip
+    story = "k1/c1.1 has aborted, which releases ana, while k1/c3.1 still holds ben and cem; a new transaction writes"
+    got = vote(node, "k1/c4.cem", ("cem", 5))
+    expect_vote(got, False, f"{story} cem", ISOLATION, "on_decision: whose locks it releases")
+    got = vote(node, "k1/c4.ana", ("ana", 5))
+    expect_vote(got, True, f"{story} ana", decides_once, "on_decision: what an abort leaves behind")
     got = vote(participant(program, "ClosedShard"), "k1/c1.1", ("ana", 5))
-    expect(got is False, f"self.may_prepare returned False; s1 voted {spelled(got)}, expected no")
+    expect_vote(got, False, "self.may_prepare returns False for k1/c1.1", VALIDATION)
     node = participant(program)
     for prepare, wanted in (
         (Prepare("k2/c1.1", 3, ("eva",), (("ben", 0),)), True),
@@ -101,16 +143,17 @@ def locks_all_or_none(program):
         before, known = len(node.sent), node.observe()
         node.deliver("k2", prepare)
         name, sent = prepare.transaction, node.sent[before:]
+        is_opposite = sent == [("k2", Vote(name, not wanted))]
         expect(sent == [("k2", Vote(name, wanted))],
                f"the locks were {dict(known['locks'])} when k2 sent {prepare}; s1 sent {sent}, expected "
-               f"{Vote(name, wanted)} to k2")  # fmt: skip
+               f"{Vote(name, wanted)} to k2",
+               rule=(JUSTIFIED_NO if wanted else ISOLATION) if is_opposite else ONE_VOTE)  # fmt: skip
         locks = dict(known["locks"]) | {key: name for key, _ in prepare.writes if wanted}
-        expect_state(node, f"s1 voted {spelled(wanted)} on {prepare}", locks=locks,
+        expect_state(node, f"s1 voted {spelled(wanted)} on {prepare}", rules=(ACCURATE, keeps_its_word), locks=locks,
                      prepared=dict(known["prepared"]) | ({name: prepare} if wanted else {}))  # fmt: skip
 
 
-@checks("12.4", "a yes vote is never taken back, even after a crash", points=2, source=COMMIT,
-        look_at="what is on disk when the vote is sent")  # fmt: skip
+@checks("12.4", "a yes vote is never taken back, even after a crash", points=2)
 def keeps_its_word(program):
     node = participant(program)
     vote(node, "k1/c1.1", ("ana", 5), ("ben", 7))
@@ -120,39 +163,77 @@ def keeps_its_word(program):
         if effect[0] == "send" and effect[2] == Vote("k1/c1.1", True):
             expect("k1/c1.1" in dict(disk.get("prepared", ())),
                    "s1 voted yes on k1/c1.1 before persisting the transaction; a crash at that moment "
-                   "would break its promise")  # fmt: skip
+                   "would break its promise",
+                   rule=Requirement("a transaction is on disk before it gets a yes vote", source=COMMIT),
+                   look_at="the order of self.keep() and self.send()")  # fmt: skip
     for after in ("a duplicate Prepare", "a crash", "two crashes"):
         if "crash" in after:
             node.restart()
         got = vote(node, "k1/c1.1", ("ana", 5), ("ben", 7))
-        expect(got is True,
-               f"s1 had voted yes on k1/c1.1; after {after} it voted {spelled(got)}, expected yes")  # fmt: skip
+        crashes = f" after {after}" if "crash" in after else ""
+        expect_vote(got, True, f"s1 had voted yes on k1/c1.1, and its Prepare arrived again{crashes}",
+                    look_at="a Prepare for a transaction that is already prepared")  # fmt: skip
         other = f"k1/c2.{len(after)}"
         got = vote(node, other, ("ben", 1))
-        expect(got is False,
-               f"k1/c1.1 has locked ben; after {after}, {other} writes ben; s1 voted {spelled(got)}, "
-               "expected no")  # fmt: skip
+        expect_vote(got, False, f"k1/c1.1 has locked ben; after {after}, {other} writes ben", ISOLATION)
     small = participant(program, "SmallShard")
-    for name, wanted in (("k1/c1.1", True), ("k1/c2.1", False), ("k1/c1.1", True)):
-        got = vote(small, name, (name, 5))
-        expect(got is wanted,
-               "self.may_prepare admits one transaction at a time, and k1/c1.1 came first; on a Prepare "
-               f"for {name}, s1 voted {spelled(got)}, expected {spelled(wanted)}")  # fmt: skip
+    for name, wanted, rule, look_at in (
+        ("k1/c1.1", True, JUSTIFIED_NO, "whether self.prepared changes before self.may_prepare is called"),
+        ("k1/c2.1", False, VALIDATION, ""),
+        ("k1/c1.1", True, None, "whether a transaction that is already prepared is validated again"),
+    ):
+        story = f"self.may_prepare admits one transaction at a time; k1/c1.1 is first; a Prepare for {name} arrived"
+        expect_vote(vote(small, name, (name, 5)), wanted, story, rule, look_at)
     small.deliver("k1", Decision("k1/c1.1", None))
     got = vote(small, "k1/c3.1", ("k1/c2.1", 5))
     left = sorted(dict(small.attributes()["prepared"]))
     expect(got is True or "k1/c1.1" not in left,
            "self.may_prepare admits one transaction at a time; k1/c1.1 has aborted but is still in "
            f"self.prepared, so s1 voted {spelled(got)} on k1/c3.1, expected yes",
-           look_at="on_decision, which must remove the transaction from self.prepared")  # fmt: skip
-    expect(got is True,
-           "self.may_prepare rejected k1/c2.1 and now accepts k1/c3.1, which writes the same key; s1 "
-           f"voted {spelled(got)}, expected yes",
-           look_at="locks that are taken before self.may_prepare is called")  # fmt: skip
+           look_at="on_decision: what it leaves in self.prepared", rule=decides_once)  # fmt: skip
+    expect_vote(got, True, "self.may_prepare rejected k1/c2.1 and now accepts k1/c3.1, which writes the same key",
+                locks_all_or_none, "locks that are taken before self.may_prepare is called")  # fmt: skip
 
 
-@checks("12.4", "a decision is applied completely and exactly once, and releases the locks", points=3,
-        source=COMMIT, look_at="what happens to each write and each lock")  # fmt: skip
+@checks("12.4", "a decided transaction is never prepared again", points=2)
+def no_ghosts(program):
+    node = participant(program)
+    node.deliver("k1", Decision("k1/c1.1", None))
+    for after in ("", " and a crash"):
+        is_recorded = "k1/c1.1" in dict(node.observe()["decided"])
+        got = vote(node, "k1/c1.1", ("ana", 5))
+        expect(got is not True,
+               f"k1/c1.1 aborted; after that{after}, its Prepare arrived late, and s1 voted yes",
+               look_at="on_prepare: a transaction that is in self.decided" if is_recorded
+               else "on_decision: a decision for a transaction that is not prepared here")  # fmt: skip
+        other = f"k1/c2.{len(after)}"
+        got = vote(node, other, ("ana", 1))
+        story = f"k1/c1.1 aborted before its Prepare arrived, so ana is not locked; {other} writes ana"
+        expect_vote(got, True, story, JUSTIFIED_NO)
+        node.deliver("k1", Decision(other, 4))
+        is_released = "ana" not in locked(node) and other not in dict(node.observe()["prepared"])
+        vote(node, other, ("ana", 1))
+        got = vote(node, f"{other}0", ("ana", 2))
+        story = f"{other} committed, and then a duplicate of its Prepare arrived; {other}0 writes ana"
+        if is_released:
+            expect_vote(got, True, story, look_at="whether self.decided has the commit, and on_prepare consults it")
+        else:
+            expect_vote(got, True, story, decides_once, "on_decision: what a commit leaves behind")
+        node.deliver("k1", Decision(f"{other}0", None))
+        node.restart()
+        expect(f"{other}0" not in dict(node.observe()["prepared"]),
+               f"s1 handled the abort of {other}0 and crashed; that transaction is prepared again",
+               look_at="whether on_decision calls self.keep()", rule=DURABLE)  # fmt: skip
+    node = participant(program)
+    node.deliver("k1", Decision("k1/c1.1", None))
+    node.restart()
+    got = vote(node, "k1/c1.1", ("ana", 5))
+    expect(got is not True,
+           "k1/c1.1 aborted before its Prepare arrived, but after a crash s1 voted yes on that Prepare",
+           look_at="whether a decision is persisted if the transaction is not prepared here")  # fmt: skip
+
+
+@checks("12.4", "a decision is applied completely and exactly once, and releases the locks", points=3)
 def decides_once(program):
     for time, crash in ((9, False), (None, False), (9, True), (None, True)):
         node = participant(program)
@@ -166,14 +247,15 @@ def decides_once(program):
             got = {key: value for key, value in versions(node).items() if value}
             expect(got == wanted,
                    f"k1/c1.1 appends 6 and 5 to ana and 7 to ben; it {decision}{after}; self.versions is "
-                   f"{got}, expected {wanted}")  # fmt: skip
+                   f"{got}, expected {wanted}",
+                   rule=WRITES_ONCE if time else Requirement("an aborted transaction writes nothing"))  # fmt: skip
         got = vote(node, "k1/c2.1", ("ana", 1), ("ben", 1))
-        expect(got is True,
-               f"k1/c1.1 has {decision}, so its locks are free; k1/c2.1 writes ana and ben; s1 voted "
-               f"{spelled(got)}, expected yes")  # fmt: skip
+        expect_vote(got, True, f"k1/c1.1 has {decision}, so its locks are free; k1/c2.1 writes ana and ben",
+                    look_at="on_decision: what it leaves in self.locks and self.prepared")  # fmt: skip
         node.deliver("k1", Decision("k1/c1.1", time))
         got = vote(node, "k1/c3.1", ("ben", 1))
-        expect(got is False, "a duplicate decision for k1/c1.1 released the lock that k1/c2.1 holds on ben")
+        story = "k1/c2.1 has locked ben; the decision for k1/c1.1 arrived again, and then k1/c3.1 writes ben"
+        expect_vote(got, False, story, ISOLATION, "on_decision: whose locks a duplicate releases")
     node, other = participant(program), Prepare("k1/c9.1", 0, ("ana",), (("eva", 1),))
     node.deliver("k1", other)
     lists, decided = {}, {}
@@ -193,43 +275,11 @@ def decides_once(program):
             lists[key] = (*lists.get(key, ()), (time, value))
         what = "is not prepared here" if writes is None else f"reads eva and writes {writes}"
         expect_state(node, f"k1/c9.1 has locked eva; {name} {what}; s1 received {Decision(name, time)}",
-                     versions=lists, decided=decided, prepared={"k1/c9.1": other}, locks={"eva": "k1/c9.1"})  # fmt: skip
+                     versions=lists, decided=decided, prepared={"k1/c9.1": other}, locks={"eva": "k1/c9.1"},
+                     rules=(ACCURATE, DURABLE))  # fmt: skip
 
 
-@checks("12.4", "a decided transaction is never prepared again", points=2, source=COMMIT,
-        look_at="self.decided, in both methods")  # fmt: skip
-def no_ghosts(program):
-    node = participant(program)
-    node.deliver("k1", Decision("k1/c1.1", None))
-    node.restart()
-    got = vote(node, "k1/c1.1", ("ana", 5))
-    expect(got is not True,
-           "k1/c1.1 aborted before its Prepare arrived, but after a crash s1 voted yes on that Prepare "
-           "and locked ana",
-           look_at="whether such a decision is persisted")  # fmt: skip
-    node = participant(program)
-    node.deliver("k1", Decision("k1/c1.1", None))
-    for after in ("", " and a crash"):
-        got = vote(node, "k1/c1.1", ("ana", 5))
-        expect(got is not True,
-               f"k1/c1.1 aborted; after that{after}, its Prepare arrived late, and s1 voted yes and locked "
-               "ana")  # fmt: skip
-        other = f"k1/c2.{len(after)}"
-        got = vote(node, other, ("ana", 1))
-        expect(got is True,
-               f"k1/c1.1 aborted before its Prepare arrived, so ana is not locked; {other} writes ana; s1 "
-               f"voted {spelled(got)}, expected yes")  # fmt: skip
-        node.deliver("k1", Decision(other, 4))
-        vote(node, other, ("ana", 1))
-        got = vote(node, f"{other}0", ("ana", 2))
-        expect(got is True,
-               f"{other} committed, and then a duplicate of its Prepare arrived; {other}0 writes ana; s1 "
-               f"voted {spelled(got)}, expected yes")  # fmt: skip
-        node.deliver("k1", Decision(f"{other}0", None))
-        node.restart()
-
-
-@checks("12.4", "applying a decision is atomic across crashes", points=1, source=COMMIT,
+@checks("12.4", "applying a decision is atomic across crashes", points=1,
         look_at="how often you call self.keep(), and when")  # fmt: skip
 def decides_wholly(program):
     node = participant(program)
@@ -281,6 +331,30 @@ def decisions(node, transaction, member="c1"):
     return [message.time for message in node.all_sent_to(member, Decision) if message.transaction == transaction]
 
 
+def unless_silent(node, transaction, rule=None):
+    """Return `rule`, or ANNOUNCED if the coordinator has decided the transaction and not told its client."""
+    is_silent = transaction in dict(node.observe()["decided"]) and not decisions(node, transaction)
+    return ANNOUNCED if is_silent else rule
+
+
+def commits_on_last_vote(node, name, shards, copies, rule=None):
+    """Submit a transaction, deliver each participant's yes vote `copies` times, and expect a commit at the end."""
+    submit(node, name, shards)
+    for shard in shards:
+        expect(not decisions(node, name),
+               f"the participants of {name} are {' and '.join(shards)}, but k1 decided before {shard} had voted",
+               rule=rule)  # fmt: skip
+        for _ in range(copies):
+            votes(node, name, **{shard: True})
+    got = decisions(node, name)
+    expect(got and None not in got,
+           f"every participant of {name} ({' and '.join(shards)}) voted yes; k1 sent c1 the decisions {got}, "
+           "expected a commit timestamp", rule=unless_silent(node, name, rule))  # fmt: skip
+    for shard in shards:
+        expect(decisions(node, name, shard)[-1:] == got[-1:],
+               f"k1 committed {name} but did not tell {shard}", rule=ANNOUNCED)  # fmt: skip
+
+
 def needs_every_vote(program, size):
     """Run transactions on `size` of five shards, in which each participant in turn votes last."""
     shards = ("s1", "s2", "s3", "s10", "s11")
@@ -292,44 +366,193 @@ def needs_every_vote(program, size):
             node.deliver("c1", Submit(name, 0, (), tuple((key[shard], 5) for shard in involved)))
             for shard in (*others, *others[:1]):
                 votes(node, name, **{shard: True})
-            story = f"the participants of {name} are {', '.join(involved)}, and all but {last} voted yes"
+            story = f"the participants of {name} are {', '.join(involved)}, and only {last} had yet to vote"
             expect(not decisions(node, name), f"{story}; k1 sent the decisions {decisions(node, name)} without waiting for {last}")
             votes(node, name, **{last: is_yes})
             for member in ("c1", *involved):
                 got = decisions(node, name, member)
                 expect(got and all((time is not None) == is_yes for time in got),
                        f"{story}; then {last} voted {spelled(is_yes)}; k1 sent {member} the decisions {got}, "
-                       f"expected {'a commit timestamp' if is_yes else 'None for an abort'}")  # fmt: skip
+                       f"expected {'a commit timestamp' if is_yes else 'None for an abort'}",
+                       rule=unless_silent(node, name, None if is_yes else one_decision))  # fmt: skip
     name = "k1/c1.first"
     node.deliver("c1", Submit(name, 0, (), tuple((key[shard], 5) for shard in involved)))
     votes(node, name, **{involved[0]: False})
     expect(set(decisions(node, name)) == {None},
            f"the first of {size} participants voted no; k1 sent c1 the decisions {decisions(node, name)}, expected "
-           "None for an abort")  # fmt: skip
+           "None for an abort",
+           rule=unless_silent(node, name, one_decision))  # fmt: skip
 
 
-@checks("12.5", "a commit needs a yes vote from every participant", points=2, source=COMMIT,
-        look_at="which votes you count, and what you compare them with")  # fmt: skip
+@checks("12.5", "a transaction commits exactly when every one of its participants has voted yes", points=2,
+        source=COMMIT)  # fmt: skip
 def needs_all(program):
+    for shards in (SHARDS, ("s2",)):
+        commits_on_last_vote(coordinator(program), "k1/c1.1", shards, 1)
+    duplicates = Requirement("a duplicate of a yes vote changes nothing")
+    commits_on_last_vote(coordinator(program), "k1/c1.1", SHARDS, 2, duplicates)
     node = coordinator(program)
     for number, shards in enumerate((SHARDS, ("s2",), SHARDS, ("s1",)), 1):
-        name = f"k1/c1.{number}"
-        submit(node, name, shards)
-        for shard in shards:
-            expect(not decisions(node, name),
-                   f"the participants of {name} are {' and '.join(shards)}, but k1 decided before {shard} "
-                   "had voted; duplicate votes must not count twice")  # fmt: skip
-            votes(node, name, **{shard: True})
-            votes(node, name, **{shard: True})
-        got = decisions(node, name)
-        expect(got and None not in got,
-               f"every participant of {name} voted yes; k1 sent c1 the decisions {got}, expected a commit "
-               "timestamp")  # fmt: skip
-        for shard in shards:
-            expect(decisions(node, name, shard)[-1:] == got[-1:],
-                   f"k1 committed {name} but did not tell {shard}")  # fmt: skip
+        commits_on_last_vote(node, f"k1/c1.{number}", shards, 2, one_by_one)
     for size in (1, 3, 4, 5):
         needs_every_vote(program, size)
+
+
+@checks("12.5", "a decision is persisted before it is announced", points=2, source=COMMIT,
+        look_at="whether you call self.keep() before self.tell(), for commits and for aborts")  # fmt: skip
+def keeps_before_telling(program):
+    for is_yes in (True, False):
+        node = coordinator(program)
+        submit(node, "k1/c1.1")
+        votes(node, "k1/c1.1", s1=True)
+        disk = dict(node.storage)
+        votes(node, "k1/c1.1", s2=is_yes)
+        for effect in node.effects:
+            disk.update(effect[1] if effect[0] == "save" else {})
+            if effect[0] == "send" and isinstance(effect[2], Decision):
+                kept = dict(disk.get("decided", ())).get("k1/c1.1", "nothing")
+                expect(kept == effect[2].time,
+                       f"k1 sent {effect[1]} the decision {effect[2].time} for k1/c1.1 while its disk held "
+                       f"{kept}; after a crash at that moment, it could decide differently")  # fmt: skip
+    for how in ("the votes timed out", "s1 asked about an unknown transaction"):
+        node = coordinator(program)
+        if "timed out" in how:
+            submit(node, "k1/c1.1")
+            node.fire(("votes", "k1/c1.1"))
+        else:
+            node.deliver("s1", Ask("k1/c1.1"))
+        disk = {}
+        for effect in node.effects:
+            disk.update(effect[1] if effect[0] == "save" else {})
+            expect(effect[0] != "send" or "k1/c1.1" in dict(disk.get("decided", ())),
+                   f"{how}, and k1 announced the abort of k1/c1.1 before persisting it")  # fmt: skip
+
+
+@checks("12.5", "a presumed abort is announced, and stays an abort across crashes", points=2)
+def remembers_aborts(program):
+    node = coordinator(program)
+    submit(node, "k1/c1.1")
+    node.restart()
+    votes(node, "k1/c1.1", s1=True)
+    node.deliver("s1", Ask("k1/c1.1"))
+    got = decisions(node, "k1/c1.1", "s1")
+    expect(got and set(got) == {None},
+           "k1 crashed before deciding k1/c1.1; then s1's yes vote arrived, and s1 asked; k1 sent s1 the "
+           f"decisions {got}, expected None for an abort",
+           rule=UNKNOWN_VOTES if got else ANNOUNCED)  # fmt: skip
+    node.restart()
+    submit(node, "k1/c1.1")
+    votes(node, "k1/c1.1", s1=True, s2=True)
+    got = decisions(node, "k1/c1.1")
+    expect(got and set(got) == {None},
+           "k1 told s1 that k1/c1.1 had aborted, and crashed; the client resubmitted it and two yes votes "
+           f"arrived; k1 sent the client the decisions {got}, expected None",
+           rule=None if got else ANNOUNCED)  # fmt: skip
+    for is_yes in (True, False):
+        node = coordinator(program)
+        submit(node, "k1/c1.1")
+        node.restart()
+        votes(node, "k1/c1.1", s1=is_yes)
+        submit(node, "k1/c1.1")
+        votes(node, "k1/c1.1", s2=True)
+        story = f"k1 crashed, and s1's {spelled(is_yes)} vote arrived before the client resubmitted k1/c1.1, so k1 must ignore it"
+        expect(not decisions(node, "k1/c1.1"),
+               f"{story}; since then only s2 has voted, but k1 sent the decisions {decisions(node, 'k1/c1.1')}",
+               rule=UNKNOWN_VOTES)  # fmt: skip
+        votes(node, "k1/c1.1", s1=True)
+        got = decisions(node, "k1/c1.1")
+        expect(got and None not in got,
+               f"{story}; then both participants voted yes; k1 sent the decisions {got}, expected a commit timestamp",
+               rule=UNKNOWN_VOTES)  # fmt: skip
+
+
+@checks("12.5", "the first no vote aborts, and a decision is final", points=2, source=COMMIT)
+def one_decision(program):
+    for how in ("s2 voted no", "s2's vote timed out"):
+        node = coordinator(program)
+        submit(node, "k1/c1.1")
+        votes(node, "k1/c1.1", s1=True)
+        if "no" in how:
+            votes(node, "k1/c1.1", s2=False)
+        else:
+            node.fire(("votes", "k1/c1.1"))
+        got = decisions(node, "k1/c1.1")
+        expect(got and set(got) == {None},
+               f"s1 voted yes and {how}; k1 sent c1 the decisions {got}, expected None for an abort",
+               rule=None if "no" in how else Requirement("decide(transaction, False) aborts an undecided transaction"))
+        votes(node, "k1/c1.1", s2=True, s1=True)
+        got = decisions(node, "k1/c1.1")
+        expect(set(got) == {None},
+               f"k1/c1.1 aborted because {how}; after two late yes votes, k1 had sent c1 the decisions "
+               f"{got}, expected only None",
+               look_at="votes that arrive after the decision")  # fmt: skip
+    node = coordinator(program)
+    submit(node, "k1/c1.2")
+    votes(node, "k1/c1.2", s1=False)
+    got = decisions(node, "k1/c1.2")
+    expect(got and set(got) == {None},
+           f"s1 voted no, so k1 need not wait for s2; it sent c1 the decisions {got}, expected None for an "
+           "abort")  # fmt: skip
+    node = coordinator(program)
+    submit(node, "k1/c1.1")
+    votes(node, "k1/c1.1", s1=True, s2=True)
+    first = decisions(node, "k1/c1.1")
+    votes(node, "k1/c1.1", s2=False)
+    if ("votes", "k1/c1.1") in node.timers:
+        node.fire(("votes", "k1/c1.1"))
+    node.deliver("s1", Ask("k1/c1.1"))
+    got = decisions(node, "k1/c1.1") + decisions(node, "k1/c1.1", "s1")
+    expect(set(got) == set(first),
+           f"k1 had announced {first} for k1/c1.1; after a late no vote, the timeout and an Ask, it had "
+           f"sent the decisions {got}",
+           look_at="what decide does with a transaction that is already decided")  # fmt: skip
+    for is_yes in (True, False):
+        node = coordinator(program)
+        submit(node, "k1/c1.1")
+        votes(node, "k1/c1.1", s1=True, s2=is_yes)
+        first = decisions(node, "k1/c1.1")[:1]
+        for after in ("", " after a crash"):
+            if after:
+                node.restart()
+            before = len(decisions(node, "k1/c1.1", "s1"))
+            node.deliver("s1", Ask("k1/c1.1"))
+            got = decisions(node, "k1/c1.1", "s1")[before:]
+            expect(got and set(got) == set(first),
+                   f"k1 had announced {first} for k1/c1.1; s1 asked again{after}, and k1 sent it {got or 'nothing'}",
+                   look_at="what decide does with a transaction that is already decided",
+                   rule=None if got else ANNOUNCED)  # fmt: skip
+
+
+@checks("12.5", "each commit gets a new timestamp, higher than all earlier ones", points=1,
+        look_at="where the commit timestamp comes from")  # fmt: skip
+def times_rise(program):
+    node, last = coordinator(program), 0
+    for number in range(1, 7):
+        name = f"k1/c1.{number}"
+        submit(node, name)
+        votes(node, name, s1=True, s2=True)
+        time = decisions(node, name)[-1]
+        expect(number > 1 or (isinstance(time, int) and time > 0),
+               f"the first commit has the timestamp {time!r}, expected a positive integer")  # fmt: skip
+        expect(isinstance(time, int) and time > last,
+               "k1 committed one transaction with timestamp "
+               f"{last}{', crashed,' if number % 2 == 0 else ''} and committed the next with timestamp "
+               f"{time}")  # fmt: skip
+        last = time
+        if number % 2:
+            node.restart()
+    for name in ("k1/c1.7", "k1/c1.8"):
+        submit(node, name)
+        for _ in range(3):
+            node.deliver("c1", Begin("k1/c1.9"))
+        before = node.sent_to("c1", Began).time
+        votes(node, name, s1=True, s2=True)
+        node.restart()
+        node.deliver("c1", Begin("k1/c1.9"))
+        time, after = decisions(node, name)[-1], node.sent_to("c1", Began).time
+        expect(before < time < after,
+               f"k1 issued the snapshot timestamp {before}, the commit timestamp {time} and, after a crash, the "
+               f"snapshot timestamp {after}; they must increase")  # fmt: skip
 
 
 def interleaved(draw, involved):
@@ -352,6 +575,7 @@ def expect_outcomes(node, names, outcomes, story):
     return stored
 
 
+@Requirement("each transaction's votes, timeout and Asks determine its one decision")
 def decides_in_any_order(program, seed):
     """Interleave transactions of 1 to 5 participants with timeouts and crashes, and compare with a model."""
     shards, draw = ("s1", "s2", "s3", "s10", "s11"), Random(seed)
@@ -385,14 +609,16 @@ def decides_in_any_order(program, seed):
         story = f"{name} has the participants {involved[name]} and yes votes from {sorted(yes.get(name, ()))}; {event}" if name else "k1 crashed"
         stored = expect_outcomes(node, involved, outcomes, story)
         told = [message for _, message in node.sent[before:] if isinstance(message, Decision)]
-        expect(told or name not in outcomes or name in times, f"{story}; k1 decided but sent no Decision")
+        expect(told or name not in outcomes or name in times,
+               f"{story}; k1 decided but sent no Decision",
+               rule=ANNOUNCED)  # fmt: skip
         times = stored | times
         for message in told:
             expect(message.transaction in times and message.time == times[message.transaction],
                    f"{story}; k1 sent {message}, but the decisions that it first persisted are {times}")  # fmt: skip
 
 
-@checks("12.5", "votes are counted separately for each transaction", points=1, source=COMMIT,
+@checks("12.5", "votes are counted separately for each transaction", points=1,
         look_at="state that is shared between transactions")  # fmt: skip
 def one_by_one(program):
     node = coordinator(program)
@@ -413,157 +639,6 @@ def one_by_one(program):
         decides_in_any_order(program, seed)
 
 
-@checks("12.5", "one no vote aborts, and a decision is final", points=2, source=COMMIT,
-        look_at="votes that arrive after the decision")  # fmt: skip
-def one_decision(program):
-    for how in ("s2 voted no", "s2's vote timed out"):
-        node = coordinator(program)
-        submit(node, "k1/c1.1")
-        votes(node, "k1/c1.1", s1=True)
-        if "no" in how:
-            votes(node, "k1/c1.1", s2=False)
-        else:
-            node.fire(("votes", "k1/c1.1"))
-        got = decisions(node, "k1/c1.1")
-        expect(got and set(got) == {None},
-               f"s1 voted yes and {how}; k1 sent c1 the decisions {got}, expected None for an abort",
-               look_at="the first no, which aborts at once" if "no" in how else "decide, which the timeout calls")  # fmt: skip
-        votes(node, "k1/c1.1", s2=True, s1=True)
-        got = decisions(node, "k1/c1.1")
-        expect(set(got) == {None},
-               f"k1/c1.1 aborted because {how}; after two late yes votes, k1 had sent c1 the decisions "
-               f"{got}, expected only None")  # fmt: skip
-    node = coordinator(program)
-    submit(node, "k1/c1.2")
-    votes(node, "k1/c1.2", s1=False)
-    got = decisions(node, "k1/c1.2")
-    expect(got and set(got) == {None},
-           f"s1 voted no, so k1 need not wait for s2; it sent c1 the decisions {got}, expected None for an "
-           "abort")  # fmt: skip
-    node = coordinator(program)
-    submit(node, "k1/c1.1")
-    votes(node, "k1/c1.1", s1=True, s2=True)
-    first = decisions(node, "k1/c1.1")
-    votes(node, "k1/c1.1", s2=False)
-    if ("votes", "k1/c1.1") in node.timers:
-        node.fire(("votes", "k1/c1.1"))
-    node.deliver("s1", Ask("k1/c1.1"))
-    got = decisions(node, "k1/c1.1") + decisions(node, "k1/c1.1", "s1")
-    expect(set(got) == set(first),
-           f"k1 had announced {first} for k1/c1.1; after a late no vote, the timeout and an Ask, it had "
-           f"sent the decisions {got}")  # fmt: skip
-    for is_yes in (True, False):
-        node = coordinator(program)
-        submit(node, "k1/c1.1")
-        votes(node, "k1/c1.1", s1=True, s2=is_yes)
-        first = decisions(node, "k1/c1.1")[:1]
-        for after in ("", " after a crash"):
-            if after:
-                node.restart()
-            before = len(decisions(node, "k1/c1.1", "s1"))
-            node.deliver("s1", Ask("k1/c1.1"))
-            got = decisions(node, "k1/c1.1", "s1")[before:]
-            expect(got and set(got) == set(first),
-                   f"k1 had announced {first} for k1/c1.1; s1 asked again{after}, and k1 sent it {got or 'nothing'}",
-                   look_at="decide, which must announce an old decision too")  # fmt: skip
-
-
-@checks("12.5", "a decision is persisted before it is announced", points=2, source=COMMIT,
-        look_at="the order of self.keep() and self.tell()")  # fmt: skip
-def keeps_before_telling(program):
-    for is_yes in (True, False):
-        node = coordinator(program)
-        submit(node, "k1/c1.1")
-        votes(node, "k1/c1.1", s1=True)
-        disk = dict(node.storage)
-        votes(node, "k1/c1.1", s2=is_yes)
-        for effect in node.effects:
-            disk.update(effect[1] if effect[0] == "save" else {})
-            if effect[0] == "send" and isinstance(effect[2], Decision):
-                kept = dict(disk.get("decided", ())).get("k1/c1.1", "nothing")
-                expect(kept == effect[2].time,
-                       f"k1 sent {effect[1]} the decision {effect[2].time} for k1/c1.1 while its disk held "
-                       f"{kept}; after a crash at that moment, it could decide differently")  # fmt: skip
-    for how in ("the votes timed out", "s1 asked about an unknown transaction"):
-        node = coordinator(program)
-        if "timed out" in how:
-            submit(node, "k1/c1.1")
-            node.fire(("votes", "k1/c1.1"))
-        else:
-            node.deliver("s1", Ask("k1/c1.1"))
-        disk = {}
-        for effect in node.effects:
-            disk.update(effect[1] if effect[0] == "save" else {})
-            expect(effect[0] != "send" or "k1/c1.1" in dict(disk.get("decided", ())),
-                   f"{how}, and k1 announced the abort of k1/c1.1 before persisting it")  # fmt: skip
-
-
-@checks("12.5", "an abort stays an abort across crashes", points=2, source=COMMIT,
-        look_at="a presumed abort, which no participant voted for")  # fmt: skip
-def remembers_aborts(program):
-    node = coordinator(program)
-    submit(node, "k1/c1.1")
-    node.restart()
-    votes(node, "k1/c1.1", s1=True)
-    node.deliver("s1", Ask("k1/c1.1"))
-    got = decisions(node, "k1/c1.1", "s1")
-    expect(got and set(got) == {None},
-           f"k1 crashed before deciding k1/c1.1, and then s1 asked; k1 sent the decisions {got}, expected "
-           "None for an abort")  # fmt: skip
-    node.restart()
-    submit(node, "k1/c1.1")
-    votes(node, "k1/c1.1", s1=True, s2=True)
-    got = decisions(node, "k1/c1.1")
-    expect(got and set(got) == {None},
-           "k1 told s1 that k1/c1.1 had aborted, and crashed; the client resubmitted it and two yes votes "
-           f"arrived; k1 sent the client the decisions {got}, expected None")  # fmt: skip
-    for is_yes in (True, False):
-        node = coordinator(program)
-        submit(node, "k1/c1.1")
-        node.restart()
-        votes(node, "k1/c1.1", s1=is_yes)
-        submit(node, "k1/c1.1")
-        votes(node, "k1/c1.1", s2=True)
-        story = f"k1 crashed, and s1's {spelled(is_yes)} vote arrived before the client resubmitted k1/c1.1, so k1 must ignore it"
-        expect(not decisions(node, "k1/c1.1"),
-               f"{story}; since then only s2 has voted, but k1 sent the decisions {decisions(node, 'k1/c1.1')}",
-               look_at="votes for a transaction that is not in self.running")  # fmt: skip
-        votes(node, "k1/c1.1", s1=True)
-        got = decisions(node, "k1/c1.1")
-        expect(got and None not in got,
-               f"{story}; then both participants voted yes; k1 sent the decisions {got}, expected a commit timestamp",
-               look_at="votes for a transaction that is not in self.running")  # fmt: skip
-
-
-@checks("12.5", "commit timestamps are strictly increasing", points=1, look_at="self.next_time()")
-def times_rise(program):
-    node, last = coordinator(program), 0
-    for number in range(1, 7):
-        name = f"k1/c1.{number}"
-        submit(node, name)
-        votes(node, name, s1=True, s2=True)
-        time = decisions(node, name)[-1]
-        expect(isinstance(time, int) and time > last,
-               "k1 committed one transaction with timestamp "
-               f"{last}{', crashed,' if number % 2 == 0 else ''} and committed the next with timestamp "
-               f"{time}")  # fmt: skip
-        last = time
-        if number % 2:
-            node.restart()
-    for name in ("k1/c1.7", "k1/c1.8"):
-        submit(node, name)
-        for _ in range(3):
-            node.deliver("c1", Begin("k1/c1.9"))
-        before = node.sent_to("c1", Began).time
-        votes(node, name, s1=True, s2=True)
-        node.restart()
-        node.deliver("c1", Begin("k1/c1.9"))
-        time, after = decisions(node, name)[-1], node.sent_to("c1", Began).time
-        expect(before < time < after,
-               f"k1 issued the snapshot timestamp {before}, the commit timestamp {time} and, after a crash, the "
-               f"snapshot timestamp {after}; they must increase")  # fmt: skip
-
-
 # -- 12.6 In doubt ---------------------------------------------------------------------------------
 
 
@@ -572,54 +647,25 @@ def asked(node, member, transaction):
     return len([message for message in node.all_sent_to(member, Ask) if message.transaction == transaction])
 
 
-@checks("12.6", "a participant in doubt keeps asking its coordinator", points=2, source=COMMIT,
-        look_at="whether you set the timer again")  # fmt: skip
-def asks_until_told(program):
-    node = participant(program)
-    vote(node, "k1/c1.1", ("ana", 5))
-    vote(node, "k2/c2.1", ("ben", 5))
-    for turn in range(1, 40):
-        if turn in (3, 6):
-            node.restart()
-        for transaction in ("k1/c1.1", "k2/c2.1"):
-            member, timer = transaction[:2], ("ask", transaction)
-            expect(timer in node.timers,
-                   f"s1 is in doubt about {transaction}, but will never ask again: the timer {timer} is "
-                   "not set")  # fmt: skip
-            wait_ms = node.timers[timer][1] / 1000
-            expect(wait_ms <= 5 * ASK_MS,
-                   f"s1 is in doubt about {transaction}, and waits {wait_ms:g} ms before it asks again; "
-                   f"ASK_MS is {ASK_MS}")  # fmt: skip
-            before = asked(node, member, transaction)
-            node.fire(timer)
-            expect(asked(node, member, transaction) > before,
-                   f"s1 is in doubt about {transaction}, but it sent no Ask to {member} on timeout number "
-                   f"{turn}")  # fmt: skip
-    node = by_hand(program, "Participant", "s1", peers=("s2", "k1", "k2", "k10"), clients=("c1",))
-    timer = ("ask", "k10/c1.1")
-    node.deliver("k10", Prepare("k10/c1.1", 0, (), (("ana", 5),)))
-    for minute in range(1, 121):
-        node.pass_ms(60_000)
-        before = len(node.sent)
-        node.fire(timer)
-        to = sorted({member for member, message in node.sent[before:] if isinstance(message, Ask)})
-        story = f"s1 has been in doubt about k10/c1.1 for {minute} min"
-        expect(to == ["k10"],
-               f"{story}; it sent an Ask to {to or 'nobody'}, expected only k10: another coordinator would presume an abort",
-               look_at="coordinator_of(transaction)")  # fmt: skip
-        expect(timer in node.timers, f"{story}, and will never ask again: the timer {timer} is not set")
-        wait_ms = node.timers[timer][1] / 1000
-        expect(ASK_MS / 4 <= wait_ms <= 5 * ASK_MS, f"{story}, and waits {wait_ms:g} ms before it asks again; ASK_MS is {ASK_MS}")
+def time_out(node, transaction):
+    """Fire the transaction's timer, and expect that the participant is still prepared afterwards."""
+    timer = ("ask", transaction)
+    expect(timer in node.timers,
+           f"s1 is in doubt about {transaction}, but will never ask again: the timer {timer} is not set",
+           look_at="whether in_doubt always sets this timer again", rule=asks_until_told)  # fmt: skip
+    node.fire(timer)
+    expect(transaction in dict(node.observe()["prepared"]),
+           f"s1 has received no decision for {transaction}, but removed it from self.prepared on a timeout")
 
 
-@checks("12.6", "a prepared participant never decides on its own", points=3, source=COMMIT,
+@checks("12.6", "a participant in doubt stays prepared and keeps its locks", points=3, source=COMMIT,
         look_at="any state that in_doubt changes")  # fmt: skip
 def never_guesses(program):
     for crash in (False, True):
         node = participant(program)
         vote(node, "k1/c1.1", ("ana", 5))
         for _ in range(12):
-            node.fire(("ask", "k1/c1.1"))
+            time_out(node, "k1/c1.1")
         if crash:
             node.restart()
         got = vote(node, "k1/c2.1", ("ana", 1))
@@ -636,9 +682,55 @@ def never_guesses(program):
         node.deliver("k1", prepare)
         for _ in range(120):
             node.pass_ms(60_000)
-            node.fire(("ask", "k1/c1.1"))
+            time_out(node, "k1/c1.1")
         expect_state(node, f"s1 has been in doubt about {prepare} for two hours", prepared={"k1/c1.1": prepare},
                      locks={key: "k1/c1.1" for key, _ in prepare.writes}, decided={}, versions={})  # fmt: skip
+
+
+@checks("12.6", "a participant in doubt keeps asking its coordinator", points=2)
+def asks_until_told(program):
+    node = participant(program)
+    vote(node, "k1/c1.1", ("ana", 5))
+    vote(node, "k2/c2.1", ("ben", 5))
+    for turn in range(1, 40):
+        if turn in (3, 6):
+            node.restart()
+        for transaction in ("k1/c1.1", "k2/c2.1"):
+            member, timer = transaction[:2], ("ask", transaction)
+            expect(timer in node.timers,
+                   f"s1 is in doubt about {transaction}, but will never ask again: the timer {timer} is "
+                   "not set",
+                   look_at="whether in_doubt always sets this timer again")  # fmt: skip
+            wait_ms = node.timers[timer][1] / 1000
+            expect(wait_ms <= 5 * ASK_MS,
+                   f"s1 is in doubt about {transaction}, and waits {wait_ms:g} ms before it asks again; "
+                   f"ASK_MS is {ASK_MS}",
+                   rule=ASK_INTERVAL)  # fmt: skip
+            before = asked(node, member, transaction)
+            is_misdirected = Ask(transaction) in node.fire(timer)
+            expect(asked(node, member, transaction) > before,
+                   f"s1 is in doubt about {transaction}, but it sent no Ask to {member} on timeout number "
+                   f"{turn}",
+                   rule=OWN_COORDINATOR if is_misdirected else None)  # fmt: skip
+    node = by_hand(program, "Participant", "s1", peers=("s2", "k1", "k2", "k10"), clients=("c1",))
+    timer = ("ask", "k10/c1.1")
+    node.deliver("k10", Prepare("k10/c1.1", 0, (), (("ana", 5),)))
+    for minute in range(1, 121):
+        node.pass_ms(60_000)
+        before = len(node.sent)
+        node.fire(timer)
+        to = sorted({member for member, message in node.sent[before:] if isinstance(message, Ask)})
+        story = f"s1 has been in doubt about k10/c1.1 for {minute} min"
+        expect(to == ["k10"],
+               f"{story}; it sent an Ask to {to or 'nobody'}, expected only k10: another coordinator would presume an abort",
+               look_at="how you find the coordinator" if to else "", rule=OWN_COORDINATOR if to else None)  # fmt: skip
+        expect(timer in node.timers,
+               f"{story}, and will never ask again: the timer {timer} is not set",
+               look_at="whether in_doubt always sets this timer again")  # fmt: skip
+        wait_ms = node.timers[timer][1] / 1000
+        expect(ASK_MS / 4 <= wait_ms <= 5 * ASK_MS,
+               f"{story}, and waits {wait_ms:g} ms before it asks again; ASK_MS is {ASK_MS}",
+               rule=ASK_INTERVAL)  # fmt: skip
 
 
 # -- Part A: all or nothing ------------------------------------------------------------------------
@@ -664,8 +756,7 @@ def is_settled(views):
     return not any(view.get("prepared") for view in views.values())
 
 
-@checks("12.A", "transactions are atomic in every explored schedule", points=3, source=COMMIT,
-        look_at="messages that are sent before the state is persisted")  # fmt: skip
+@checks("12.A", "transactions are atomic in every explored schedule", points=3)
 def atomic_in_any_order(program):
     one = payments([payment(5, HERE, THERE)])
     all_orders(program, one, Bounds(restarts=2, cuts=True, states_max=8_000), "one transfer")
@@ -676,8 +767,7 @@ def atomic_in_any_order(program):
     walks(program, three, count=300, limits=limits, judge=is_whole)
 
 
-@checks("12.A", "no participant stays in doubt once all nodes have recovered", points=2, source=COMMIT,
-        look_at="who asks for the decision, and who responds")  # fmt: skip
+@checks("12.A", "no participant stays in doubt once all nodes have recovered", points=2)
 def doubts_end(program):
     no_dead_end(program, payments([payment(5, HERE, THERE)]), is_settled, Bounds(restarts=1, cuts=True, states_max=8_000),
                 "a participant stays in doubt forever, although every node is up")  # fmt: skip
@@ -694,8 +784,7 @@ def is_whole(run):
     return None if odd is None else Violation("a transfer updates both accounts or neither", what)
 
 
-@checks("12.A", "a bank loses no money while its nodes crash", points=3, source=COMMIT,
-        look_at="the sum of all accounts")  # fmt: skip
+@checks("12.A", "transfers stay atomic while nodes crash", points=3)
 def keeps_the_money(program):
     shards = ("s1", "s2", "s3")
     names = {shard: [name for name in NAMES if server_of(name, shards) == shard][:2] for shard in shards}
@@ -717,13 +806,14 @@ def keeps_the_money(program):
         doubts = [name for view in views.values() for name, _ in view["prepared"]]
         expect(not doubts,
                "every node has been up for 3 s, but a shard is still in doubt about "
-               f"{doubts[0] if doubts else ''}")  # fmt: skip
+               f"{doubts[0] if doubts else ''}",
+               rule=doubts_end)  # fmt: skip
         posted = [value for view in views.values() for entries in dict(view["versions"]).values() for _, value in entries]
         expect(sum(posted) == 0, f"the accounts sum to {sum(posted)}, expected 0")
         done = [op for op in run.history if op.outcome == "ok"]
         lost = next((op for op in done if op.value[0][2] not in posted), None)
         expect(lost is None, f"{lost} committed, but its writes are missing")
-        expect(len(done) >= 10, f"only {len(done)} of {len(run.history)} transfers committed")
+        expect(len(done) >= 10, f"only {len(done)} of {len(run.history)} transfers committed", rule=PROGRESS)
 
     work = [[payment(100 * client + turn, accounts[(client + turn) % 6], accounts[(client + 2 * turn + 1) % 6]) for turn in range(1, 25)]
             for client in range(1, 5)]  # fmt: skip

@@ -5,10 +5,33 @@ from __future__ import annotations
 import itertools
 from random import Random
 
-from checks_b_two_phase_commit import AT, SHARDS, decisions, participant, spelled, submit, vote, votes
+from checks import COMPLETES
+from checks_b_two_phase_commit import (
+    AT,
+    PROGRESS,
+    SHARDS,
+    decisions,
+    participant,
+    spelled,
+    submit,
+    vote,
+    votes,
+)
 from given import EPSILON_MS, Ask, Decision, Prepare, Read, Value, timed
 
-from labkit import Link, System, Walk, by_hand, check_isolation, checks, dice, expect, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    by_hand,
+    check_isolation,
+    checks,
+    dice,
+    expect,
+    scenarios,
+    walks,
+)
 from labkit.consistency.cycles import Dependency, anomaly_of, shortest_circle
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
@@ -20,6 +43,12 @@ PERCOLATOR = "Peng & Dabek 2010, section 2.2"
 CRITIQUE = "Berenson et al. 1995, section 4.2"
 ELLE = "Kingsbury & Alvaro 2020, section 3; Adya 1999, chapter 3"
 SPANNER = "Corbett et al. 2012, section 4.1.2"
+
+ANSWERED = Requirement("a read returns None only if a prepared transaction writes the key")
+NO_CONFLICT = Requirement("a transaction passes unless a key that it writes has a version committed after its start")
+ONLY_IF_UNSAFE = Requirement("a transaction is refused only if a yes vote could violate serializability")
+ALL_EDGES = Requirement("the graph has every required edge", source=ELLE)
+REAL_EDGES = Requirement("every edge is a real dependency of its kind", source=ELLE)
 
 
 # -- 12.7 A snapshot -------------------------------------------------------------------------------
@@ -40,6 +69,13 @@ def read(node, key, time):
     return answer.value
 
 
+def read_rule(got, allowed):
+    """Return the rule that a read has broken if it returned `got`, which is not among the `allowed` results."""
+    if allowed == [None]:
+        return waits_for_the_prepared
+    return ANSWERED if got is None else reads_a_moment
+
+
 def reads_while_committing(program, seed):
     """Decide prepared transactions that append several values to a key, and read at many timestamps in between."""
     draw = Random(seed)
@@ -58,21 +94,25 @@ def reads_while_committing(program, seed):
             got, writer = read(node, key, time), ", and its prepared writer started at 6" * (key in waiting)
             expect(got in allowed,
                    f"the (timestamp, value) pairs of {key} are {lists[key]}{writer}; a read at timestamp {time} "
-                   f"returned {got}, expected {' or '.join(map(str, allowed))}")  # fmt: skip
+                   f"returned {got}, expected {' or '.join(map(str, allowed))}",
+                   rule=read_rule(got, allowed))  # fmt: skip
 
 
-@checks("12.7", "a read returns exactly the appends committed up to its timestamp", points=2,
-        source=PERCOLATOR, look_at="how you compare the two timestamps")  # fmt: skip
+@checks("12.7", "a read returns the values committed at or before its timestamp, in order", points=2)
 def reads_a_moment(program):
     node = with_lists(program, "SnapshotShard", x=(3, 5, 9))
     for time in (2, 3, 4, 5, 8, 9, 12, 3):
         wanted = tuple(10 * at for at in (3, 5, 9) if at <= time)
         got = read(node, "x", time)
+        is_off_by_one = time in (3, 5, 9) and got == wanted[:-1]
         expect(got == wanted,
                f"30, 50 and 90 were appended to x at timestamps 3, 5 and 9; a read at timestamp {time} "
-               f"returned {got}, expected {wanted}")  # fmt: skip
+               f"returned {got}, expected {wanted}",
+               look_at="a version whose timestamp equals that of the read" if is_off_by_one else "")  # fmt: skip
     got = read(node, "y", 4)
-    expect(got == (), f"y has never been written; a read returned {got}, expected ()")
+    expect(got == (),
+           f"y has never been written; a read returned {got}, expected ()",
+           look_at="a key that is not in self.versions")  # fmt: skip
     entries = ((0, 7), (2, 7), (2, 0), (2, 7), (10, -3), (11, 7))
     node = participant(program, "SnapshotShard", disk={"versions": (("x", entries),)})
     for time in (11, 0, 1, 2, 9, 10):
@@ -82,7 +122,7 @@ def reads_a_moment(program):
                f"expected {wanted}")  # fmt: skip
 
 
-@checks("12.7", "a read waits for a prepared write that could belong to its snapshot", points=3,
+@checks("12.7", "a read returns None if a prepared writer of the key started before the read's timestamp", points=3,
         source=PERCOLATOR, look_at="self.locks, and the start timestamp of the lock holder")  # fmt: skip
 def waits_for_the_prepared(program):
     for time in (7, None):
@@ -94,14 +134,17 @@ def waits_for_the_prepared(program):
                    "k1/c2.1 started at timestamp 4, writes x and is prepared, so it may have committed at "
                    f"7; a read of x at 8 returned {got}, expected None")  # fmt: skip
         got = read(node, "y", 8)
-        expect(got == (30,), f"k1/c2.1 has locked only x; a read of y returned {got}, expected (30,)")
+        expect(got == (30,),
+               f"k1/c2.1 has locked only x; a read of y returned {got}, expected (30,)",
+               rule=read_rule(got, [(30,)]))  # fmt: skip
         node.deliver("k1", Decision("k1/c2.1", time))
         wanted, what = ((30, 1), "committed at 7") if time else ((30,), "aborted")
         got = read(node, "x", 8)
         expect(got == wanted,
                f"k1/c2.1, which appends 1 to x, has {what}; a read of x at timestamp 8 returned {got}, "
                f"expected {wanted}",
-               look_at="state left over from an earlier read" if got is None else "")  # fmt: skip
+               look_at="state left over from an earlier read" if got is None else "",
+               rule=read_rule(got, [wanted]))  # fmt: skip
     prepared = [Prepare("k1/c2.1", 9, ("z",), (("v", 1),)), Prepare("k1/c3.1", 4, ("z",), (("w", 1), ("x", 1))),
                 Prepare("k1/c4.1", 0, (), (("y", 1),))]  # fmt: skip
     node = with_lists(program, "SnapshotShard", prepared, v=(3, 8), x=(3,), z=(3,))
@@ -116,7 +159,8 @@ def waits_for_the_prepared(program):
     ):
         got = read(node, key, time)
         expect(got in allowed,
-               f"a read of {key} at timestamp {time} returned {got}, expected {' or '.join(map(str, allowed))}: {why}")  # fmt: skip
+               f"a read of {key} at timestamp {time} returned {got}, expected {' or '.join(map(str, allowed))}: {why}",
+               rule=read_rule(got, allowed))  # fmt: skip
     for seed in range(2):
         reads_while_committing(program, seed)
 
@@ -129,18 +173,23 @@ def asked_to(node, name, writes=(), reads=(), start=5):
     return vote(node, name, *((key, int(name[-1])) for key in writes), start=start, reads=reads)
 
 
-def expect_votes(node, cases, state):
-    """Expect the vote of each (start, writes, reads, vote). Each transaction is aborted before the next."""
+def expect_votes(node, cases, state, needless_no=ONLY_IF_UNSAFE):
+    """Expect the vote of each (start, writes, reads, vote). Each transaction is aborted before the next.
+
+    `needless_no` is the rule that a no vote breaks if a yes vote was expected.
+    """
     for start, writes, reads, wanted in cases:
         name = f"k1/c9.{len(node.sent)}"
         got = asked_to(node, name, writes, tuple(reads), start)
         expect(got == wanted,
                f"{state}; a transaction started at {start}, read {list(reads)} and writes {list(writes)}; s1 voted "
-               f"{spelled(got)}, expected {spelled(wanted)}")  # fmt: skip
+               f"{spelled(got)}, expected {spelled(wanted)}",
+               rule=needless_no if wanted else None)  # fmt: skip
         node.deliver("k1", Decision(name, None))
 
 
-@checks("12.8", "the first committer wins", points=3, source=CRITIQUE,
+@checks("12.8", "the first committer wins: a write to a key that has changed since the start is rejected", points=3,
+        source=CRITIQUE,
         look_at="the commit timestamps of every written key, compared with prepare.start")  # fmt: skip
 def first_committer_wins(program):
     for role, reads in (("SnapshotShard", ("y",)),):
@@ -148,14 +197,16 @@ def first_committer_wins(program):
         for name, start, writes, wanted, why in (
             ("k1/c1.1", 5, ("x",), False, "x was written at 7"),
             ("k1/c1.2", 5, ("z", "x"), False, "x was written at 7"),
-            ("k1/c1.3", 8, ("x",), True, "x has not been written since"),
+            ("k1/c1.3", 8, ("x",), True, "x was last written at 7"),
             ("k1/c1.4", 5, ("w",), True, "w has never been written"),
             ("k1/c1.5", 6, ("z",), True, "z was last written at 5"),
         ):
             got = asked_to(node, name, writes, reads, start)
             expect(got == wanted,
-                   f"{name} started at timestamp {start}, read y and writes {' and '.join(writes)}; {why}; "
-                   f"s1 voted {spelled(got)}, expected {spelled(wanted)}")  # fmt: skip
+                   f"{name} started at timestamp {start}, read y (last written at 7) and writes "
+                   f"{' and '.join(writes)}; "
+                   f"{why}; s1 voted {spelled(got)}, expected {spelled(wanted)}",
+                   rule=NO_CONFLICT if wanted else None)  # fmt: skip
         node.deliver("k1", Decision("k1/c1.3", 9))
         got = asked_to(node, "k1/c1.6", ("x",), start=8)
         expect(got is False,
@@ -166,7 +217,8 @@ def first_committer_wins(program):
     cases = [(start, writes, reads, all(at <= start for key in writes for at in times.get(key, ())))
              for writes in ("", "y", "z", "xy", "wx", "yxz", "wzv") for start in (0, 5, 6, 10)
              for reads in ("", "xyuv")]  # fmt: skip
-    expect_votes(node, cases, f"the commit timestamps are {times}, and a prepared transaction read z and writes u")
+    state = f"the commit timestamps are {times}, and a prepared transaction read z and writes u"
+    expect_votes(node, cases, state, NO_CONFLICT)
 
 
 # -- 12.9 The detective ----------------------------------------------------------------------------
@@ -247,10 +299,12 @@ def named_by(program, transactions):
         is_edge = len(edge) == 3 and all(isinstance(end, int) and 0 <= end < len(transactions) for end in edge[:2]) and edge[2] in ("ww", "wr", "rw")
         expect(is_edge,
                f"edges returned {edge!r}; an edge must be (index, index, kind), where kind is 'ww', 'wr' "
-               "or 'rw'")  # fmt: skip
+               "or 'rw'",
+               rule=Requirement("edges returns a list of (a, b, kind)"))  # fmt: skip
         expect(edge[0] != edge[1],
                f"edges returned {edge!r} for {transactions}, but a transaction cannot depend on itself",
-               look_at="transactions that read or follow their own appends")  # fmt: skip
+               look_at="transactions that read or follow their own appends",
+               rule=Requirement("an edge connects two different transactions"))  # fmt: skip
     return worst_circle(edges)
 
 
@@ -292,11 +346,14 @@ def valid_edges(transactions):
 def expect_edges(program, transactions):
     """Expect every required edge, and no edge that is not a dependency."""
     got, about = set(program.call("edges", transactions)), f"The transactions, numbered from 0, are {transactions}"
-    for edge, why in reasons(transactions):
-        expect(edge[0] == edge[1] or edge in got, f"the edge {edge} is missing ({why}). {about}")
     false = sorted(got - valid_edges(transactions), key=repr)
-    expect(not false, f"edges returned {false[:1]}, which is not a dependency of that kind. {about}",
-           look_at="the direction and the kind of each edge")  # fmt: skip
+    for edge, why in reasons(transactions):
+        is_reversed = (edge[1], edge[0], edge[2]) in false
+        expect(edge[0] == edge[1] or edge in got, f"the edge {edge} is missing ({why}). {about}",
+               look_at=f"the direction of your {edge[2]} edges" if is_reversed else "", rule=ALL_EDGES)  # fmt: skip
+    expect(not false,
+           f"edges returned {false[0] if false else None}, which is not a dependency of that kind. {about}",
+           rule=REAL_EDGES)  # fmt: skip
 
 
 UNUSUAL = (
@@ -310,29 +367,29 @@ UNUSUAL = (
 """No steps, no appends, values out of order, repeated reads, and three keys."""
 
 
-@checks("12.9", "the edges reveal the classic anomalies", points=3, source=ELLE,
-        look_at="which of the three kinds of edge is missing")  # fmt: skip
+@checks("12.9", "the edges reveal the classic anomalies", points=3, source=ELLE)
 def finds_known_circles(program):
     for what, (transactions, wanted) in CASES.items():
         got = named_by(program, transactions)
+        expect_edges(program, transactions)
         expect(got == wanted,
                f"{what}: {transactions}; {missing_edge(program, transactions)}; the anomaly in your graph "
                f"is {got}, expected {wanted}")  # fmt: skip
-    for transactions in (*(case for case, _ in CASES.values()), *UNUSUAL):
+    for transactions in UNUSUAL:
+        named_by(program, transactions)
         expect_edges(program, transactions)
 
 
-@checks("12.9", "the edges reveal the right anomaly in random histories", points=3, source=ELLE,
-        look_at="the last value that a read saw, and the first one that it missed")  # fmt: skip
+@checks("12.9", "the edges reveal the right anomaly in random histories", points=3, source=ELLE)
 def finds_any_circle(program):
     draw, seen = dice(), set()
     for _ in range(trial().count(200)):
         transactions = some_transactions(draw, draw.randint(2, 4))
         wanted, got = worst_circle(e for e in true_edges(transactions) if e[0] != e[1]), named_by(program, transactions)
+        expect_edges(program, transactions)
         expect(got == wanted,
                f"{missing_edge(program, transactions)}; the anomaly in your graph is {got}, expected "
                f"{wanted}. The transactions, numbered from 0, are {transactions}")  # fmt: skip
-        expect_edges(program, transactions)
         seen.add(wanted)
     trial().evidence.append(f"anomalies covered: {', '.join(sorted(seen))}")
 
@@ -340,8 +397,33 @@ def finds_any_circle(program):
 # -- 12.10 The two doctors -------------------------------------------------------------------------
 
 
-@checks("12.10", "reads stay current in whichever order the prepared transactions commit", points=3, source=CRITIQUE,
-        look_at="both directions: reading a locked key, and writing a key that a prepared transaction read")  # fmt: skip
+@checks("12.10", "a transaction is rejected if a key that it reads or writes has changed since its snapshot",
+        points=2, look_at="the commit timestamps of every key that it reads or writes")  # fmt: skip
+def refuses_old_reads(program):
+    node = with_lists(program, "SerializableShard", x=(3, 7), y=(4,), z=(9,), v=(5,))
+    for name, writes, reads, wanted, why in (
+        ("k1/c1.1", (), ("x",), False, "x was written at 7"),
+        ("k1/c1.2", ("y",), ("x", "y"), False, "x was written at 7"),
+        ("k1/c1.3", ("z",), (), False, "z was written at 9"),
+        ("k1/c1.4", ("w",), ("y",), True, "y was written at 4, and w has never been written"),
+        ("k1/c1.5", (), ("y",), True, "the prepared k1/c1.4 has also read y, but nobody writes it"),
+        ("k1/c1.6", ("v",), ("v",), True, "v was written at 5, and no prepared transaction uses it"),
+    ):
+        got = asked_to(node, name, writes, reads)
+        said = f"read {' and '.join(reads) or 'nothing'} and writes {' and '.join(writes) or 'nothing here'}"
+        expect(got == wanted,
+               f"{name} started at timestamp 5, {said}; {why}; s1 voted {spelled(got)}, expected "
+               f"{spelled(wanted)}",
+               rule=ONLY_IF_UNSAFE if wanted else None)  # fmt: skip
+    times = {"x": (3, 6), "y": (2, 5), "z": (1,)}
+    cases = [(start, writes, reads, all(at <= start for key in writes + reads for at in times.get(key, ())))
+             for keys in ("y", "wx", "yxz") for writes, reads in ((keys, ""), ("", keys), (keys, "z"), ("z", keys))
+             for start in (0, 5, 6)]  # fmt: skip
+    expect_votes(with_lists(program, "SerializableShard", **times), cases, f"the commit timestamps are {times}")
+
+
+@checks("12.10", "no prepared transaction writes a key that another prepared transaction has read", points=3,
+        look_at="the reads and writes of every transaction in self.prepared")  # fmt: skip
 def guards_reads(program):
     ana, ben = ("k1/c1.1", ("x",), ("x", "y")), ("k1/c2.2", (), ("x", "y"))
     for first, second in ((ana, ben), (ben, ana)):
@@ -349,7 +431,8 @@ def guards_reads(program):
         got = asked_to(node, *first)
         expect(got is True,
                f"{first[0]} read x and y, and neither has changed since; s1 voted {spelled(got)}, expected "
-               "yes")  # fmt: skip
+               "yes",
+               rule=ONLY_IF_UNSAFE)  # fmt: skip
         got = asked_to(node, *second)
         expect(got is False,
                "k1/c1.1 and k1/c2.2 both read x and y; k1/c1.1 writes x, and k1/c2.2 writes on another "
@@ -358,7 +441,8 @@ def guards_reads(program):
         got = asked_to(node, second[0][:-1] + "3", *second[1:])
         expect(got is True,
                f"{first[0]} aborted, so no conflict remains; s1 voted {spelled(got)} on a retry of "
-               f"{second[0]}, expected yes")  # fmt: skip
+               f"{second[0]}, expected yes",
+               rule=ONLY_IF_UNSAFE)  # fmt: skip
     prepared = [Prepare("k1/c2.1", 2, ("a", "b"), (("c", 1), ("d", 1))), Prepare("k1/c3.1", 5, ("e",), ()),
                 Prepare("k1/c4.1", 9, (), (("f", 1),)), Prepare("k1/c5.1", 9, ("g",), (("h", 1),))]  # fmt: skip
     node = with_lists(program, "SerializableShard", prepared, a=(1,), c=(1,))
@@ -368,30 +452,6 @@ def guards_reads(program):
     expect_votes(node, cases, "four prepared transactions have read a, b, e and g, and write c, d, f and h")
     node.deliver("k1", Decision("k1/c3.1", 6))
     expect_votes(node, [(5, "e", "e", True)], "the only transaction that read e has committed without writing it")
-
-
-@checks("12.10", "a transaction that read a stale version is rejected", points=2, source=CRITIQUE,
-        look_at="the commit timestamps of the keys that it read")  # fmt: skip
-def refuses_old_reads(program):
-    node = with_lists(program, "SerializableShard", x=(3, 7), y=(4,), z=(9,), v=(5,))
-    for name, writes, reads, wanted, why in (
-        ("k1/c1.1", (), ("x",), False, "x was written at 7"),
-        ("k1/c1.2", ("y",), ("x", "y"), False, "x was written at 7"),
-        ("k1/c1.3", ("z",), (), False, "z was written at 9"),
-        ("k1/c1.4", ("w",), ("y",), True, "neither has changed since"),
-        ("k1/c1.5", (), ("y",), True, "two transactions may read the same key"),
-        ("k1/c1.6", ("v",), ("v",), True, "v was written at 5, which is in its snapshot"),
-    ):
-        got = asked_to(node, name, writes, reads)
-        said = f"read {' and '.join(reads) or 'nothing'} and writes {' and '.join(writes) or 'nothing here'}"
-        expect(got == wanted,
-               f"{name} started at timestamp 5, {said}; {why}; s1 voted {spelled(got)}, expected "
-               f"{spelled(wanted)}")  # fmt: skip
-    times = {"x": (3, 6), "y": (2, 5), "z": (1,)}
-    cases = [(start, writes, reads, all(at <= start for key in writes + reads for at in times.get(key, ())))
-             for keys in ("y", "wx", "yxz") for writes, reads in ((keys, ""), ("", keys), (keys, "z"), ("z", keys))
-             for start in (0, 5, 6)]  # fmt: skip
-    expect_votes(with_lists(program, "SerializableShard", **times), cases, f"the commit timestamps are {times}")
 
 
 # -- Part I: as if one after the other -------------------------------------------------------------
@@ -423,20 +483,24 @@ def keeps(level):
     return judge
 
 
+INVARIANTS = {
+    "there is one outcome": Requirement("all nodes agree on the outcome of a transaction"),
+    "the isolation level is snapshot isolation": Requirement("SnapshotShard provides snapshot isolation"),
+    "the isolation level is serializable": Requirement("SerializableShard provides serializability"),
+}
 LONG = Walk(steps_max=280, timers=60, duplicates=True)
 CRASHES = Walk(steps_max=280, timers=60, restarts=2, cuts=2, duplicates=True)
 
 
 @checks("12.I", "SnapshotShard provides snapshot isolation", points=3, source=PERCOLATOR,
-        look_at="reads that skip a prepared write",
-        not_shown="that the transactions are serializable, since snapshot isolation allows write skew")  # fmt: skip
+        not_shown="that the transactions are serializable, since snapshot isolation allows write skew",
+        invariants=INVARIANTS)  # fmt: skip
 def is_snapshot(program):
     for limits in (LONG, CRASHES):
         walks(program, hospital("SnapshotShard"), count=200, limits=limits, judge=keeps("snapshot isolation"))
 
 
-@checks("12.I", "SerializableShard provides serializability", points=4, source=CRITIQUE,
-        look_at="the validation of reads in may_prepare")  # fmt: skip
+@checks("12.I", "SerializableShard provides serializability", points=4, source=CRITIQUE, invariants=INVARIANTS)
 def is_serializable(program):
     for limits in (LONG, CRASHES):
         walks(program, hospital("SerializableShard"), count=200, limits=limits, judge=keeps("serializable"))
@@ -449,8 +513,7 @@ def is_serializable(program):
         trial().evidence.append(f"for comparison, SnapshotShard is not serializable in {skewed} of {runs} schedules")
 
 
-@checks("12.I", "transactions keep committing while nodes crash", points=2,
-        look_at="conflicts that never clear")  # fmt: skip
+@checks("12.I", "transactions keep committing while nodes crash", points=2, invariants=INVARIANTS)
 def goes_on(program):
     def play(run):
         draw = dice(run.seed)
@@ -461,7 +524,7 @@ def goes_on(program):
         calm(run)
         run.run(6_000)
         left = next((op for op in run.history if op.outcome == "info"), None)
-        expect(left is None, f"{left} is still incomplete 4 s after the last fault")
+        expect(left is None, f"{left} is still incomplete 4 s after the last fault", rule=COMPLETES)
         done = sum(op.outcome == "ok" for op in run.history)
         expect(done * 3 >= len(run.history), f"only {done} of {len(run.history)} transactions committed")
 
@@ -484,6 +547,7 @@ def timekeeper(program):
     return node
 
 
+@Requirement("every commit is announced once its timestamp has passed", "each way in which wait can return")
 def told_at(node, name):
     """Let time pass until the client is told: the commit's time, and how long it took."""
     began_us = node.now_us
@@ -497,12 +561,13 @@ def told_at(node, name):
         node.now_us += max(1, node.timers[waiting[0]][1])
         node.fire(waiting[0])
     expect(False,
-           f"{name} has committed, but it was not announced within {(node.now_us - began_us) / 1000:.0f} ms")  # fmt: skip
+           f"{name} has committed, but it was still not announced after the timer had fired 60 times in "
+           f"{(node.now_us - began_us) / 1000:.0f} ms",
+           look_at="wait: its condition, and the duration of the timer")  # fmt: skip
     return None
 
 
-@checks("12.11", "a commit is announced only when its timestamp is certainly in the past", points=3,
-        source=SPANNER, look_at="which end of self.now() each method uses")  # fmt: skip
+@checks("12.11", "a commit is announced only when its timestamp is certainly in the past", points=3, source=SPANNER)
 def waits_it_out(program):
     node = timekeeper(program)
     for number in range(1, 7):
@@ -512,11 +577,14 @@ def waits_it_out(program):
         time, _ = told_at(node, name)
         expect(time >= now_ms + EPSILON_MS,
                f"k1's clock showed {now_ms:g} ms and may be {EPSILON_MS} ms slow, but it gave {name} the "
-               f"timestamp {time}, which may be earlier than the true time")  # fmt: skip
+               f"timestamp {time}, which may be earlier than the true time",
+               rule=Requirement("a commit timestamp is not earlier than the true time", source=SPANNER),
+               look_at="commit_time: which end of self.now() it uses")  # fmt: skip
         end_ms = node.now_us / 1000
         expect(end_ms - EPSILON_MS >= time - 0.001,
                f"k1 announced {name}, with timestamp {time}, when its clock showed {end_ms:g} ms; that "
-               f"clock may be {EPSILON_MS} ms fast, so the timestamp may still be in the future")  # fmt: skip
+               f"clock may be {EPSILON_MS} ms fast, so the timestamp may still be in the future",
+               look_at="wait: what it compares with the commit timestamp")  # fmt: skip
         node.pass_ms(number / 3)
     submit(node, "k1/c1.7")
     votes(node, "k1/c1.7", s1=True, s2=True)
@@ -526,16 +594,16 @@ def waits_it_out(program):
     expect(not decisions(node, "k1/c1.7", "s1"),
            f"k1/c1.7 has timestamp {time}, and k1 announced it when self.now() was ({time}, "
            f"{time + 2 * EPSILON_MS}), so the timestamp may not have passed yet",
-           look_at="the test on each call: earliest must be strictly greater than the timestamp")  # fmt: skip
+           look_at="wait: whether every call tests the clock, and the case where earliest equals the timestamp")
     node.fire(("wait", "k1/c1.7"))
     expect(not decisions(node, "k1/c1.7"),
            f"k1's clock fell behind, so the timer fired when earliest was only {time}, the timestamp of k1/c1.7; k1 "
-           "announced the commit although the timestamp may not have passed yet")  # fmt: skip
+           "announced the commit although the timestamp may not have passed yet",
+           look_at="wait: whether it tests the clock again when the timer fires")  # fmt: skip
     told_at(node, "k1/c1.7")
 
 
-@checks("12.11", "a commit is announced again on request", points=1, source=SPANNER,
-        look_at="any record of having announced it already")  # fmt: skip
+@checks("12.11", "a commit is announced once more for each later request", points=1)
 def tells_again(program):
     node = timekeeper(program)
     submit(node, "k1/c1.1")
@@ -546,7 +614,8 @@ def tells_again(program):
     got = decisions(node, "k1/c1.1", "s1")[before:]
     expect(got == [time],
            f"s1 missed the announcement of k1/c1.1 and asked again; k1 sent it the decisions {got}, "
-           f"expected [{time}]")  # fmt: skip
+           f"expected [{time}]",
+           look_at="what wait does for a commit that it has announced before")  # fmt: skip
     submit(node, "k1/c1.2")
     votes(node, "k1/c1.2", s1=True, s2=True)
     node.restart()
@@ -554,11 +623,12 @@ def tells_again(program):
     time, _ = told_at(node, "k1/c1.2")
     expect(node.now_us / 1000 - EPSILON_MS >= time,
            f"k1 crashed during the commit wait of k1/c1.2, with timestamp {time}, and the client asked again; k1 "
-           f"announced it when its clock showed only {node.now_us / 1000:g} ms")  # fmt: skip
+           f"announced it when its clock showed only {node.now_us / 1000:g} ms",
+           rule=waits_it_out)  # fmt: skip
 
 
 @checks("12.11", "commit wait also holds for a burst of commits", points=1, source=SPANNER,
-        look_at="how far the last timestamp is ahead of the clock")  # fmt: skip
+        look_at="wait: a timestamp that is further ahead of the clock than usual")  # fmt: skip
 def waits_in_a_crowd(program):
     node = timekeeper(program)
     names = [f"k1/c1.{number}" for number in range(1, 31)]
@@ -573,24 +643,27 @@ def waits_in_a_crowd(program):
            "still be in the future")  # fmt: skip
     decided = dict(node.observe()["decided"])
     times = [decided[name] for name in names]
-    expect(times == sorted(set(times)), f"30 transactions committed at once, with the timestamps {times}; they must increase")
+    expect(times == sorted(set(times)),
+           f"30 transactions committed at once, with the timestamps {times}; they must increase",
+           rule=never_goes_back)  # fmt: skip
     for name in names[:-1]:
         told_at(node, name)
 
 
-@checks("12.11", "commit wait is no longer than necessary", points=1, source=SPANNER,
-        look_at="the duration of the timer")  # fmt: skip
+@checks("12.11", "commit wait is no longer than necessary", points=1, source=SPANNER)
 def waits_no_longer(program):
     node = timekeeper(program)
     for number in range(1, 5):
-        name = f"k1/c1.{number}"
+        name, latest = f"k1/c1.{number}", node.now_us / 1000 + EPSILON_MS
         submit(node, name)
         votes(node, name, s1=True, s2=True)
-        _, waited_ms = told_at(node, name)
+        time, waited_ms = told_at(node, name)
         most = 2 * EPSILON_MS + 4
         expect(waited_ms <= most,
                f"clocks are off by at most {EPSILON_MS} ms, but {name} was announced after {waited_ms:g} "
-               f"ms; the limit is {most} ms")  # fmt: skip
+               f"ms; the limit is {most} ms",
+               look_at=f"commit_time: it returned {time} when `latest` was {latest:g}" if time > latest + 2
+               else "wait: its condition, and the duration of the timer")  # fmt: skip
     for story in ("s1 asked for it after 10 ms", "20 more transactions committed before s1 asked for it"):
         node = timekeeper(program)
         for number in range(1, 22 if "more" in story else 2):
@@ -604,8 +677,8 @@ def waits_no_longer(program):
                look_at="the time that remains until this transaction's own timestamp has passed")  # fmt: skip
 
 
-@checks("12.11", "timestamps increase even if the clock is set back", points=1, source=SPANNER,
-        look_at="self.clock")  # fmt: skip
+@checks("12.11", "each commit timestamp is higher than the last one, whatever the clock shows", points=1,
+        look_at="commit_time: how it uses self.clock")  # fmt: skip
 def never_goes_back(program):
     node, last = timekeeper(program), 0
     for number in range(1, 6):
@@ -636,8 +709,7 @@ def in_real_time(run):
     return None
 
 
-@checks("12.11", "timestamps respect real time despite clock skew", points=3, source=SPANNER,
-        look_at="a commit on a fast clock, followed by one on a slow clock")  # fmt: skip
+@checks("12.11", "timestamps respect real time despite clock skew", points=3, source=SPANNER)
 def orders_by_time(program):
     def play(run):
         draw = dice(run.seed)
@@ -646,7 +718,8 @@ def orders_by_time(program):
         run.run(1_500)
         waits = [(op.returned_us - op.invoked_us) / 1000 for op in run.history if op.outcome == "ok"]
         expect(len(waits) >= 60,
-               f"only {len(waits)} of {len(run.history)} transactions committed within 1.5 s")  # fmt: skip
+               f"only {len(waits)} of {len(run.history)} transactions committed within 1.5 s",
+               rule=PROGRESS)  # fmt: skip
 
     nodes = {"s1": "Participant", "s2": "Participant", "k1": "ClockCoordinator", "k2": "ClockCoordinator"}
     work = {f"c{c}": [("txn", None, (("append", AT[SHARDS[c % 2]][c + 4 * (n % 2)], n),)) for n in range(60)] for c in range(1, 5)}

@@ -24,7 +24,7 @@ def any_towns(program):
                    f"when {newcomer} joined {town}, {key} moved from {before[key]} to {after[key]}")  # fmt: skip
 
 
-@checks("12.2", "random configurations, acknowledgements and crashes: each shard is in one place", points=3)
+@checks("12.2", "random configurations, acknowledgements and crashes: the right shards are served and sent", points=3)
 def any_plans(program):
     draw = dice()
     for _ in range(4):
@@ -69,7 +69,7 @@ def expect_places(node, home, gone, last):
                f"{sorted(wanted)}")  # fmt: skip
 
 
-@checks("12.3", "random handoffs and duplicates: each append is applied once", points=3)
+@checks("12.3", "random handoffs and duplicates: a shard is installed exactly once for each handoff", points=3)
 def any_visits(program):
     draw = dice()
     for _ in range(5):

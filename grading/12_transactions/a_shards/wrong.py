@@ -497,3 +497,17 @@ def on_shard(self, source, shard):
         self.home[shard.number] = shard
         self.keep()
     self.send(source, Confirmed(shard.plan, shard.number))
+
+
+@answer("12.2", misconception="shards move only to servers with higher names", rejected_by="stops_serving")
+def on_plan(self, plan):
+    if plan.number < self.plan.number:
+        return
+    self.plan = plan
+    for shard in list(self.home.values()):
+        server = plan.owners[shard.number]
+        if shard.plan < plan.number and server > self.id:
+            del self.home[shard.number]
+            self.leaving[shard.number] = (server, Shard(plan.number, shard.number, shard.entries, shard.answered))
+    self.keep()
+    self.push()

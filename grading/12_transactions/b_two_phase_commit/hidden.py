@@ -74,7 +74,8 @@ def any_transactions(program):
                    f"expected {lists}")  # fmt: skip
 
 
-@checks("12.5", "random votes, Asks and crashes: each transaction has one decision", points=3)
+@checks("12.5", "random votes, Asks and crashes: each transaction has one decision, and it is the right one",
+        points=3)  # fmt: skip
 def any_votes(program):
     draw = dice()
     for _ in range(6):

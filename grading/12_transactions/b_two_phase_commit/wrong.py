@@ -87,7 +87,7 @@ def on_prepare(self, source, prepare):
     self.send(source, Vote(prepare.transaction, True))
 
 
-@answer("12.4", misconception="whoever has voted is done, and frees the lists", rejected_by="once yes, always yes, over crashes too")
+@answer("12.4", misconception="whoever has voted is done, and frees the lists", rejected_by="locks_all_or_none")
 def on_prepare(self, source, prepare):
     if prepare.transaction in self.decided:
         return

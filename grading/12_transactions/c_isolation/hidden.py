@@ -12,13 +12,16 @@ from checks_c_isolation import (
     keeps,
     named_by,
     read,
+    read_rule,
     some_transactions,
     true_edges,
     worst_circle,
 )
 from given import Decision
 
-from labkit import checks, dice, expect, walks
+from labkit import Requirement, checks, dice, expect, walks
+
+VOTES = Requirement("a shard votes yes exactly if the written keys are free and the transaction has no conflict")
 
 
 def any_life(program, role, judge):
@@ -40,7 +43,8 @@ def any_life(program, role, judge):
                 said = f"{name} started at {start}, read {reads} and writes {[key for key, _ in writes]}"
                 expect(got == wanted,
                        f"{said}; the versions are {lists}, and the prepared transactions are "
-                       f"{sorted(prepared)}; s1 voted {spelled(got)}, expected {spelled(wanted)}")  # fmt: skip
+                       f"{sorted(prepared)}; s1 voted {spelled(got)}, expected {spelled(wanted)}",
+                       rule=VOTES)  # fmt: skip
                 prepared |= {name: (writes, reads, start)} if wanted else {}
             elif what == "decide" and prepared:
                 name = draw.choice(sorted(prepared))
@@ -56,11 +60,13 @@ def any_life(program, role, judge):
                 if any(start < at for start in began):
                     expect(got is None,
                            f"{key} is locked by a transaction that started at {began[0]}; a read at {at} "
-                           f"returned {got}, expected None")  # fmt: skip
+                           f"returned {got}, expected None",
+                           rule=read_rule(got, [None]))  # fmt: skip
                 elif not began:
                     expect(got == seen,
                            f"the versions of {key} are {lists[key]}; a read at {at} returned {got}, "
-                           f"expected {seen}")  # fmt: skip
+                           f"expected {seen}",
+                           rule=read_rule(got, [seen]))  # fmt: skip
             elif what == "crash":
                 node.restart()
 

@@ -152,7 +152,7 @@ def edges(transactions):
 # -- 12.10 -----------------------------------------------------------------------------------------
 
 
-@answer("12.10", misconception="a snapshot is enough", rejected_by="what somebody has read stays as it was until it is decided")
+@answer("12.10", misconception="a snapshot is enough", rejected_by=("refuses_old_reads", "guards_reads"))
 def may_prepare(self, prepare):
     return all(at <= prepare.start for key, _ in prepare.writes for at, _ in self.versions.get(key, ()))
 
@@ -270,7 +270,8 @@ def may_prepare(self, prepare):
     return True
 
 
-@answer("12.11", misconception="twice the uncertainty is always enough", rejected_by="a crowd waits, too")
+@answer("12.11", misconception="twice the uncertainty is always enough",
+        rejected_by=("waits_it_out", "waits_in_a_crowd"))
 def wait(self, transaction):
     self.waited = getattr(self, "waited", set())
     if transaction in self.waited:
@@ -286,7 +287,7 @@ def commit_time(self):
     return self.last
 
 
-@answer("12.9", misconception="a value has one writer", rejected_by="of any transactions, the worst circle is the right one")
+@answer("12.9", misconception="a value has one writer", rejected_by=("finds_known_circles", "finds_any_circle"))
 def edges(transactions):
     writer, longest, found = {}, {}, []
     for n, steps in enumerate(transactions):
@@ -305,7 +306,8 @@ def edges(transactions):
     return [(a, b, kind) for a, b, kind in found if a != b]
 
 
-@answer("12.9", misconception="the last read is the whole list", rejected_by="of any transactions, the worst circle is the right one")
+@answer("12.9", misconception="the last read is the whole list",
+        rejected_by=("finds_known_circles", "finds_any_circle"))
 def edges(transactions):
     writer, final, found = {}, {}, []
     for n, steps in enumerate(transactions):
@@ -334,7 +336,8 @@ def wait(self, transaction):
         self.tell(transaction)
 
 
-@answer("12.9", misconception="I have read what I wrote, so I come after myself", rejected_by="of any transactions, the worst circle is the right one")
+@answer("12.9", misconception="I have read what I wrote, so I come after myself",
+        rejected_by=("finds_known_circles", "finds_any_circle"))
 def edges(transactions):
     author = {(key, value): n for n, steps in enumerate(transactions) for f, key, value in steps if f == "append"}
     became = {}
