@@ -18,7 +18,8 @@ from given import (
     Record,
 )
 
-from labkit import Link, System, all_orders, by_hand, checks, dice, expect, questions, scenarios
+from labkit import Link, Requirement, System, all_orders, by_hand, checks, dice, expect, questions, scenarios
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.nemesis import calm
 from labkit.runs.search import Bounds, Stage
@@ -31,6 +32,18 @@ PAIR = frozenset({"b1", "b2"})
 FIVE = frozenset({"b1", "b2", "b3", "b4", "b10"})
 MANY = 5
 """So many fetch intervals without a fetch are a reason to leave the set."""
+
+PREFIX = Requirement("parting returns None exactly if the follower's log is a prefix of the leader's", source=EPOCHS)
+APPLIES = Requirement("a follower truncates and appends as its leader says (exercise 13.3)")
+STABLE = Requirement("a member that keeps fetching stays in the ISR, and nothing is sent if no change is needed")
+WITH_LEADER = Requirement("the proposed ISR includes the leader")
+CURRENT_ALTER = Requirement("an Alter carries the controller's latest version and the leader's epoch")
+JOINS = Requirement("a follower that is fetching and has the whole log joins the ISR within 5 intervals")
+SILENT_STAYS_OUT = Requirement("a silent follower stays out of the ISR", "self.silent, for followers outside the ISR")
+SURVIVES = Requirement("a committed record is never lost or replaced")
+CONVERGES = Requirement("all brokers have the same log once the faults have ended")
+COMPLETES = Requirement("every request gets a response once the faults have ended")
+COMMITTED_RECORDS = {"there is one record": SURVIVES}
 
 
 def lines(*terms):
@@ -91,8 +104,8 @@ def some(names):
     look_at="which brokers you include, and how you combine their log end offsets",
 )
 def waits_for_all(program):
-    for isr in (BROKERS, frozenset({"b1", "b3"})):
-        node, have = broker(program, role="TrustingBroker", isr=isr), {"b2": 0, "b3": 0}
+    for isr, least in ((BROKERS, 2), (frozenset({"b1", "b3"}), 1)):
+        node, have = broker(program, role="TrustingBroker", isr=isr, min_isr=least), {"b2": 0, "b3": 0}
         produce(node, 5)
         for follower, offset in (("b3", 2), ("b2", 1), ("b3", 4), ("b2", 3), ("b3", 5), ("b2", 5)):
             fetches(node, follower, offset)
@@ -117,13 +130,37 @@ def waits_for_all(program):
             )
 
 
-@checks(
-    "13.1",
-    "in a new epoch, a follower counts as empty until it fetches",
-    points=1,
-    source=REPLICATION,
-    look_at="whether the high watermark can decrease, and any offsets that you store outside self.offsets",
-)
+@checks("13.1", "the high watermark advances exactly while the ISR has at least min_isr members", points=2,
+        source="KIP-966", look_at="which set you compare with self.min_isr, and how")  # fmt: skip
+def needs_enough(program):
+    for isr, least in ((frozenset({"b1"}), 2), (frozenset({"b1", "b2"}), 3), (frozenset({"b1", "b2"}), 2)):
+        node = broker(program, role="TrustingBroker", log=lines(1, 1), watermark=1, isr=isr, min_isr=least)
+        produce(node, 1, acks="1")
+        fetches(node, "b2", 3)
+        wanted = 1 if len(isr) < least else 3
+        expect(
+            safe(node) == wanted,
+            f"the ISR is {some(isr)}, min_isr is {least}, and every member has 3 records; the high "
+            f"watermark was 1 and is now {safe(node)}, expected {wanted}",
+        )
+    node = broker(program, role="TrustingBroker", isr=frozenset({"b1"}), proposed=PAIR)
+    produce(node, 1, acks="1")
+    fetches(node, "b2", 1)
+    expect(
+        safe(node) == 0,
+        f"b1 is alone in the ISR, the proposed ISR is {some(PAIR)}, and min_isr is 2; the high "
+        f"watermark is {safe(node)}, expected 0",
+    )
+    node = broker(program, role="TrustingBroker", isr=PAIR, proposed=frozenset({"b1"}), log=lines(1))
+    fetches(node, "b2", 1)
+    expect(
+        safe(node) == 1,
+        f"the ISR is still {some(PAIR)}, although b1 has proposed {{b1}}; min_isr is 2, and both have 1 record; "
+        f"the high watermark is {safe(node)}, expected 1",
+    )
+
+
+@checks("13.1", "in a new epoch, a follower counts as empty until it fetches", points=1)
 def counts_anew(program):
     node = broker(program, role="TrustingBroker", isr=PAIR)
     produce(node, 3)
@@ -131,21 +168,16 @@ def counts_anew(program):
     fetches(node, "b2", 1)
     node.deliver(CONTROLLER, Lead(2, 2, "b1", frozenset({"b1", "b3"})))
     fetches(node, "b2", 1)
-    expect(
-        safe(node) == 1,
-        "the high watermark was 1 when b1 started a new epoch with b3 in the ISR. b3 had 3 records in "
+    expect(safe(node) == 1,
+           "the high watermark was 1 when b1 started a new epoch with b3 in the ISR. b3 had 3 records in "
         f"the previous epoch but has not fetched in this one; the high watermark is {safe(node)}, "
         "expected 1",
-    )
+           rule=never_falls if safe(node) == 0 else None,
+           look_at="" if safe(node) == 0 else "the offset that you use for a follower that has not fetched")
 
 
-@checks(
-    "13.1",
-    "with only the leader in the ISR, the high watermark is its log end offset",
-    points=1,
-    source=REPLICATION,
-    look_at="how you count the leader's own log",
-)
+@checks("13.1", "with only the leader in the ISR, the high watermark is its log end offset", points=1,
+        look_at="how you count the leader's own log")  # fmt: skip
 def counts_itself(program):
     node = broker(program, role="TrustingBroker", isr=frozenset({"b1"}), min_isr=1)
     produce(node, 2)
@@ -181,48 +213,8 @@ def waits_for_both(program):
         )
 
 
-@checks(
-    "13.1",
-    "the high watermark does not advance while the ISR is smaller than min_isr",
-    points=2,
-    source="KIP-966",
-    look_at="self.min_isr",
-)
-def needs_enough(program):
-    for isr, least in ((frozenset({"b1"}), 2), (frozenset({"b1", "b2"}), 3), (frozenset({"b1", "b2"}), 2)):
-        node = broker(program, role="TrustingBroker", log=lines(1, 1), watermark=1, isr=isr, min_isr=least)
-        produce(node, 1, acks="1")
-        fetches(node, "b2", 3)
-        wanted = 1 if len(isr) < least else 3
-        expect(
-            safe(node) == wanted,
-            f"the ISR is {some(isr)}, min_isr is {least}, and every member has 3 records; the high "
-            f"watermark was 1 and is now {safe(node)}, expected {wanted}",
-        )
-    node = broker(program, role="TrustingBroker", isr=frozenset({"b1"}), proposed=PAIR)
-    produce(node, 1, acks="1")
-    fetches(node, "b2", 1)
-    expect(
-        safe(node) == 0,
-        f"b1 is alone in the ISR, the proposed ISR is {some(PAIR)}, and min_isr is 2; the high "
-        f"watermark is {safe(node)}, expected 0",
-    )
-    node = broker(program, role="TrustingBroker", isr=PAIR, proposed=frozenset({"b1"}), log=lines(1))
-    fetches(node, "b2", 1)
-    expect(
-        safe(node) == 1,
-        f"the ISR is still {some(PAIR)}, although b1 has proposed {{b1}}; min_isr is 2, and both have 1 record; "
-        f"the high watermark is {safe(node)}, expected 1",
-    )
-
-
-@checks(
-    "13.1",
-    "each record is acknowledged once, when it is committed",
-    points=3,
-    source=REPLICATION,
-    look_at="self.pending",
-)
+@checks("13.1", "each record is acknowledged once, when it is committed", points=3,
+        look_at="which offsets you acknowledge, and when you remove them from self.pending")  # fmt: skip
 def answers_once(program):
     node = broker(program, role="TrustingBroker")
     produce(node, 2, "c1")
@@ -251,13 +243,8 @@ def answers_once(program):
         )
 
 
-@checks(
-    "13.1",
-    "a committed record is acknowledged even if the high watermark does not move",
-    points=1,
-    source=REPLICATION,
-    look_at="when you go through self.pending",
-)
+@checks("13.1", "a committed record is acknowledged even if the high watermark does not move", points=1,
+        look_at="when you go through self.pending")  # fmt: skip
 def answers_late(program):
     node = broker(program, role="TrustingBroker", log=lines(1, 1), watermark=3)
     produce(node, 1)
@@ -269,13 +256,8 @@ def answers_late(program):
     )
 
 
-@checks(
-    "13.1",
-    "the high watermark is persisted before any acknowledgement is sent",
-    points=2,
-    source=REPLICATION,
-    look_at="whether you call self.keep(), and when",
-)
+@checks("13.1", "every new high watermark is persisted, before any acknowledgement is sent", points=2,
+        look_at="whether you call self.keep(), and when")  # fmt: skip
 def keeps_the_watermark(program):
     node = broker(program, role="TrustingBroker", isr=PAIR)
     produce(node, 2)
@@ -312,19 +294,18 @@ class Watermark:
     def _look(self, what):
         length = len(self.node.observe()["log"])
         ends = [length if name == "b1" else self.have.get(name, 0) for name in self.isr]
+        has_fallen = safe(self.node) < self.safe
         self.safe = max(self.safe, min(ends))
-        expect(
-            safe(self.node) == self.safe,
-            f"{what}; the ISR is {some(self.isr)} with log end offsets "
+        expect(safe(self.node) == self.safe,
+               f"{what}; the ISR is {some(self.isr)} with log end offsets "
             f"{' and '.join(map(str, sorted(ends)))}; the high watermark is {safe(self.node)}, expected "
             f"{self.safe}",
-        )
+               rule=never_falls if has_fallen else waits_for_all)  # fmt: skip
         late = [offset for offset, _ in self.node.observe()["pending"] if offset < self.safe]
-        expect(
-            not late,
-            f"{what}; the high watermark is {self.safe}, but offset {late[0] if late else 0} has not "
+        expect(not late,
+               f"{what}; the high watermark is {self.safe}, but offset {late[0] if late else 0} has not "
             "been acknowledged",
-        )
+               rule=answers_once)  # fmt: skip
 
     def write(self, draw):
         produce(self.node, draw.randint(1, 3))
@@ -352,13 +333,7 @@ class Watermark:
         self._look("a new epoch started, and no follower has fetched yet")
 
 
-@checks(
-    "13.1",
-    "the high watermark never decreases",
-    points=2,
-    source=REPLICATION,
-    look_at="the previous value of self.watermark",
-)
+@checks("13.1", "the high watermark never decreases", points=2, look_at="the previous value of self.watermark")
 def never_falls(program):
     questions(program, Watermark, nodes=15, longest=25)
 
@@ -402,17 +377,22 @@ def talk(node, follower, what):
             f"{terms(follower)}, so the common prefix has length {common}"
         )
         if keep is None:
-            expect(size == common, f"{said}; parting returned None, expected an offset to truncate to")
+            expect(size == common,
+                   f"{said}; parting returned None, expected an offset to truncate to",
+                   rule=PREFIX,
+                   look_at="how you compare the follower's last record with the leader's record at the same offset")
             return
-        expect(keep < size, f"{said}; parting returned {keep}, which would truncate nothing")
-        expect(
-            keep >= common, f"{said}; parting returned {keep}, which would truncate part of the common prefix"
-        )
+        expect(size != common, f"{said}; parting returned {keep}, expected None", rule=PREFIX)
+        expect(keep < size,
+               f"{said}; parting returned {keep}, which would truncate nothing",
+               rule=Requirement("the offset to truncate to is below fetch.offset"))  # fmt: skip
+        expect(keep >= common,
+               f"{said}; parting returned {keep}, which would truncate part of the common prefix",
+               rule=Requirement("truncation never removes part of the common prefix", source=EPOCHS))  # fmt: skip
         follower = follower[:keep]
 
 
-@checks("13.2", "truncation leaves exactly the common prefix of the two logs", points=4, source=EPOCHS,
-        look_at="the epoch of the leader's record at the follower's last offset")  # fmt: skip
+@checks("13.2", "truncation leaves exactly the common prefix of the two logs", points=4, source=EPOCHS)
 def finds_the_parting(program):
     for what, (follower, leader) in CASES.items():
         for watermark in (0, len(leader)):
@@ -434,20 +414,14 @@ def past(draw, epochs=6):
     return [logs.pop(leader), *logs.values()]
 
 
-@checks(
-    "13.2",
-    "the divergence point is computed from the current log",
-    points=1,
-    source=EPOCHS,
-    look_at="anything that you cache from earlier fetches",
-)
+@checks("13.2", "the divergence point is computed from the current log", points=1)
 def asks_anew(program):
     node = broker(program, role="SteadyBroker", log=lines(1, 1, 1))
     node.deliver("b3", Fetch(1, 3, 1))
     told = node.sent_to("b3", Fetched).parting
-    expect(
-        told is None, f"b1 and b3 both have three records of epoch 1; parting returned {told}, expected None"
-    )
+    expect(told is None,
+           f"b1 and b3 both have three records of epoch 1; parting returned {told}, expected None",
+           rule=PREFIX)  # fmt: skip
     with suppress(Unwritten):  # without exercise 13.3 no log is cut
         node.deliver(CONTROLLER, Lead(2, 2, "b2", BROKERS))
         node.deliver("b2", Fetched(2, 3, 1, (), 0, 2))
@@ -455,21 +429,18 @@ def asks_anew(program):
         node.deliver(CONTROLLER, Lead(3, 3, "b1", BROKERS))
         node.deliver("b3", Fetch(3, 3, 1))
         told = node.sent_to("b3", Fetched).parting
-        expect(
-            told == 2,
-            "b1 and b3 both had three records of epoch 1. Under leader b2, b1 replaced its third "
+        got = terms(node.observe()["log"])
+        expect(told == 2 or got == [1, 1, 2],
+               f"b1 was told to replace its third record; its records have epochs {got}, expected [1, 1, 2]",
+               rule=APPLIES)  # fmt: skip
+        expect(told == 2,
+               "b1 and b3 both had three records of epoch 1. Under leader b2, b1 replaced its third "
             "record with one of epoch 2. Now b1 leads again and b3 repeats its fetch; parting returned "
             f"{told}, expected 2",
-        )
+               look_at="anything that you cache from earlier fetches")  # fmt: skip
 
 
-@checks(
-    "13.2",
-    "the divergence point is found after any sequence of elections",
-    points=2,
-    source=EPOCHS,
-    look_at="what you assume about the records before the last one",
-)
+@checks("13.2", "the divergence point is found after any sequence of elections", points=2, source=EPOCHS)
 def finds_any_parting(program):
     draw = dice()
     for _ in range(60):
@@ -510,13 +481,7 @@ def follower(program, log=(), **disk):
     return broker(program, "b2", role="SteadyBroker", log=log, **disk)
 
 
-@checks(
-    "13.3",
-    "the follower appends new records and truncates divergent ones",
-    points=3,
-    source=EPOCHS,
-    look_at="fetched.parting",
-)
+@checks("13.3", "the follower appends new records and truncates divergent ones", points=3)
 def copies_the_leader(program):
     for what, (mine, leaders) in CASES.items():
         leader, wanted = lines(*leaders), lines(*mine)
@@ -526,11 +491,10 @@ def copies_the_leader(program):
             before, wanted = wanted, wanted + answer.records if answer.parting is None else wanted[: answer.parting]
             node.deliver("b1", answer)
             got = node.observe()["log"]
-            expect(
-                got == wanted,
-                f"{what}: b2's records had epochs {terms(before)} when it received {brief(answer)}; "
+            expect(got == wanted,
+                   f"{what}: b2's records had epochs {terms(before)} when it received {brief(answer)}; "
                 f"they now have epochs {terms(got)}, expected {terms(wanted)}",
-            )
+                   look_at="how you tell a parting of 0 from None" if answer.parting == 0 and got == before else "")
     log = lines(1, 1, 2, 2)
     for parting in range(len(log)):
         for watermark in range(parting + 1):
@@ -540,12 +504,14 @@ def copies_the_leader(program):
                 if after:
                     node.restart()
                 got = node.observe()["log"]
-                expect(
-                    (got, safe(node)) == (log[:parting], watermark),
-                    f"b2's records had epochs {terms(log)} and its high watermark was {watermark} when it received "
-                    f"{brief(answer)}; they are {terms(got)} and {safe(node)}{after}, expected {terms(log[:parting])} "
-                    f"and {watermark}",
-                )
+                story = (f"b2's records had epochs {terms(log)} and its high watermark was {watermark} when it "
+                         f"received {brief(answer)} and high watermark 5")  # fmt: skip
+                expect(got == log[:parting],
+                       f"{story}; its records have epochs {terms(got)}{after}, expected {terms(log[:parting])}",
+                       rule=keeps_before_asking if after else None)  # fmt: skip
+                expect(safe(node) == watermark,
+                       f"{story}; its high watermark is {safe(node)}{after}, expected {watermark}",
+                       rule=learns_the_watermark)  # fmt: skip
     retried = Record(1, ("c9", 1, 0, "parcel"))
     node = follower(program, (retried,))
     node.deliver("b1", Fetched(1, 1, 1, (retried, retried), 0, None))
@@ -553,13 +519,8 @@ def copies_the_leader(program):
     expect(got == 3, f"b2 had one record and received two equal ones, from a producer's retries; it has {got}, expected 3")
 
 
-@checks(
-    "13.3",
-    "the follower persists its log before it fetches again",
-    points=2,
-    source=REPLICATION,
-    look_at="whether you call self.keep(), and when",
-)
+@checks("13.3", "the follower persists its log before it fetches again", points=2,
+        look_at="whether you call self.keep(), and when")  # fmt: skip
 def keeps_before_asking(program):
     for mine, leaders in (((1,), (1, 1, 1)), ((1, 1, 2), (1, 1, 3))):
         node = follower(program, lines(*mine), epoch=6, version=6)
@@ -576,13 +537,8 @@ def keeps_before_asking(program):
                     )
 
 
-@checks(
-    "13.3",
-    "stale fetch responses are ignored",
-    points=3,
-    source=EPOCHS,
-    look_at="the three fields that the response copies from the request",
-)
+@checks("13.3", "stale fetch responses are ignored", points=3,
+        look_at="the three fields that the response copies from the request")  # fmt: skip
 def ignores_old_answers(program):
     old, new = lines(1, 1, 1), lines(1, 2, 2)
     for what, late in {
@@ -612,13 +568,8 @@ def ignores_old_answers(program):
             )
 
 
-@checks(
-    "13.3",
-    "the follower adopts the leader's high watermark only when their logs match",
-    points=1,
-    source=REPLICATION,
-    look_at="self.watermark",
-)
+@checks("13.3", "the follower adopts the leader's high watermark if parting is None, and otherwise keeps its own",
+        points=1)  # fmt: skip
 def learns_the_watermark(program):
     node = follower(program, lines(1), epoch=3, version=3)
     leader = lines(1, 1, 3)
@@ -649,12 +600,11 @@ def learns_the_watermark(program):
         for after in ("", " after a crash"):
             if after:
                 node.restart()
-            expect(
-                safe(node) == wanted,
-                f"b2's high watermark was {before} when it received {brief(answer)} and high watermark "
+            expect(safe(node) == wanted,
+                   f"b2's high watermark was {before} when it received {brief(answer)} and high watermark "
                 f"{answer.watermark}; it is {safe(node)}{after}, expected {wanted}",
-                look_at="self.keep(), which also persists the high watermark" if after else "",
-            )
+                   look_at="whether you call self.keep() if only the high watermark changes" if after else "",
+                   rule=Requirement("the follower persists its high watermark") if after else None)  # fmt: skip
 
 
 class Copy:
@@ -684,7 +634,7 @@ class Copy:
 
     def crash(self, draw):
         self.node.restart()
-        self._look("b2 crashed and restarted")
+        self._look("b2 crashed and restarted", keeps_before_asking)
 
     def elect(self, draw):
         """The other one has copied some of the leader's log, and leads."""
@@ -697,20 +647,15 @@ class Copy:
         self.leader, self.epoch = other, self.epoch + 1
         self.node.deliver(CONTROLLER, Lead(self.epoch, self.epoch, other, BROKERS))
 
-    def _look(self, what):
+    def _look(self, what, rule=None):
         got = self.node.observe()["log"]
-        expect(
-            got == self.mine, f"{what}; its records now have epochs {terms(got)}, expected {terms(self.mine)}"
-        )
+        expect(got == self.mine,
+               f"{what}; its records now have epochs {terms(got)}, expected {terms(self.mine)}",
+               rule=rule)  # fmt: skip
 
 
-@checks(
-    "13.3",
-    "the follower handles delayed and duplicate responses across many epochs",
-    points=2,
-    source=EPOCHS,
-    look_at="which fields distinguish one fetch from another",
-)
+@checks("13.3", "the follower applies exactly the responses that match its current request, across many epochs",
+        points=2)  # fmt: skip
 def copies_for_long(program):
     questions(program, Copy, nodes=25, longest=35)
 
@@ -740,116 +685,167 @@ def settle(node, heard, intervals):
     for _ in range(intervals):
         for name, offset in heard.items():
             fetches(node, name, offset)
-        node.fire("tick")
+        alters = [message for message in node.fire("tick") if isinstance(message, Alter)]
         seen = node.observe()
         if seen["proposed"] is not None:
-            node.deliver(CONTROLLER, Lead(seen["version"] + 1, seen["epoch"], node.id, frozenset(seen["proposed"])))
+            accept(node, frozenset(seen["proposed"]))
+        elif alters and alters[-1].isr != seen["isr"]:  # another check catches a leader that assigns self.isr early
+            expect(False, f"{node.id} sent {alters[-1]}, but self.proposed is None", rule=proposes_one)
+
+
+def accept(node, isr):
+    """Let the controller accept the proposal `isr`, and expect the leader to adopt the response."""
+    seen = node.observe()
+    node.deliver(CONTROLLER, Lead(seen["version"] + 1, seen["epoch"], node.id, isr))
+    seen, story = node.observe(), f"the controller accepted {node.id}'s proposal {some(isr)}"
+    expect(seen["isr"] == isr, f"{story}, but self.isr is {some(seen['isr'])}", "on_isr", rule=waits_for_the_controller)
+    expect(seen["proposed"] != isr,
+           f"{story}, but it is still in self.proposed",
+           "on_isr", rule=waits_for_the_controller)  # fmt: skip
+
+
+def isr_rule(node, allowed):
+    """Return the rule that the leader has broken if its ISR is wrong. The ISR may include the brokers `allowed`."""
+    seen = node.observe()
+    silent = {name for name, count in seen["silent"] if count >= MANY}
+    if node.id not in seen["isr"]:
+        return WITH_LEADER
+    if extra := set(seen["isr"]) - allowed:
+        return drops_the_silent if extra & silent else lets_in_who_has_all
+    return Requirement("members that keep fetching stay in the ISR, and followers that have caught up join it")
 
 
 def expect_isr(node, wanted, story):
     """Expect this ISR after `settle`."""
     got = node.observe()["isr"]
-    expect(got == wanted, f"{story}. The controller accepted every proposal, and the ISR is {some(got)}, expected {some(wanted)}")
+    expect(got == wanted,
+           f"{story}. The controller accepted every proposal, and the ISR is {some(got)}, expected {some(wanted)}",
+           rule=isr_rule(node, wanted))  # fmt: skip
 
 
-@checks(
-    "13.4",
-    "only followers that have stopped fetching are removed from the ISR",
-    points=2,
-    source=IN_SYNC,
-    look_at="self.silent",
-)
+def follows_five_brokers(program, phases, least=2):
+    """Let b3 lead five brokers. In each phase, only the given followers fetch, and the ISR must follow."""
+    node = broker(program, "b3", among=FIVE, leader="b3", log=lines(1, 1), watermark=2, min_isr=least)
+    for heard in phases:
+        settle(node, dict.fromkeys(heard, 2), 3 * MANY)
+        expect_isr(
+            node,
+            {"b3", *heard},
+            f"b3 leads five brokers, and min_isr is {least}; for the last {3 * MANY} intervals, the followers "
+            f"{some(heard)} have fetched its whole log, and the others nothing",
+        )
+
+
+@checks("13.4", "a silent follower is out of the ISR within 5 intervals, and the others stay", points=2)
 def drops_the_silent(program):
     node = broker(program, version=4, epoch=2)
     for offset in (0, None):
         produce(node, 2)
         wait(node, 8, "b2", "b3", offset=offset)
         late = "" if offset is None else ", although they make no progress"
-        expect(
-            not proposals(node),
-            f"b2 and b3 fetch in every interval{late}; b1 proposed "
+        expect(not proposals(node),
+               f"b2 and b3 fetch in every interval{late}; b1 proposed "
             f"{some((proposals(node) or [''])[0])}, expected no proposal",
-        )
+               rule=STABLE)  # fmt: skip
     wait(node, MANY + 1, "b2")
     got = proposals(node)
-    expect(got, f"b3 has not fetched for {MANY + 1} intervals, but b1 has not proposed to remove it")
-    expect(
-        got[-1] == PAIR, f"only b3 has stopped fetching; b1 proposed {some(got[-1])}, expected {some(PAIR)}"
-    )
+    expect(got,
+           f"b3 has not fetched for {MANY + 1} intervals, but b1 has not proposed to remove it",
+           look_at="how you use self.silent, and whether you send the Alter")  # fmt: skip
+    expect(got[-1] == PAIR,
+           f"only b3 has stopped fetching; b1 proposed {some(got[-1])}, expected {some(PAIR)}",
+           rule=None if "b1" in got[-1] else WITH_LEADER)  # fmt: skip
     alter = node.sent_to(CONTROLLER, Alter)
-    expect((alter.version, alter.epoch) == (4, 2), f"b1 sent {alter}, expected version 4 and epoch 2")
+    expect((alter.version, alter.epoch) == (4, 2),
+           f"b1 sent {alter}, expected version 4 and epoch 2",
+           rule=CURRENT_ALTER)  # fmt: skip
     node = broker(program)
     wait(node, MANY, "b2")
-    expect(PAIR in proposals(node), f"self.silent['b3'] has reached {MANY}, but b1 has not proposed {some(PAIR)}")
+    expect(PAIR in proposals(node),
+           f"self.silent['b3'] has reached {MANY}, but b1 has not proposed {some(PAIR)}",
+           look_at="the limit that you compare self.silent with")  # fmt: skip
     node = broker(program, min_isr=1)
     settle(node, {}, 2 * MANY)
     expect_isr(node, {"b1"}, f"min_isr is 1, and no follower has fetched for {2 * MANY} intervals")
-    node = broker(program, "b3", among=FIVE, leader="b3", log=lines(1, 1), watermark=2)
-    for heard in (("b1", "b10"), ("b1", "b2", "b4", "b10"), ("b4",), ("b2", "b4")):
-        settle(node, dict.fromkeys(heard, 2), 3 * MANY)
-        expect_isr(
-            node,
-            {"b3", *heard},
-            f"b3 leads five brokers; for the last {3 * MANY} intervals, the followers {some(heard)} have fetched "
-            "its whole log, and the others nothing",
-        )
+    for least in (2, 3):
+        follows_five_brokers(program, [("b1", "b10")], least)
 
 
-@checks(
-    "13.4",
-    "the old ISR stays in force until the controller responds",
-    points=3,
-    source=IN_SYNC,
-    look_at="where you assign to self.isr",
-)
+@checks("13.4",
+        "the ISR changes only with the controller's response, which the leader adopts in place of its proposal",
+        points=3, source=IN_SYNC)  # fmt: skip
 def waits_for_the_controller(program):
     for answer in (PAIR, BROKERS):
         node = broker(program)
         produce(node, 1)
         wait(node, MANY + 1, "b2")
-        expect(
-            safe(node) == 0,
-            f"b1 proposed {some(PAIR)} and committed offset 0 before the controller responded; b3 lacks "
+        expect(safe(node) == 0,
+               f"b1 proposed {some(PAIR)} and committed offset 0 before the controller responded; b3 lacks "
             "that record and can still be elected",
-        )
+               look_at="where you assign to self.isr" if node.observe()["isr"] != BROKERS else "",
+               rule=None if node.observe()["isr"] != BROKERS else waits_for_both)  # fmt: skip
         agree(node, answer)
         seen = node.observe()
         is_over = seen["proposed"] is None or node.sent_to(CONTROLLER, Alter).version == 2
-        expect(
-            seen["isr"] == answer and is_over,
-            f"b1 proposed {some(PAIR)} and the controller responded with {some(answer)}; b1 now has "
+        expect(seen["isr"] == answer and is_over,
+               f"b1 proposed {some(PAIR)} and the controller responded with {some(answer)}; b1 now has "
             f"isr={some(seen['isr'])} and proposed={seen['proposed'] and some(seen['proposed'])}, "
             "expected the controller's ISR and no pending proposal",
-        )
+               look_at="on_isr")  # fmt: skip
         wanted = int(answer == PAIR)
-        expect(
-            safe(node) == wanted,
-            f"the ISR is {some(answer)}, and only b1 and b2 have offset 0; the high watermark is "
+        expect(safe(node) == wanted,
+               f"the ISR is {some(answer)}, and only b1 and b2 have offset 0; the high watermark is "
             f"{safe(node)}, expected {wanted}",
-        )
+               rule=waits_for_all)  # fmt: skip
         before = len(proposals(node))
         wait(node, MANY + 1, "b2")
         later = proposals(node, before)
-        expect(
-            bool(later) == (answer == BROKERS),
-            f"the ISR is {some(answer)} and b3 is still not fetching, but b1 "
+        expect(bool(later) == (answer == BROKERS),
+               f"the ISR is {some(answer)} and b3 is still not fetching, but b1 "
             f"{'proposed ' + some(later[0]) if later else 'proposed no change'}",
-        )
+               rule=STABLE if later else drops_the_silent)  # fmt: skip
         alter = node.sent_to(CONTROLLER, Alter)
-        expect(
-            alter.version == 1 + len(later[:1]),
-            f"the controller's latest version is 2, but b1 sent {alter}",
-            look_at="the version in Alter, which must be the controller's latest",
-        )
+        expect(alter.version == 1 + len(later[:1]),
+               f"the controller's latest version is 2, but b1 sent {alter}",
+               look_at="what on_isr does with lead.version", rule=CURRENT_ALTER)  # fmt: skip
     for answer in (BROKERS, BROKERS - {"b2"}):
         node = broker(program, isr=PAIR, proposed=frozenset({"b1"}))
         agree(node, answer, 7)
         seen = node.observe()
-        expect(
-            (seen["isr"], seen["version"]) == (answer, 7),
-            f"b1 had the ISR {some(PAIR)} of version 1 and had proposed {{b1}}; the controller responded with "
+        expect((seen["isr"], seen["version"]) == (answer, 7),
+               f"b1 had the ISR {some(PAIR)} of version 1 and had proposed {{b1}}; the controller responded with "
             f"{some(answer)} and version 7, but b1 has {some(seen['isr'])} and version {seen['version']}",
-        )
+               look_at="on_isr")  # fmt: skip
+
+
+@checks("13.4", "a proposal is persisted before it is sent", points=2,
+        look_at="whether you call self.keep(), and when")  # fmt: skip
+def keeps_proposals(program):
+    node = broker(program, isr=PAIR, log=lines(1, 1))
+    for _ in range(MANY + 1):
+        for name in ("b2", "b3"):
+            fetches(node, name, 2)
+        disk = dict(node.storage)
+        node.fire("tick")
+        for effect in node.effects:
+            disk.update(effect[1] if effect[0] == "save" else {})
+            if effect[0] == "send" and isinstance(effect[2], Alter):
+                expect(
+                    disk.get("proposed") == effect[2].isr,
+                    f"b1 proposed {some(effect[2].isr)} without persisting it; after a crash, b1 would not "
+                    "wait for b3, which the controller may elect",
+                )
+    expect(proposals(node),
+           f"the ISR is {some(PAIR)} and b3 has caught up, but b1 has not proposed to add it",
+           rule=JOINS)  # fmt: skip
+    node = broker(program)
+    for _ in range(MANY):
+        disk = dict(node.storage)
+        wait(node, 1, "b2")
+        for effect in node.effects:
+            disk.update(effect[1] if effect[0] == "save" else {})
+            if effect[0] == "send" and isinstance(effect[2], Alter):
+                expect(disk.get("proposed") == effect[2].isr, f"b1 proposed {some(effect[2].isr)} without persisting it first")
 
 
 def resends_whatever_happens(program, isr, heard, least):
@@ -858,7 +854,7 @@ def resends_whatever_happens(program, isr, heard, least):
     wait(node, MANY + 1, *heard)
     first, followers, quiet = (proposals(node) or [None])[0], sorted(FIVE - {"b1"}), 0
     story = f"the ISR is {some(isr)}, and only {some(heard)} fetched the whole log for {MANY + 1} intervals"
-    expect(first, f"{story}, but b1 proposed no change")
+    expect(first, f"{story}, but b1 proposed no change", rule=JOINS if set(heard) - isr else drops_the_silent)
     have = dict.fromkeys(followers, 0) | dict.fromkeys(heard, 1)
     for event, fetching, current in (
         ("", (), ()),
@@ -893,13 +889,8 @@ def resends_whatever_happens(program, isr, heard, least):
             expect(quiet < MANY, f"{story}; b1 has not resent its proposal for {MANY} intervals")
 
 
-@checks(
-    "13.4",
-    "the leader retries one proposal until the controller responds",
-    points=2,
-    source=IN_SYNC,
-    look_at="what you do while self.proposed is not None",
-)
+@checks("13.4", "the leader keeps one proposal in self.proposed, and resends it until the controller responds",
+        points=2, look_at="when you set self.proposed, and what you do while it is not None")  # fmt: skip
 def proposes_one(program):
     node = broker(program)
     wait(node, MANY + 1, "b2")
@@ -933,41 +924,6 @@ def proposes_one(program):
         expect(quiet < MANY, f"the controller has not responded, but b1 has not resent its proposal for {MANY} intervals")
     for isr, heard, least in ((PAIR, ("b2", "b3"), 2), (BROKERS, ("b2", "b4", "b10"), 1), (FIVE, ("b2", "b10"), 3)):
         resends_whatever_happens(program, isr, heard, least)
-
-
-@checks(
-    "13.4",
-    "a proposal is persisted before it is sent",
-    points=2,
-    source=IN_SYNC,
-    look_at="whether you call self.keep(), and when",
-)
-def keeps_proposals(program):
-    node = broker(program, isr=PAIR, log=lines(1, 1))
-    for _ in range(MANY + 1):
-        for name in ("b2", "b3"):
-            fetches(node, name, 2)
-        disk = dict(node.storage)
-        node.fire("tick")
-        for effect in node.effects:
-            disk.update(effect[1] if effect[0] == "save" else {})
-            if effect[0] == "send" and isinstance(effect[2], Alter):
-                expect(
-                    disk.get("proposed") == effect[2].isr,
-                    f"b1 proposed {some(effect[2].isr)} without persisting it; after a crash, b1 would not "
-                    "wait for b3, which the controller may elect",
-                )
-    expect(
-        proposals(node), f"the ISR is {some(PAIR)} and b3 has caught up, but b1 has not proposed to add it"
-    )
-    node = broker(program)
-    for _ in range(MANY):
-        disk = dict(node.storage)
-        wait(node, 1, "b2")
-        for effect in node.effects:
-            disk.update(effect[1] if effect[0] == "save" else {})
-            if effect[0] == "send" and isinstance(effect[2], Alter):
-                expect(disk.get("proposed") == effect[2].isr, f"b1 proposed {some(effect[2].isr)} without persisting it first")
 
 
 def replaces_a_follower(program):
@@ -1008,42 +964,39 @@ def follows_the_followers(program, least):
         if len(must) < least:  # nothing could be committed after the change, so it may be skipped
             must, may = must & old, may | old
         got = node.observe()["isr"]
-        expect(
-            must <= got <= may,
-            f"min_isr is {least}, the ISR was {some(old)}, and {needed} of b1's {len(seen['log'])} records may have "
+        expect(must <= got <= may,
+               f"min_isr is {least}, the ISR was {some(old)}, and {needed} of b1's {len(seen['log'])} records may have "
             f"been committed. For {3 * MANY} intervals, the only fetches were from the offsets {heard}, and the "
             f"controller accepted every proposal. The ISR is {some(got)}, expected {some(must)}"
             + (f" and optionally {some(may - must)}" if may - must else ""),
-        )
+               rule=isr_rule(node, may))  # fmt: skip
 
 
-@checks(
-    "13.4",
-    "a follower rejoins the ISR only if it has every record that may be committed",
-    points=3,
-    source=IN_SYNC,
-    look_at="the length of the leader's log at the start of its epoch",
-)
+@checks("13.4", "a follower rejoins the ISR only if it has every record that may be committed", points=3,
+        source=IN_SYNC)  # fmt: skip
 def lets_in_who_has_all(program):
     for watermark, log, short, epoch in ((3, (1, 1, 1), 2, 1), (1, (1, 1, 2, 2), 2, 3), (2, (1, 1, 2, 2), 3, 3)):
         node = broker(program, log=lines(*log), watermark=watermark, epoch=epoch, version=epoch, isr=PAIR)
         fetches(node, "b3", short)
         node.fire("tick")
+        for isr in proposals(node):
+            expect("b3" in isr,
+                   "b2 is in the ISR and self.silent['b2'] is only 1, as for a follower that has just fetched; yet b1 "
+                   f"proposed {some(isr)}",
+                   look_at="whether a member's offset affects its membership", rule=STABLE)  # fmt: skip
         why = f"its high watermark is {watermark}" + (
             f", but more may have been committed before epoch {epoch}" if epoch > 1 else ""
         )
-        expect(
-            not proposals(node),
-            f"b1 leads epoch {epoch} and started with {len(log)} records; {why}. b3's log end offset is "
+        expect(not proposals(node),
+               f"b1 leads epoch {epoch} and started with {len(log)} records; {why}. b3's log end offset is "
             f"only {short}, yet b1 proposed {some((proposals(node) or [''])[0])}",
-        )
+               look_at="which records may have been committed in earlier epochs" if epoch > 1 else "self.watermark")
         wait(node, MANY + 1, "b2", "b3")
         got = (proposals(node) or [PAIR])[-1]
-        expect(
-            got == BROKERS,
-            f"the ISR is {some(PAIR)} and b3 has fetched all {len(log)} records, but after {MANY + 1} "
+        expect(got == BROKERS,
+               f"the ISR is {some(PAIR)} and b3 has fetched all {len(log)} records, but after {MANY + 1} "
             "intervals b1 has not proposed to add it",
-        )
+               rule=JOINS)  # fmt: skip
     node = broker(program, isr=PAIR)
     node.fire("tick")
     node.deliver(CONTROLLER, Lead(2, 2, "b2", PAIR))
@@ -1052,11 +1005,10 @@ def lets_in_who_has_all(program):
     fetches(node, "b3", 1)
     node.fire("tick")
     got = proposals(node)
-    expect(
-        BROKERS not in got,
-        "b1 led with an empty log, b2 then led and appended two records, and now b1 leads again. b3 "
+    expect(BROKERS not in got,
+           "b1 led with an empty log, b2 then led and appended two records, and now b1 leads again. b3 "
         f"has only one of the two records, yet b1 proposed {some((got or [''])[-1])}",
-    )
+           look_at="anything that you remember from an earlier epoch")  # fmt: skip
     node = broker(program, isr=PAIR, log=lines(1, 1), watermark=2)
     fetches(node, "b3", 2)
     agree(node, PAIR)
@@ -1064,14 +1016,14 @@ def lets_in_who_has_all(program):
     before = len(proposals(node))
     agree(node, PAIR, 3)
     wait(node, MANY, "b2")
-    expect(
-        BROKERS not in proposals(node, before),
-        f"b3 had caught up but has not fetched for at least {MANY} intervals, yet b1 proposed to add it",
-        look_at="self.silent, which also applies to followers outside the ISR",
-    )
+    expect(BROKERS not in proposals(node, before),
+           f"b3 had caught up but has not fetched for at least {MANY} intervals, yet b1 proposed to add it",
+           rule=SILENT_STAYS_OUT)  # fmt: skip
     node = broker(program, isr=PAIR, log=lines(1, 1), watermark=2)
     wait(node, MANY, "b2", "b3")
-    expect(BROKERS in proposals(node), f"b3 has fetched the whole log for {MANY} intervals, but b1 has not proposed to add it")
+    expect(BROKERS in proposals(node),
+           f"b3 has fetched the whole log for {MANY} intervals, but b1 has not proposed to add it",
+           rule=JOINS)  # fmt: skip
     node = broker(program, isr=PAIR, proposed=BROKERS, log=lines(1, 1), watermark=2)
     fetches(node, "b3", 2)
     wait(node, MANY - 1, "b2")
@@ -1079,11 +1031,10 @@ def lets_in_who_has_all(program):
     if node.observe()["proposed"] is None:
         before = len(proposals(node))
         wait(node, 1, "b2")
-        expect(
-            BROKERS not in proposals(node, before),
-            f"b3 had caught up, but self.silent['b3'] has reached {MANY}; yet b1 proposed to add it",
-            look_at="self.silent, which also applies to followers outside the ISR",
-        )
+        expect(BROKERS not in proposals(node, before),
+               f"b3 had caught up, but self.silent['b3'] has reached {MANY}; yet b1 proposed to add it",
+               rule=SILENT_STAYS_OUT)  # fmt: skip
+    follows_five_brokers(program, [("b1", "b10"), ("b1", "b2", "b4", "b10"), ("b4",), ("b2", "b4")])
     replaces_a_follower(program)
     for short in ("b3", "b10"):
         node = broker(program, among=FIVE, isr=PAIR, log=lines(1, 1, 3), watermark=1, epoch=5, version=5)
@@ -1121,13 +1072,7 @@ TOLD = Stage(lambda views: views["c1"].get("safe") is not None)
 """c1 was told that its record is safe."""
 
 
-@checks(
-    "13.R",
-    "committed records survive under model checking",
-    points=4,
-    source=EPOCHS,
-    look_at="what a follower truncates, and when",
-)
+@checks("13.R", "committed records survive under model checking", points=4)
 def safe_in_any_order(program):
     all_orders(program, two("SteadyBroker"), Bounds(restarts=1, states_max=40_000, within=within(2, 2)),
                "a committed record, then one restart and one election", stages=[TOLD])  # fmt: skip
@@ -1135,13 +1080,7 @@ def safe_in_any_order(program):
                "a committed record, then two elections", stages=[TOLD])  # fmt: skip
 
 
-@checks(
-    "13.R",
-    "committed records survive ISR changes",
-    points=3,
-    source=IN_SYNC,
-    look_at="which brokers the high watermark waits for",
-)
+@checks("13.R", "committed records survive ISR changes", points=3)
 def safe_in_any_set(program):
     alone = Stage(lambda views: views["b1"].get("isr") == {"b1"}, only=("b1", CONTROLLER))
     all_orders(program, two("LenientBroker"), Bounds(states_max=20_000, within=within(3, 2)),
@@ -1159,37 +1098,29 @@ def kept(run, brokers):
     logs = {id: run.observe(id)["log"] for id in (first, *others)}
     for other in others:
         same = shared(logs[first], logs[other])
-        expect(
-            logs[first] == logs[other],
-            f"long after the last fault, the logs still differ: {first} has {len(logs[first])} records, "
+        expect(logs[first] == logs[other],
+               f"long after the last fault, the logs still differ: {first} has {counted(len(logs[first]), 'record')}, "
             f"{other} has {len(logs[other])}, and their common prefix has length {same}",
-        )
+               rule=CONVERGES)  # fmt: skip
     values = [record.command[3] for record in logs[first]]
     for operation in run.history:
         if operation.outcome == "ok" and operation.f == "produce":
             at = operation.result
-            expect(
-                values[at : at + 1] == [operation.value],
-                f"{operation.value} was acknowledged to {operation.client} at offset {at}, but at the "
+            expect(values[at : at + 1] == [operation.value],
+                   f"{operation.value} was acknowledged to {operation.client} at offset {at}, but at the "
                 f"end that offset holds {values[at : at + 1] or 'nothing'}",
-            )
+                   rule=SURVIVES)  # fmt: skip
         elif operation.outcome == "ok":
             seen = list(operation.result)
-            expect(
-                seen == values[: len(seen)],
-                f"{operation.client} read a log that ended with {seen[-3:]}, but those offsets now hold "
+            expect(seen == values[: len(seen)],
+                   f"{operation.client} read a log that ended with {seen[-3:]}, but those offsets now hold "
                 f"{values[: len(seen)][-3:]}",
-            )
+                   rule=SURVIVES)  # fmt: skip
     return values
 
 
-@checks(
-    "13.R",
-    "no record is lost when a follower restarts and is then elected",
-    points=3,
-    source="KIP-101, scenario 1",
-    look_at="what the follower does with records above its high watermark",
-)
+@checks("13.R", "no record is lost when a follower restarts and is then elected", points=3,
+        source="KIP-101, scenario 1")  # fmt: skip
 def survives_the_old_bug(program):
     def play(run):
         count = dice(run.seed).randint(1, 5)
@@ -1218,13 +1149,7 @@ def office(clients=3, each=12):
     return System.of(nodes, client="Producer", workload=work, gap_ms=40)
 
 
-@checks(
-    "13.R",
-    "acknowledged records survive leader failures and message loss",
-    points=3,
-    source=REPLICATION,
-    look_at="the log that a new leader starts with, and what the old leader does when it returns",
-)
+@checks("13.R", "acknowledged records survive leader failures and message loss", points=3)
 def keeps_all_records(program):
     def play(run):
         draw = dice(run.seed)
@@ -1237,18 +1162,13 @@ def keeps_all_records(program):
         run.run(6_000)
         kept(run, BROKERS)
         late = next((op for op in run.history if op.outcome != "ok"), None)
-        expect(late is None, f"3 s after the last fault, {late} still has no response")
+        expect(late is None, f"3 s after the last fault, {late} still has no response", rule=COMPLETES)
 
     scenarios(program, office(), play, runs=6, link=Link(delay_ms=(1, 12), loss=0.05, duplication=0.1, tail=0.05, tail_ms=150), needs=("restart",))
 
 
-@checks(
-    "13.R",
-    "nothing is acknowledged while the ISR is smaller than min_isr",
-    points=2,
-    source="KIP-966",
-    look_at="self.min_isr",
-)
+@checks("13.R", "nothing is acknowledged while the ISR is smaller than min_isr", points=2, source="KIP-966",
+        invariants=COMMITTED_RECORDS)  # fmt: skip
 def refuses_alone(program):
     def play(run):
         run.run(400)
@@ -1258,17 +1178,15 @@ def refuses_alone(program):
         before = len(told(run))
         run.run(1_800)
         after = len(told(run))
-        expect(
-            after == before,
-            f"b1 is the only live broker and min_isr is 2, but it acknowledged {after - before} more records",
-        )
+        expect(after == before,
+               f"b1 is the only live broker and min_isr is 2, but it acknowledged "
+               f"{counted(after - before, 'more record')}")  # fmt: skip
         for broker in ("b2", "b3"):
             run.restart(broker)
         run.run(5_000)
         kept(run, BROKERS)
-        expect(
-            all(op.outcome == "ok" for op in run.history),
-            "all brokers have restarted, but a producer is still waiting for a response",
-        )
+        expect(all(op.outcome == "ok" for op in run.history),
+               "all brokers have restarted, but a producer is still waiting for a response",
+               rule=COMPLETES)  # fmt: skip
 
     scenarios(program, office(each=20), play, runs=2, link=Link(delay_ms=(1, 8)), needs=("restart",))

@@ -2,19 +2,40 @@
 
 from __future__ import annotations
 
+from checks import APPLIES, COMMITTED_RECORDS, COMPLETES
 from given import Consumed, Fetch, Fetched, Lead, Produce, Produced, Record
 from given_b_readers import TOWNS, On, Present, Transaction, Turn
 
-from labkit import Link, System, Walk, all_orders, by_hand, checks, dice, expect, questions, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    all_orders,
+    by_hand,
+    checks,
+    dice,
+    expect,
+    questions,
+    scenarios,
+    walks,
+)
 from labkit.judging.verdict import trial
 from labkit.runs.nemesis import calm
 from labkit.runs.search import Bounds
 
 ONCE = "KIP-98"
 FAIR = "KIP-54"
-TOGETHER = "KIP-98"
 BROKERS = ("b1", "b2", "b3")
 LIMA, OSLO, PUNE = TOWNS
+
+NEXT_RECORD = Requirement("a producer's next record is appended")
+TRUE_ACK = Requirement("an acknowledgement names the offset at which its record is in the log")
+ACKS_ALL = Requirement('with acks="all", a record is acknowledged when it is committed, and not before')
+ACKS_ONE = Requirement('with acks="1", a record is acknowledged immediately')
+PROCESSED = Requirement("a batch that starts at the committed offset is processed at once, unless that is unsafe")
+COMMITS = Requirement("a new transaction of the current generation appends its lines to the bill and sets the position")
+DURABLE = Requirement("a committed transaction survives a crash", "whether you call self.keep(), and when")
 
 
 # -- 13.5 Said twice, written once -----------------------------------------------------------------
@@ -62,10 +83,10 @@ def short(commands):
     return ", ".join(command[3] for command in commands) or "nothing"
 
 
-def says(node, wanted, story):
+def says(node, wanted, story, rule=None):
     """Expect these records in the log."""
     got = log(node)
-    expect(got == wanted, f"{story}; b1's log contains {short(got)}, expected {short(wanted)}")
+    expect(got == wanted, f"{story}; b1's log contains {short(got)}, expected {short(wanted)}", rule=rule)
 
 
 def expect_true_acks(node, since, committed, story):
@@ -74,21 +95,16 @@ def expect_true_acks(node, since, committed, story):
     written = [command[:3] for command in log(node)] if acks else []
     for producer, ack in acks:
         key = producer, ack.epoch, ack.sequence
-        expect(key in written, f"{story}; b1 sent {producer} {ack}, but that record is not in its log")
-        expect(
-            ack.offset == written.index(key),
-            f"{story}; b1 sent {producer} {ack}, but that record is at offset {written.index(key)}",
-        )
-        expect(ack.offset < committed, f"{story}; b1 sent {producer} {ack}, but that record is not committed")
+        expect(key in written, f"{story}; b1 sent {producer} {ack}, but that record is not in its log", rule=TRUE_ACK)
+        expect(ack.offset == written.index(key),
+               f"{story}; b1 sent {producer} {ack}, but that record is at offset {written.index(key)}",
+               rule=TRUE_ACK)  # fmt: skip
+        expect(ack.offset < committed,
+               f"{story}; b1 sent {producer} {ack}, but that record is not committed",
+               rule=ACKS_ALL)  # fmt: skip
 
 
-@checks(
-    "13.5",
-    "the next record is appended and duplicates are not",
-    points=2,
-    source=ONCE,
-    look_at="what you search for in self.log",
-)
+@checks("13.5", "a producer's next record is appended, and a duplicate is not", points=2)
 def writes_once(program):
     node, wanted = broker(program), []
     for producer, number in (("c1", 0), ("c1", 1), ("c2", 0), ("c1", 2), ("c2", 1)):
@@ -116,13 +132,56 @@ def writes_once(program):
         expect(got == wanted, f"c1 sent the value {value!r} twice, with sequence number {number}; b1's log is {got}, expected {wanted}")
 
 
+@checks("13.5", "an out-of-order record is neither appended nor acknowledged", points=2, source=ONCE,
+        look_at="which sequence number you expect next, and what you do with any other")  # fmt: skip
+def leaves_no_gap(program):
+    node, wanted = broker(program), []
+    for number, is_next in ((1, False), (0, True), (2, False), (3, False), (1, True), (3, False), (2, True), (3, True)):
+        got = produce(node, "c1", 1, number, "1")
+        wanted += [record("c1", 1, number)] if is_next else []
+        says(node, wanted, f"c1 sent sequence number {number} of epoch 1", NEXT_RECORD if is_next else None)
+        expect(
+            is_next or not got,
+            f"c1 sent sequence number {number} ahead of an earlier one; b1 did not append it, but "
+            f"acknowledged offset {got}",
+        )
+
+
+def changes_epochs(node, rule=None):
+    """Let c1, which has two records of epoch 1 in the log, send records of older and newer epochs."""
+    wanted = [record("c1", 1, 0), record("c1", 1, 1)]
+    for epoch, number, is_next, why in (
+        (2, 2, False, "c1 restarted, and sequence number 0 of epoch 2 has not arrived"),
+        (2, 0, True, "c1 restarted, and this is its first record"),
+        (2, 0, False, "a duplicate"),
+        (1, 2, False, "epoch 1 is fenced off"),
+        (2, 1, True, "the next record"),
+        (4, 0, True, "c1 restarted twice"),
+        (2, 2, False, "epoch 2 is fenced off"),
+        (3, 0, False, "epoch 3 is fenced off"),
+        (4, 1, True, "the next record"),
+    ):
+        produce(node, "c1", epoch, number)
+        wanted += [record("c1", epoch, number)] if is_next else []
+        says(node, wanted, f"c1 sent sequence number {number} of epoch {epoch} ({why})", rule)
+
+
 @checks(
     "13.5",
-    "a duplicate is acknowledged under the same conditions as the original",
-    points=3,
+    "a new producer epoch starts at sequence number 0 and fences off older epochs",
+    points=2,
     source=ONCE,
-    look_at="records from earlier leaders, self.watermark and self.pending",
+    look_at="how you compare epochs as well as sequence numbers",
 )
+def ends_epochs(program):
+    node = broker(program)
+    for number in (0, 1):
+        produce(node, "c1", 1, number)
+    changes_epochs(node)
+    changes_epochs(broker(program, record("c1", 1, 0), record("c1", 1, 1)), remembers_by_the_log)
+
+
+@checks("13.5", "a duplicate of the producer's latest record is acknowledged like the original", points=3)
 def answers_in_time(program):
     for story, node in (
         ("c1 sent sequence number 0", broker(program)),
@@ -132,19 +191,21 @@ def answers_in_time(program):
         ),
     ):
         for time in ("", " again"):
-            got = produce(node, "c1", 1, 0)
-            expect(
-                not got,
-                f"{story}{time} with acks=all; b1 acknowledged it although no follower has the record",
-            )
+            before, got = log(node), produce(node, "c1", 1, 0)
+            if "resent" in story:
+                says(node, before, story, remembers_by_the_log)
+            expect(not got,
+                   f"{story}{time} with acks=all; b1 acknowledged it although no follower has the record",
+                   rule=ACKS_ALL, look_at="how you compare the record's offset with self.watermark")  # fmt: skip
         copy_all(node)
+        expect_true_acks(node, 0, len(log(node)), story)
         offset = log(node).index(record("c1", 1, 0))
         got = answers(node, "c1", 1, 0)
-        expect(
-            got and set(got) == {offset},
-            f"{story} with acks=all, and now every broker has it; b1 acknowledged {got or 'nothing'}, "
+        expect(got and set(got) == {offset},
+               f"{story} with acks=all, and now every broker has it; b1 acknowledged {got or 'nothing'}, "
             f"expected offset {offset}",
-        )
+               rule=TRUE_ACK if got else ACKS_ALL,
+               look_at="" if got else "what you put into self.pending, also for a duplicate")  # fmt: skip
         got = produce(node, "c1", 1, 0)
         expect(
             set(got) == {offset},
@@ -154,11 +215,10 @@ def answers_in_time(program):
     node = broker(program)
     for time in ("", " again"):
         got = produce(node, "c2", 1, 0, "1")
-        expect(
-            set(got) == {0},
-            f"c2 sent sequence number 0{time} with acks=1; b1 acknowledged {got or 'nothing'}, expected "
+        expect(set(got) == {0},
+               f"c2 sent sequence number 0{time} with acks=1; b1 acknowledged {got or 'nothing'}, expected "
             "offset 0 immediately",
-        )
+               rule=TRUE_ACK if got else None if time else ACKS_ONE)  # fmt: skip
     written = [record("c1", 1, 0), record("c2", 1, 0), record("c1", 1, 1), record("c1", 2, 0), record("c1", 2, 1)]
     for committed in (0, 3):
         node = broker(program, *written, safe=committed)
@@ -176,51 +236,7 @@ def answers_in_time(program):
         expect_true_acks(node, 0, len(written), f"c1 sent old and out-of-order records, and then {short(written)} were committed")
 
 
-@checks(
-    "13.5",
-    "an out-of-order record is neither appended nor acknowledged",
-    points=2,
-    source=ONCE,
-    look_at="which sequence number you expect next",
-)
-def leaves_no_gap(program):
-    node, wanted = broker(program), []
-    for number, is_next in ((1, False), (0, True), (2, False), (3, False), (1, True), (3, False), (2, True), (3, True)):
-        got = produce(node, "c1", 1, number, "1")
-        wanted += [record("c1", 1, number)] if is_next else []
-        says(node, wanted, f"c1 sent sequence number {number} of epoch 1")
-        expect(
-            is_next or not got,
-            f"c1 sent sequence number {number} ahead of an earlier one; b1 did not append it, but "
-            f"acknowledged offset {got}",
-        )
-
-
-@checks(
-    "13.5",
-    "a new producer epoch starts at sequence number 0 and fences off older epochs",
-    points=2,
-    source=ONCE,
-    look_at="how you compare epochs as well as sequence numbers",
-)
-def ends_epochs(program):
-    node, wanted = broker(program, record("c1", 1, 0), record("c1", 1, 1)), [record("c1", 1, 0), record("c1", 1, 1)]
-    for epoch, number, is_next, why in (
-        (2, 2, False, "c1 restarted, and sequence number 0 of epoch 2 has not arrived"),
-        (2, 0, True, "c1 restarted, and this is its first record"),
-        (2, 0, False, "a duplicate"),
-        (1, 2, False, "epoch 1 is fenced off"),
-        (2, 1, True, "the next record"),
-        (4, 0, True, "c1 restarted twice"),
-        (2, 2, False, "epoch 2 is fenced off"),
-        (3, 0, False, "epoch 3 is fenced off"),
-        (4, 1, True, "the next record"),
-    ):
-        produce(node, "c1", epoch, number)
-        wanted += [record("c1", epoch, number)] if is_next else []
-        says(node, wanted, f"c1 sent sequence number {number} of epoch {epoch} ({why})")
-
-
+@Requirement("a producer's latest record counts, however far back in the log it is")
 def remembers_a_quiet_producer(program):
     """Expect the same treatment for c1 after many records from many other producers."""
     written = [record("c1", 2, 0), *(record(f"c{10 + at % 150}", 3, at // 150) for at in range(1_100))]
@@ -241,13 +257,8 @@ def remembers_a_quiet_producer(program):
         )
 
 
-@checks(
-    "13.5",
-    "duplicates are detected across restarts and leader changes",
-    points=3,
-    source=ONCE,
-    look_at="where you get each producer's latest sequence number from",
-)
+@checks("13.5", "after a restart or a leader change, the log alone determines what is a duplicate", points=3,
+        look_at="any state that you keep outside self.log, and which of its records you consider")  # fmt: skip
 def remembers_by_the_log(program):
     wanted = [record("c1", 1, 0), record("c2", 1, 0), record("c1", 1, 1)]
     node = broker(program, *wanted, safe=1)
@@ -302,10 +313,7 @@ def lose_the_end(node, kept, added=()):
     node.deliver("ctrl", Lead(view["version"] + 1, view["epoch"] + 1, "b2", frozenset(BROKERS)))
     while len(here := node.observe()["log"]) > kept:
         node.deliver("b2", Fetched(view["epoch"] + 1, len(here), here[-1].term, (), 0, kept))
-        expect(
-            len(node.observe()["log"]) < len(here),
-            "b1 was told to truncate its log, but did not (exercise 13.3)",
-        )
+        expect(len(node.observe()["log"]) < len(here), "b1 was told to truncate its log, but did not", rule=APPLIES)
     if added:
         records = tuple(Record(view["epoch"] + 1, command) for command in added)
         node.deliver("b2", Fetched(view["epoch"] + 1, kept, here[-1].term, records, view["watermark"], None))
@@ -390,13 +398,7 @@ class Desk:
         self.log, self.waiting = self.log[:kept], set()
 
 
-@checks(
-    "13.5",
-    "each record is appended once under random duplicates, crashes and leader changes",
-    points=3,
-    source=ONCE,
-    look_at="any state that you keep between calls",
-)
+@checks("13.5", "records are appended and acknowledged as specified, under random duplicates and failures", points=3)
 def any_messages(program):
     questions(program, Desk, nodes=25, longest=40)
 
@@ -404,6 +406,7 @@ def any_messages(program):
 # -- 13.6 Who reads what -----------------------------------------------------------------------------
 
 
+@Requirement("assign returns a dict that maps every partition, and nothing else, to a member")
 def assigned(program, partitions, members, before):
     """What `assign` says, as a dict; every partition has a member that is there."""
     got = program.call("dealt", tuple(partitions), tuple(members), tuple(before.items()))
@@ -462,13 +465,7 @@ def groups():
         yield partitions, members, {name: draw.choice(few) for name in known}
 
 
-@checks(
-    "13.6",
-    "every partition has one owner, and the assignment is balanced",
-    points=2,
-    source=FAIR,
-    look_at="which partitions you assign, to which members, and how many each one gets",
-)
+@checks("13.6", "every partition has an owner, and the members' shares differ by at most one", points=2)
 def deals_fairly(program):
     for partitions, members, before in groups():
         turns, asked = assigned(program, partitions, members, before)
@@ -479,13 +476,8 @@ def deals_fairly(program):
         )
 
 
-@checks(
-    "13.6",
-    "as few partitions as possible move",
-    points=3,
-    source=FAIR,
-    look_at="which partitions each member keeps before you assign the rest",
-)
+@checks("13.6", "as few partitions as possible move", points=3, source=FAIR,
+        look_at="which partitions each member keeps, and which members get the larger shares")  # fmt: skip
 def moves_little(program):
     for partitions, members, before in groups():
         turns, asked = assigned(program, partitions, members, before)
@@ -497,20 +489,15 @@ def moves_little(program):
         )
 
 
-@checks(
-    "13.6",
-    "the assignment does not depend on the order of the arguments",
-    points=1,
-    source=FAIR,
-    look_at="what you sort, and how you break ties",
-)
+@checks("13.6", "the assignment does not depend on the order of the arguments", points=1,
+        look_at="what you sort, and how you break ties")  # fmt: skip
 def ignores_order(program):
     draw = dice()
     for partitions, members, before in groups():
         turns, asked = assigned(program, partitions, members, before)
         shuffled = [draw.sample(list(given), len(given)) for given in (partitions, members, before.items())]
-        again, _ = assigned(program, *shuffled[:2], dict(shuffled[2]))
-        expect(again == turns, f"{asked} returned {turns}, but {again} for the same input in another order")
+        again, reordered = assigned(program, *shuffled[:2], dict(shuffled[2]))
+        expect(again == turns, f"{asked} returned {turns}, but {reordered} returned {again}")
 
 
 # -- 13.7 Read, work, sign -----------------------------------------------------------------------------
@@ -545,13 +532,19 @@ def read(node, partition, offset, *values):
     return list(dict.fromkeys(message for to, message in node.sent[before:] if isinstance(message, Transaction)))
 
 
-@checks(
-    "13.7",
-    "a transaction holds the batch's output and the offset after the batch",
-    points=2,
-    source=TOGETHER,
-    look_at="the four fields of the Transaction",
-)
+def expect_transaction(got, wanted, story):
+    """Expect that `got` holds exactly the transaction `wanted`, and name the first field that differs."""
+    expect(got, f"{story}; it sent no transaction, expected {told([wanted])}", rule=PROCESSED)
+    expect(len(got) == 1, f"{story}; it sent {told(got)}, expected only {told([wanted])}", rule=hands_in_all)
+    for name in ("generation", "partition", "position", "lines"):
+        actual, expected = getattr(got[0], name), getattr(wanted, name)
+        expect(actual == expected, f"{story}; its transaction has {name}={actual!r}, expected {expected!r}",
+               look_at="how you collect the results of self.work" if name == "lines" else "",
+               rule=hands_in_all)  # fmt: skip
+
+
+@checks("13.7", "a transaction holds the generation, the partition, the offset after the batch and its output",
+        points=2)  # fmt: skip
 def hands_in_all(program):
     for values, lines in (
         (("parcel 1",), ("parcel 1",)),
@@ -560,40 +553,25 @@ def hands_in_all(program):
         (("letter 1", "parcel 9", "parcel 2", "parcel 9", "letter 4"), ("parcel 9", "parcel 2", "parcel 9")),
     ):
         got, wanted = read(member(program, lima=5, oslo=2), LIMA, 5, *values), Transaction(3, LIMA, 5 + len(values), lines)
-        expect(
-            got == [wanted],
-            f"accounts1 read {', '.join(values)} from its position 5 in lima; it sent {told(got)}, "
-            f"expected {told([wanted])}",
-        )
+        story = f"in generation 3, accounts1 read {', '.join(values)} from its position 5 in lima"
+        expect_transaction(got, wanted, story)
     node = by_hand(program, "Tracker", "accounts1", peers=("accounts", "b1"))
     node.deliver("accounts", Turn(1, 3, ((LIMA, 0),)))
     got = read(node, LIMA, 0, "letter 1", "parcel 2")
     wanted = Transaction(3, LIMA, 2, ("letter 1 is on its way", "parcel 2 is on its way"))
-    expect(
-        got == [wanted],
-        f"a Tracker, whose self.work outputs a line for every record, read letter 1 and parcel 2 from its position 0; "
-        f"it sent {told(got)}, expected {told([wanted])}",
-        look_at="self.work(record)",
-    )
+    story = "a Tracker, whose self.work outputs a line for every record, read letter 1 and parcel 2 from its position 0"
+    expect_transaction(got, wanted, story)
     node = by_hand(program, "Itemizer", "accounts1", peers=("accounts", "b1"))
     node.deliver("accounts", Turn(1, 3, ((LIMA, 0),)))
     got = read(node, LIMA, 0, "tea cups tea", "", "rice", "oil salt")
     wanted = Transaction(3, LIMA, 4, ("tea", "cups", "tea", "rice", "oil", "salt"))
-    expect(
-        got == [wanted],
-        "an Itemizer, whose self.work outputs a line for each word, read 'tea cups tea', '', 'rice' and 'oil salt' "
-        f"from its position 0; it sent {told(got)}, expected {told([wanted])}",
-        look_at="self.work(record), which may return any number of lines",
-    )
+    story = ("an Itemizer, whose self.work outputs a line for each word, read 'tea cups tea', '', 'rice' and "
+             "'oil salt' from its position 0")  # fmt: skip
+    expect_transaction(got, wanted, story)
 
 
-@checks(
-    "13.7",
-    "a consumer neither repeats nor skips a record, and keeps to its own partitions",
-    points=2,
-    source=TOGETHER,
-    look_at="self.positions",
-)
+@checks("13.7", "a consumer neither repeats nor skips a record, and keeps to its own partitions", points=2,
+        look_at="how you compare the batch's partition and offset with self.positions")  # fmt: skip
 def hands_in_the_next(program):
     node = member(program, lima=5, oslo=7)
     for partition, offset, why in (
@@ -610,11 +588,10 @@ def hands_in_the_next(program):
             "expected nothing",
         )
     got = read(node, OSLO, 7, "parcel 1")
-    expect(
-        len(got) == 1,
-        f"accounts1 received a batch at its position 7 in oslo; it sent {told(got)}, expected one "
+    expect(len(got) == 1,
+           f"accounts1 received a batch at its position 7 in oslo; it sent {told(got)}, expected one "
         "transaction",
-    )
+           rule=PROCESSED)  # fmt: skip
     got = read(node, LIMA, 4, "parcel 1", "parcel 2", "parcel 3")
     rest = Transaction(3, LIMA, 7, ("parcel 2", "parcel 3"))
     expect(
@@ -624,16 +601,12 @@ def hands_in_the_next(program):
     )
 
 
-@checks(
-    "13.7",
-    "a consumer's transactions never overlap, and partitions do not block each other",
-    points=2,
-    source=TOGETHER,
-    look_at="self.open",
-)
+@checks("13.7", "a consumer's transactions in one generation never overlap", points=2,
+        look_at="what you do while the partition has an open transaction")  # fmt: skip
 def waits_for_the_answer(program):
     node = member(program, lima=5, oslo=2)
     first = read(node, LIMA, 5, "parcel 1")
+    early = dict(node.observe()["positions"]).get(LIMA)
     for values in (("parcel 1", "parcel 2"), ("parcel 1", "parcel 2", "parcel 3")):
         got = read(node, LIMA, 5, *values)
         expect(
@@ -642,19 +615,17 @@ def waits_for_the_answer(program):
             f"offset, it sent {told(got)}; if both commit, parcel 1 is billed twice",
         )
     got = read(node, OSLO, 2, "parcel 7")
-    expect(
-        got == [Transaction(3, OSLO, 3, ("parcel 7",))],
-        f"with a transaction open in lima, accounts1 read parcel 7 in oslo; it sent {told(got)}, "
-        "expected a transaction for oslo",
-    )
+    story = "with a transaction open in lima, accounts1 read parcel 7 from its position 2 in oslo"
+    expect_transaction(got, Transaction(3, OSLO, 3, ("parcel 7",)), story)
     for generation, position in ((3, 6), (4, 6), (4, 7)):
         node.deliver("accounts", Turn(1, generation, ((LIMA, position), (OSLO, 2))))
         got, wanted = read(node, LIMA, position, "parcel 8"), Transaction(generation, LIMA, position + 1, ("parcel 8",))
-        expect(
-            got == [wanted],
-            f"in generation {generation}, accounts1 read parcel 8 from its position {position} in lima; "
-            f"it sent {told(got)}, expected {told([wanted])}",
-        )
+        expect(got == [wanted] or early == 5,
+               f"accounts1 changed its position in lima from 5 to {early} before its transaction was committed; "
+               f"after the commit, it read parcel 8 and sent {told(got)}, expected {told([wanted])}",
+               rule=Requirement("on_batch leaves self.positions to the given code"))  # fmt: skip
+        story = f"in generation {generation}, accounts1 read parcel 8 from its position {position} in lima"
+        expect_transaction(got, wanted, story)
     node = member(program, lima=0)
     first, got = read(node, LIMA, 0, "letter 1"), read(node, LIMA, 0, "letter 1", "parcel 2")
     expect(set(got) <= set(first), f"accounts1 sent {told(first)} and got no response. After a longer batch, it sent {told(got)}")
@@ -676,24 +647,18 @@ def bill(node):
     return dict(view["positions"])[LIMA], dict(view["bill"])[LIMA]
 
 
-def counts(node, who, generation, position, lines, wanted, story):
+def counts(node, who, generation, position, lines, wanted, story, rule=None):
     """Hand in work, and expect this position and these lines afterwards."""
     node.deliver(who, Transaction(generation, LIMA, position, tuple(lines)))
     got = bill(node)
-    expect(
-        got == wanted,
-        f"{story}; lima's position is {got[0]} and its bill contains {', '.join(got[1]) or 'nothing'}, "
+    expect(got == wanted,
+           f"{story}; lima's position is {got[0]} and its bill contains {', '.join(got[1]) or 'nothing'}, "
         f"expected position {wanted[0]} and {', '.join(wanted[1]) or 'nothing'}",
-    )
+           rule=rule)  # fmt: skip
 
 
-@checks(
-    "13.7",
-    "a transaction is committed once, even across crashes",
-    points=2,
-    source=TOGETHER,
-    look_at="how you tell a duplicate from a new transaction",
-)
+@checks("13.7", "a transaction is committed once, however often it arrives", points=2,
+        look_at="how you tell a duplicate from a new transaction")  # fmt: skip
 def counts_once(program):
     node = coordinator(program)
     who, now = turn(node)
@@ -710,8 +675,11 @@ def counts_once(program):
             wanted = (6, ("p1", "p3", "p4", "p4")) if crash else wanted
             story = f"{who} sent {' and '.join(lines) or 'no lines'} with position {position}"
             story += " again after the coordinator restarted" if crash else " again" if is_copy else ""
-            counts(node, who, now, position, lines, wanted, story)
+            counts(node, who, now, position, lines, wanted, story, None if crash or is_copy else COMMITS)
         node.restart()
+        expect(bill(node) == wanted,
+               f"lima's position and bill were {wanted} before the coordinator crashed, and are {bill(node)} now",
+               rule=DURABLE)  # fmt: skip
     node = by_hand(program, "Coordinator", "accounts", peers=("accounts1", "b1"))
     wanted = {}
     for town, position in ((OSLO, 4), (LIMA, 4), (PUNE, 1)):
@@ -719,20 +687,17 @@ def counts_once(program):
         wanted[town] = position, ("p9", "p2", "p9")
         view = node.observe()
         got = {name: (at, dict(view["bill"])[name]) for name, at in view["positions"] if at}
-        expect(got == wanted, f"accounts1 sent one transaction for each of {list(wanted)}; the positions and bills are {got}, expected {wanted}")
+        expect(got == wanted,
+               f"accounts1 sent one transaction for each of {list(wanted)}; the positions and bills are {got}, "
+               f"expected {wanted}",
+               rule=COMMITS)  # fmt: skip
 
 
-@checks(
-    "13.7",
-    "a transaction from an old generation is rejected",
-    points=3,
-    source=TOGETHER,
-    look_at="transaction.generation",
-)
+@checks("13.7", "a transaction from an old generation is rejected", points=3, look_at="transaction.generation")
 def refuses_the_undead(program):
     node = coordinator(program)
     who, old = turn(node)
-    counts(node, who, old, 1, ("p1",), (1, ("p1",)), f"{who} sent p1")
+    counts(node, who, old, 1, ("p1",), (1, ("p1",)), f"{who} sent p1", COMMITS)
     node.fire(("absent", who))
     other, now = turn(node)
     counts(
@@ -744,7 +709,7 @@ def refuses_the_undead(program):
         (1, ("p1",)),
         f"{who} timed out and lima was reassigned to {other}; then {who} came back and sent p2 and p3",
     )
-    counts(node, other, now, 2, ("p2",), (2, ("p1", "p2")), f"{other}, the new owner of lima, sent p2")
+    counts(node, other, now, 2, ("p2",), (2, ("p1", "p2")), f"{other}, the new owner of lima, sent p2", COMMITS)
     node.deliver(who, Present(1))
     node.fire(("absent", other))
     again, _ = turn(node)
@@ -760,13 +725,8 @@ def refuses_the_undead(program):
     )
 
 
-@checks(
-    "13.7",
-    "the output and the position are persisted atomically",
-    points=2,
-    source=TOGETHER,
-    look_at="how often you call self.keep(), and when",
-)
+@checks("13.7", "the output and the position are persisted atomically", points=2,
+        look_at="how often you call self.keep(), and when")  # fmt: skip
 def counts_wholly(program):
     node = coordinator(program)
     who, now = turn(node)
@@ -785,11 +745,10 @@ def counts_wholly(program):
     node.deliver(who, Transaction(now, LIMA, 3, ()))
     node.restart()
     got = bill(node)
-    expect(
-        got == (3, ("p1", "p2")),
-        f"the coordinator committed p1 and p2, then a transaction with no lines and position 3, and crashed; lima's "
+    expect(got == (3, ("p1", "p2")),
+           f"the coordinator committed p1 and p2, then a transaction with no lines and position 3, and crashed; lima's "
         f"position and bill are {got}, expected (3, ('p1', 'p2'))",
-    )
+           rule=DURABLE)  # fmt: skip
 
 
 class Reader:
@@ -823,11 +782,8 @@ class Reader:
         if offset == self.positions.get(town) and not was_open:
             lines = tuple(value for value in values if value.startswith("parcel"))
             self.open[town] = Transaction(self.generation, town, offset + len(values), lines)
-            expect(
-                got == [self.open[town]],
-                f"with no open transaction, accounts1 read {', '.join(values)} from its position "
-                f"{offset} in {town}; it sent {told(got)}, expected {told([self.open[town]])}",
-            )
+            story = f"with no open transaction, accounts1 read {', '.join(values)} from its position {offset} in {town}"
+            expect_transaction(got, self.open[town], story)
         else:
             place = (
                 f"is at position {self.positions[town]} there"
@@ -900,24 +856,12 @@ class Office:
         self.node.restart()
 
 
-@checks(
-    "13.7",
-    "the consumer is correct under random assignments, batches and crashes",
-    points=2,
-    source=TOGETHER,
-    look_at="any state that you keep between calls",
-)
+@checks("13.7", "the consumer is correct under random assignments, batches and crashes", points=2)
 def any_turns(program):
     questions(program, Reader, nodes=20, longest=40)
 
 
-@checks(
-    "13.7",
-    "the bill is correct under delayed and duplicate transactions and crashes",
-    points=2,
-    source=TOGETHER,
-    look_at="any state that you keep between calls",
-)
+@checks("13.7", "the bill is correct under delayed and duplicate transactions and crashes", points=2)
 def any_work(program):
     questions(program, Office, nodes=20, longest=60)
 
@@ -930,13 +874,7 @@ def generations_to(last):
     return lambda _, view: view.get("generation", 0) <= last and view.get("life", 0) <= 2
 
 
-@checks(
-    "13.7",
-    "each parcel is billed exactly once under model checking",
-    points=4,
-    source=TOGETHER,
-    look_at="whether a record can be processed twice, or skipped",
-)
+@checks("13.7", "each parcel is billed exactly once under model checking", points=4)
 def once_in_any_order(program):
     all_orders(program, OFFICE, Bounds(restarts=1, cuts=True, within=generations_to(2)), "two generations, with a crash")
     all_orders(program, OFFICE, Bounds(within=generations_to(3)), "three generations")
@@ -944,6 +882,9 @@ def once_in_any_order(program):
 
 
 # -- Part G: the whole group ---------------------------------------------------------------------------
+
+
+LOG_INVARIANTS = COMMITTED_RECORDS | {"there is one offset": Requirement("each record is in the log once")}
 
 
 def service(each, gap_ms):
@@ -960,26 +901,20 @@ def charged_once(run):
     for town in TOWNS:
         made = [operation for operation in run.history if operation.client == town]
         late = next((operation for operation in made if operation.outcome != "ok"), None)
-        expect(late is None, f"2.5 s after the last fault, {late} is still not acknowledged")
+        expect(late is None, f"2.5 s after the last fault, {late} is still not acknowledged", rule=COMPLETES)
         wanted, got = [operation.value for operation in made if operation.value.startswith("parcel")], list(bills[town])
         odd = next((value for value in wanted if got.count(value) != 1), None)
         expect(
             odd is None,
             f"2.5 s after the last fault, {odd} is on the bill {got.count(odd)} times, expected once",
         )
-        expect(
-            got == wanted,
-            f"the bill for {town} is not in the order in which the parcels were produced: {got}",
-        )
+        expect(got == wanted,
+               f"the bill for {town} is {got}, expected {wanted}",
+               rule=Requirement("a bill lists exactly the parcels that were produced, in order"))  # fmt: skip
 
 
-@checks(
-    "13.G",
-    "each parcel is billed exactly once despite leader crashes and paused consumers",
-    points=4,
-    source=TOGETHER,
-    look_at="first the partition's log, then its bill",
-)
+@checks("13.G", "each parcel is billed exactly once despite leader crashes and paused consumers", points=4,
+        invariants=LOG_INVARIANTS)  # fmt: skip
 def charges_once(program):
     def play(run):
         draw = dice(run.seed)
@@ -997,13 +932,7 @@ def charges_once(program):
     scenarios(program, service(16, gap_ms=140), play, runs=5, link=link, needs=("restart",))
 
 
-@checks(
-    "13.G",
-    "each record is in the log once under random schedules",
-    points=2,
-    source=ONCE,
-    look_at="how a new leader detects duplicates",
-)
+@checks("13.G", "each record is in the log once under random schedules", points=2, invariants=COMMITTED_RECORDS)
 def logged_once(program):
     nodes = {"b1": "LastingBroker", "b2": "LastingBroker", "ctrl": "Controller"}
     system = System.of(nodes, client="Producer", workload={"c1": [("produce", None, "x"), ("produce", None, "y")], "c2": [("produce", None, "z")]})

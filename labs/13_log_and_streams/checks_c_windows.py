@@ -24,7 +24,7 @@ from given_c_windows import (
     work_of,
 )
 
-from labkit import Link, System, all_orders, by_hand, checks, dice, expect, questions, scenarios
+from labkit import Link, Requirement, System, all_orders, by_hand, checks, dice, expect, questions, scenarios
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.plain import counted
@@ -33,8 +33,15 @@ from labkit.runs.nemesis import calm
 from labkit.runs.search import Bounds
 
 WATERMARKS = "Akidau et al. 2015, sections 1.3 and 2.3"
-SNAPSHOT = "Carbone et al. 2015; Chandy & Lamport 1985"
 DEPOTS = ("north", "south", "west")
+
+A_NUMBER = Requirement("watermark always returns a number")
+TOTALS = Requirement("a window's total is the sum of the amounts of its events, except those that came too late")
+NOT_EARLY = Requirement("a window has no result before the watermark reaches its end")
+PUBLISHED = Requirement("a window has a result as soon as the watermark reaches its end", "on_watermark")
+FRESH = Requirement("the latest result of a published window is its current total", "what you publish, and when")
+ECONOMY = Requirement("after its first result, a window gets at most one correction for each further event")
+COUNTED_ONCE = Requirement("the totals match the positions: no event is counted twice or skipped")
 
 
 class Desk:
@@ -63,6 +70,15 @@ class Desk:
 # -- 13.8 How far the day has come -------------------------------------------------------------------
 
 
+def watermark_rule(got, before, wanted, has_idle):
+    """Return the rule that a watermark has broken if it went from `before` to `got` instead of `wanted`."""
+    if not isinstance(got, int | float):
+        return A_NUMBER
+    if got < before:
+        return watermark_never_falls
+    return leaves_out_the_idle if has_idle and got < wanted else waits_for_the_slowest
+
+
 class Day(Desk):
     """Depots that report, fall silent and wake up, and where the watermark must be."""
 
@@ -88,20 +104,20 @@ class Day(Desk):
         got, awake = self.saw("mark"), [self.newest[depot] for depot in DEPOTS if depot not in self.asleep]
         known = ", ".join(f"{depot} {minute}{' (idle)' * (depot in self.asleep)}" for depot, minute in self.newest.items())
         if not awake:
+            bounded = Requirement("while all depots are idle, the watermark does not pass the latest event time")
+            has_fallen = isinstance(got, int | float) and got < self.mark
             good = isinstance(got, int | float) and self.mark <= got <= max(self.mark, *self.newest.values())
-            expect(
-                good,
-                f"all depots are idle, and the watermark moved from {self.mark} to {got}; it must not "
+            expect(good,
+                   f"all depots are idle, and the watermark moved from {self.mark} to {got}; it must not "
                 "decrease or pass the latest event time",
-            )
+                   rule=watermark_never_falls if has_fallen else bounded if got is not None else A_NUMBER)  # fmt: skip
             self.mark = got
             return
         before, self.mark = self.mark, max(self.mark, min(awake) - PATIENCE_MINUTES)
-        expect(
-            got == self.mark,
-            f"{last}, and the latest event times are {known}. The watermark was {before} and is now "
-            f"{got}, expected {self.mark}",
-        )
+        expect(got == self.mark,
+               f"{last}, and the latest event times are {known}. self.patience is {PATIENCE_MINUTES}. The watermark "
+            f"was {before} and is now {got}, expected {self.mark}",
+               rule=watermark_rule(got, before, self.mark, bool(self.asleep)))  # fmt: skip
 
 
 class AnyDay:
@@ -121,22 +137,14 @@ class AnyDay:
             self.day.expect_asleep(depot)
 
 
-@checks(
-    "13.8",
-    "the slowest depot determines the watermark",
-    points=2,
-    source=WATERMARKS,
-    look_at="which depot's event time you use, self.patience, and whether the watermark can decrease",
-)
+@checks("13.8", "the watermark trails the slowest active depot by self.patience", points=2)
 def waits_for_the_slowest(program):
     day = Day(program)
     for depot, minute in (("north", 40), ("south", 30), ("west", 20), ("west", 50), ("north", 35), ("south", 90), ("north", 41)):
         day.expect_after(depot, minute)
 
 
-@checks(
-    "13.8", "an idle depot does not hold back the watermark", points=2, source=WATERMARKS, look_at="self.idle"
-)
+@checks("13.8", "an idle depot does not hold back the watermark", points=2, look_at="how you use self.idle")
 def leaves_out_the_idle(program):
     day = Day(program)
     day.expect_after("north", 40)
@@ -149,15 +157,15 @@ def leaves_out_the_idle(program):
     for depot, minute in (("d2", 9), ("d10", 100), ("d4", 70), ("d1", 120), ("d3", 70)):
         desk.hear(depot, minute)
     for idle, slowest in (("d1", 9), ("d2", 70), ("d3", 70), ("d4", 100)):
+        before = desk.saw("mark")
         desk.sleep(idle)
-        expect(
-            desk.saw("mark") == slowest - PATIENCE_MINUTES,
-            f"the latest event times are {desk.saw('newest')}, and {sorted(desk.saw('idle'))} are idle; the "
+        expect(desk.saw("mark") == slowest - PATIENCE_MINUTES,
+               f"the latest event times are {desk.saw('newest')}, and {sorted(desk.saw('idle'))} are idle; the "
             f"watermark is {desk.saw('mark')}, expected {slowest - PATIENCE_MINUTES}",
-        )
+               rule=watermark_rule(desk.saw("mark"), before, slowest - PATIENCE_MINUTES, True))  # fmt: skip
 
 
-@checks("13.8", "the watermark never decreases", points=2, source=WATERMARKS, look_at="self.mark")
+@checks("13.8", "the watermark never decreases", points=2, look_at="how you use self.mark")
 def watermark_never_falls(program):
     day = Day(program)
     day.expect_asleep("west")
@@ -166,16 +174,16 @@ def watermark_never_falls(program):
     for depot in DEPOTS:
         day.expect_asleep(depot)
     day.expect_after("south", 75)
-    late, last = Desk(program, "LateListener", ("north",)), 95
+    late, last = Desk(program, "LateListener", ("north",)), 0
     for minute, wanted in ((50, 95), (130, 110), (120, 110)):
+        before = late.saw("mark")
         late.hear("north", minute)
         got = late.saw("mark")
-        expect(
-            got == wanted,
-            "t1 started with self.mark = 95 and self.patience = 20, and the latest event time is "
+        expect(got == wanted,
+               "t1 started with self.mark = 95 and self.patience = 20, and the latest event time is "
             f"{max(minute, last)}; the watermark is {got}, expected {wanted}",
-            look_at="self.mark and self.patience",
-        )
+               look_at="where you get the previous watermark and the patience from",
+               rule=watermark_rule(got, before, wanted, False))  # fmt: skip
         last = max(minute, last)
     questions(program, AnyDay, nodes=10, longest=20)
 
@@ -204,43 +212,36 @@ class Hours(Desk):
         mark, published = self.saw("mark"), self.saw("published")
         came = " and ".join(f"{counted(amount, 'parcel')} at minute {minute}" for minute, amount in scans)
         told = f"a batch with {came} arrived; the watermark was {before} and is now {mark}. "
+        got = {window: amount for window, amount in sorted(self.saw("too_late").items()) if amount}
+        expect(got == self.late,
+               f"{told}self.lateness is {LATENESS_MINUTES}; too_late is {got}, "
+               f"expected {dict(sorted(self.late.items()))}", rule=counts_the_too_late)  # fmt: skip
+        windows = self.saw("windows")
+        for window, total in sorted(windows.items()):
+            expect(total == self.counted[window],
+                   f"{told}windows[{window}] is {total}, expected {self.counted[window]}", rule=TOTALS)  # fmt: skip
         for window in sorted(self.counted | self.late):
+            is_lost = window <= mark and self.counted[window] and window not in windows and not published.get(window)
+            expect(not is_lost, f"{told}windows[{window}] is missing, expected {self.counted[window]}", rule=TOTALS)
             self._expect_words(window, published.get(window, ()), new[window], mark, told)
         self.said = published
-        got = {window: amount for window, amount in sorted(self.saw("too_late").items()) if amount}
-        expect(got == self.late, f"{told}too_late is {got}, expected {dict(sorted(self.late.items()))}")
-        windows = self.saw("windows")
-        wrong = next((window for window in sorted(windows) if windows[window] != self.counted[window]), None)
-        lacks = wrong is not None and windows[wrong] < self.counted[wrong]
-        why = (
-            "an event counts in every window that contains it, unless it is too late for that window"
-            if lacks
-            else "an event that is too late counts only in too_late"
-        )
-        expect(
-            wrong is None,
-            f"{told}windows[{wrong}] is {windows.get(wrong)}, expected {self.counted[wrong]}: {why}",
-            look_at="on_event: which windows contain the event" if lacks else "",
-        )
 
     def _expect_words(self, window, words, scans, mark, told):
         """What was said about a window: its total, once it is over; and once more at most for each late scan."""
         known, total = self.said.get(window, ()), self.counted[window]
         about = f"{told}published[{window}] is {words or 'missing'}"
         if window > mark:
-            expect(not words, f"{about}, but the watermark has not reached the end of this window")
+            expect(not words, f"{about}, but the watermark has not reached the end of this window", rule=NOT_EARLY)
         elif total:
-            expect(
-                words,
-                f"{about}, but the watermark has reached the end of this window, whose total is {total}",
-            )
-            expect(words[-1] == total, f"{about}, but the latest result should be {total}")
+            expect(words,
+                   f"{about}, but the watermark has reached the end of this window, whose total is {total}",
+                   rule=PUBLISHED)  # fmt: skip
+            expect(words[-1] == total, f"{about}, but the latest result should be {total}", rule=FRESH)
             most = len(known) + scans if known else max(1, scans)
-            expect(
-                len(words) <= most,
-                f"{about}, which is too many results: it was {known or 'missing'} before, and the batch "
+            expect(len(words) <= most,
+                   f"{about}, which is too many results: it was {known or 'missing'} before, and the batch "
                 f"had {counted(scans, 'scan')} for this window",
-            )
+                   rule=ECONOMY)  # fmt: skip
 
 
 class AnyHours:
@@ -270,8 +271,7 @@ class AnyHours:
         self.hours.expect_after(*scans)
 
 
-@checks("13.9", "a window is published once, when the watermark reaches its end", points=2, source=WATERMARKS,
-        look_at="on_watermark: which windows you publish, and how often")  # fmt: skip
+@checks("13.9", "a window is published once, when the watermark reaches its end", points=2)
 def publishes_when_it_is_over(program):
     hours = Hours(program)
     for scans in (((10, 2), (25, 3)), ((31, 4),), ((34, 1),), ((35, 1),), ((50, 1), (58, 5)), ((70, 1),), ((71, 2),), ((160, 3),), ((161, 3),)):
@@ -279,20 +279,13 @@ def publishes_when_it_is_over(program):
     desk = Desk(program, "Tally", ("north",))
     desk.hear("north", (70, 1), (40, 0))
     wanted = {window: (total,) for window, total in desk.saw("windows").items() if window <= desk.saw("mark")}
-    expect(
-        wanted.items() <= desk.saw("published").items(),
-        f"windows is {desk.saw('windows')} and the watermark is {desk.saw('mark')}; published is "
+    expect(wanted.items() <= desk.saw("published").items(),
+           f"windows is {desk.saw('windows')} and the watermark is {desk.saw('mark')}; published is "
         f"{desk.saw('published')}, expected {wanted}",
-    )
+           rule=PUBLISHED)  # fmt: skip
 
 
-@checks(
-    "13.9",
-    "a late event triggers a correction",
-    points=2,
-    source=WATERMARKS,
-    look_at="which total you publish, and when",
-)
+@checks("13.9", "a late event triggers a correction", points=2, source=WATERMARKS)
 def corrects_for_the_late(program):
     hours = Hours(program)
     for scans in (((10, 2), (40, 3)), ((65, 1),), ((50, 4),), ((55, 5), (56, 6)), ((65, 1),), ((31, 1),)):
@@ -309,11 +302,9 @@ def corrects_for_the_late(program):
         "t1 started at watermark 95 with a published total of 7 in window 90 and a total of 4 in "
         "window 120; then 2 parcels at minute 88 arrived"
     )
-    expect(
-        windows in ({90: 9, 120: 6}, {120: 6}),  # a published total need not be stored twice
-        f"{what}. windows is {windows}, expected { ({90: 9, 120: 6}) }",
-        look_at="any totals that you keep outside self.windows",
-    )
+    expect(windows in ({90: 9, 120: 6}, {120: 6}),
+           f"{what}. windows is {windows}, expected { ({90: 9, 120: 6}) }",
+           look_at="any totals that you keep outside self.windows", rule=TOTALS)  # fmt: skip
     expect(
         published == {90: (5, 7, 9)},
         f"{what}. published is {published}, expected { ({90: (5, 7, 9)}) }",
@@ -321,13 +312,8 @@ def corrects_for_the_late(program):
     )
 
 
-@checks(
-    "13.9",
-    "events beyond the allowed lateness are counted separately for each window",
-    points=3,
-    source=WATERMARKS,
-    look_at="self.lateness, and what happens in the event's other window",
-)
+@checks("13.9", "too_late counts an event exactly if the watermark is more than self.lateness past the window's end",
+        points=3)  # fmt: skip
 def counts_the_too_late(program):
     hours = Hours(program)
     for scans in (((10, 2), (40, 3)), ((85, 1),), ((41, 4),), ((86, 1),), ((42, 5),), ((26, 5), (27, 6)), ((200, 1),), ((26, 1),), ((110, 1),)):
@@ -335,11 +321,10 @@ def counts_the_too_late(program):
     late = Desk(program, "LateTally", ("north",))
     late.hear("north", (25, 3))
     got = {window: amount for window, amount in late.saw("too_late").items() if amount}, late.saw("published").get(60)
-    expect(
-        got == ({30: 3}, (3,)),
-        "t1 has watermark 95 and self.lateness = 40, and 3 parcels at minute 25 arrived; too_late is "
+    expect(got == ({30: 3}, (3,)),
+           "t1 has watermark 95 and self.lateness = 40, and 3 parcels at minute 25 arrived; too_late is "
         f"{got[0]} and published[60] is {got[1]}, expected {{30: 3}} and (3,)",
-    )
+           look_at="where you get the allowed lateness from, and the event's other window")  # fmt: skip
     questions(program, AnyHours, nodes=15, longest=15)
 
 
@@ -400,7 +385,9 @@ class Night:
         self.node.restart()
         for name, wanted in before.items():
             got = self.seen(name)
-            expect(got == wanted, f"{name} was {wanted} before the crash, but is {got} after the restart")
+            expect(got == wanted,
+                   f"{name} was {wanted} before the crash, but is {got} after the restart",
+                   rule=comes_back, look_at=f"how snapshot saves `{name}`, and how restore reads it")  # fmt: skip
 
     def expect_whole(self, after):
         """What it has counted fits what it has read."""
@@ -408,11 +395,10 @@ class Night:
         read = [scan for depot in self.depots for scan in self.lists[depot][: positions.get(depot, 0)]]
         got, wanted = result(self.node.observe()), batch_result(read)
         where = " and ".join(f"{offset} scans from {depot}" for depot, offset in positions.items())
-        expect(
-            got == wanted,
-            f"{after}. According to its positions, t1 has read {where}; its totals are {got}, expected "
+        expect(got == wanted,
+               f"{after}. According to its positions, t1 has read {where}; its totals are {got}, expected "
             f"{wanted}",
-        )
+               rule=COUNTED_ONCE)  # fmt: skip
 
 
 class AnyNight:
@@ -441,23 +427,16 @@ class AnyNight:
     def crash_while_it_reads(self, draw):
         self.report(draw)
         self.night.crash_in_between(draw.randint(0, 2))
-        self.night.expect_whole("t1 crashed during a batch")
         self.night.expect_one_moment()
+        self.night.expect_whole("t1 crashed during a batch")
 
 
-@checks(
-    "13.10",
-    "a restart restores the state of the last checkpoint",
-    points=2,
-    source=SNAPSHOT,
-    look_at="which attributes you save, and what restore does when there is no checkpoint",
-)
+@checks("13.10", "a restart restores the state of the last checkpoint", points=2)
 def comes_back(program):
     night = Night(program)
-    expect(
-        night.seen("mark") == 0,
-        f"on the first start there is no checkpoint; mark is {night.seen('mark')}, expected 0",
-    )
+    expect(night.seen("mark") == 0,
+           f"on the first start there is no checkpoint; mark is {night.seen('mark')}, expected 0",
+           rule=Requirement("on the first start, restore leaves the state as it is"))  # fmt: skip
     night.expect_back()
     for depot, *scans in (("north", (10, 2), (70, 1)), ("south", (20, 3), (80, 1)), ("north", (150, 1)), ("south", (150, 4)), ("south", (15, 5))):
         night.read(depot, *scans)
@@ -477,21 +456,16 @@ def comes_back(program):
     night.expect_back()
 
 
-@checks(
-    "13.10",
-    "a crash at any point leaves a consistent checkpoint",
-    points=3,
-    source=SNAPSHOT,
-    look_at="how many times you call self.storage.save",
-)
+@checks("13.10", "a crash at any point leaves a consistent checkpoint", points=3,
+        look_at="what is on disk after each call of self.storage.save")  # fmt: skip
 def keeps_one_moment(program):
     for saves_done in range(4):
         night = Night(program)
         night.read("north", (70, 1))
         night.read("south", (80, 2))
         night.crash_in_between(saves_done)
-        night.expect_whole("t1 crashed during a batch")
         night.expect_one_moment()
+        night.expect_whole("t1 crashed during a batch")
     for saves_done in range(1, len(KEPT)):
         night = Night(program, DEPOTS[:1])
         night.read("north", (10, 1), (70, 1))
@@ -540,10 +514,9 @@ def power_cuts(scans_of):
         run.run(620)
         calm(run)
         run.run_until(lambda: is_over(run), 6_000)
-        expect(
-            is_over(run),
-            "5 s after the last fault, t1 has not read all events, or its watermark is not advancing",
-        )
+        expect(is_over(run),
+               "5 s after the last fault, t1 has not read all events, or its watermark is not advancing",
+               rule=Requirement("the tally catches up once the faults have ended"))  # fmt: skip
 
     return play
 
@@ -559,21 +532,14 @@ def cafe_orders(_draw):
         return [(int(row["minute"]), int(row["price_cents"])) for row in csv.DictReader(file)]
 
 
-@checks(
-    "13.W",
-    "no event is lost or counted twice under model checking",
-    points=3,
-    source=SNAPSHOT,
-    look_at="what a crash leaves on the disk",
-)
+@checks("13.W", "no event is lost or counted twice under model checking", points=3)
 def same_in_any_order(program):
     reports = [(0, "north", 10, 1), (0, "south", 95, 2), (0, "south", 20, 4)]
     small = System.of(MEMBERS, client="Van", workload=work_of(reports, size=2))
     all_orders(program, small, Bounds(restarts=1, cuts=True, states_max=trial().count(20_000)), "three scans")
 
 
-@checks("13.W", "the streaming result equals the batch result despite crashes", points=4, source=WATERMARKS,
-        look_at="which events are lost or counted twice")  # fmt: skip
+@checks("13.W", "the streaming result equals the batch result despite crashes", points=4)
 def same_as_the_batch(program):
     vans = System.of(MEMBERS, client="Van", workload=dict.fromkeys(VANS.values(), ()))
     link = Link(delay_ms=(1, 8), loss=0.05, duplication=0.1)

@@ -5,7 +5,23 @@ The sequences depend on the submission's seed, so they cannot be memorized.
 
 from __future__ import annotations
 
-from checks import BROKERS, MANY, PAIR, broker, fetches, kept, lines, office, produce, safe, shared, some
+from checks import (
+    BROKERS,
+    CURRENT_ALTER,
+    MANY,
+    PAIR,
+    SILENT_STAYS_OUT,
+    STABLE,
+    broker,
+    fetches,
+    kept,
+    lines,
+    office,
+    produce,
+    safe,
+    shared,
+    some,
+)
 from given import CONTROLLER, Alter, Lead
 
 from labkit import Link, checks, dice, expect, questions, scenarios
@@ -77,10 +93,9 @@ class InSync:
         self._look()
 
     def _judge(self, alter, mark):
-        expect(
-            (alter.version, alter.epoch) == (self.version, self.epoch),
-            f"b1 sent {alter}, expected version {self.version} and epoch {self.epoch}",
-        )
+        expect((alter.version, alter.epoch) == (self.version, self.epoch),
+               f"b1 sent {alter}, expected version {self.version} and epoch {self.epoch}",
+               rule=CURRENT_ALTER)  # fmt: skip
         expect(
             self.open in (None, alter.isr),
             f"b1 proposed {some(alter.isr)} while its proposal {some(self.open or ())} was still pending",
@@ -94,16 +109,14 @@ class InSync:
                 f"{self.have.get(short, 'unknown in this epoch')}, yet b1 proposed {some(alter.isr)}",
             )
             rash = next((name for name in sorted(self.isr - alter.isr) if self.silent.get(name, 99) <= 1), None)
-            expect(
-                rash is None,
-                f"{rash} has just fetched, yet b1 proposed to change the ISR from {some(self.isr)} to "
+            expect(rash is None,
+                   f"{rash} has just fetched, yet b1 proposed to change the ISR from {some(self.isr)} to "
                 f"{some(alter.isr)}",
-            )
+                   rule=STABLE)  # fmt: skip
             dead = next((name for name in sorted(alter.isr - self.isr) if self.silent.get(name, 0) >= MANY), None)
-            expect(
-                dead is None,
-                f"{dead} has not fetched for at least {MANY} intervals, yet b1 proposed to add it",
-            )
+            expect(dead is None,
+                   f"{dead} has not fetched for at least {MANY} intervals, yet b1 proposed to add it",
+                   rule=SILENT_STAYS_OUT)  # fmt: skip
         self.open = alter.isr
 
     def _look(self):

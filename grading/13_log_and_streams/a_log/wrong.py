@@ -300,7 +300,7 @@ def on_fetched(self, fetched):
     self.keep()
 
 
-@answer("13.3", misconception="only cuts are dangerous", rejected_by="late and doubled answers, over many epochs")
+@answer("13.3", misconception="only cuts are dangerous", rejected_by=("ignores_old_answers", "copies_for_long"))
 def on_fetched(self, fetched):
     if fetched.parting is None:
         if fetched.epoch == self.epoch:
@@ -311,7 +311,7 @@ def on_fetched(self, fetched):
     self.keep()
 
 
-@answer("13.3", misconception="only news needs the disk", rejected_by="late and doubled answers, over many epochs")
+@answer("13.3", misconception="only news needs the disk", rejected_by="keeps_before_asking")
 def on_fetched(self, fetched):
     if (fetched.epoch, fetched.offset, fetched.last) != (self.epoch, len(self.log), self.last()):
         return
@@ -803,7 +803,7 @@ def on_isr(self, lead):
     self.keep()
 
 
-@answer("13.4", misconception="skips a removal that leaves exactly min_isr, above 2", rejected_by="lets_in_who_has_all")
+@answer("13.4", misconception="skips a removal that leaves exactly min_isr, above 2", rejected_by="drops_the_silent")
 def propose(self):
     if self.proposed is None:
         alive = {b for b, count in self.silent.items() if count < 4}

@@ -5,15 +5,14 @@ The runs depend on the submission's seed, so they cannot be memorized.
 
 from __future__ import annotations
 
-from checks_b_readers import OFFICE, Desk, Office, Reader, charged_once, service
+from checks_b_readers import LOG_INVARIANTS, OFFICE, Desk, Office, Reader, charged_once, service
 
 from labkit import Link, Walk, checks, dice, questions, scenarios, walks
 from labkit.runs.nemesis import calm
 
 
-@checks(
-    "13.5", "each record is appended once in long runs with duplicates, crashes and leader changes", points=2
-)
+@checks("13.5", "records are appended and acknowledged as specified, in long runs with duplicates and failures",
+        points=2)  # fmt: skip
 def long_stories(program):
     questions(program, Desk, nodes=12, longest=90)
 
@@ -30,7 +29,7 @@ def once_in_long_schedules(program):
         walks(program, OFFICE, count=150, limits=Walk(steps_max=200, timers=70, restarts=3, cuts=3, duplicates=True, demotions=demotions))
 
 
-@checks("13.G", "each parcel is billed exactly once despite network partitions", points=3)
+@checks("13.G", "each parcel is billed exactly once despite network partitions", points=3, invariants=LOG_INVARIANTS)
 def charges_once_through_cuts(program):
     def play(run):
         draw = dice(run.seed)

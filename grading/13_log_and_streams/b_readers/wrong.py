@@ -246,7 +246,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, mine[this]))
 
 
-@answer("13.5", misconception="only what is safe is in the log", rejected_by="whoever leads knows what was said to others")
+@answer("13.5", misconception="only what is safe is in the log", rejected_by="writes_once")
 def on_produce(self, source, produce):
     safe = self.log[: self.watermark]
     mine = {record.command[1:3]: offset for offset, record in enumerate(safe) if record.command[0] == produce.producer}

@@ -21,7 +21,7 @@ def any_hours(program):
     questions(program, AnyHours, nodes=20, longest=50)
 
 
-@checks("13.10", "the totals match the positions after random crashes", points=3)
+@checks("13.10", "a restart restores a consistent checkpoint after random crashes", points=3)
 def any_night(program):
     questions(program, AnyNight, nodes=20, longest=50)
 
