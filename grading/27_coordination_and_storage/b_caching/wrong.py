@@ -82,7 +82,7 @@ edit(
 edit(
     "27.4",
     misconception="a set is accepted if no lease exists",
-    rejected_by="cache_handles_random_requests",
+    rejected_by=("cache_rejects_stale_sets", "cache_handles_random_requests"),
     replace=[
         ("lease is not None and lease[0] == request.token", "lease is None or lease[0] == request.token"),
         ("del self.leases[request.key]", "self.leases.pop(request.key, None)"),
@@ -195,7 +195,7 @@ edit(
 edit(
     "27.5",
     misconception="a renewal keeps the old expiry time",
-    rejected_by="read_leases_survive_partitions",
+    rejected_by=("read_leases_give_hits", "read_leases_survive_partitions"),
     replace=[
         (
             "self.holders.setdefault(key, {})[client] = expiry_ms",

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 
-from labkit import NodeId, Simulation
+from labkit import NodeId, Requirement, Simulation
 from labkit.judging.uptime import Uptime
 from labkit.judging.verdict import NotExercised
 
 POLL_MS = 20
+COMPLETES = Requirement("every operation completes once the faults have ended")
 
 
 def is_fault_free(run: Simulation, start: int, nodes: Collection[NodeId]) -> bool:

@@ -19,11 +19,15 @@ from checks.a_locks.harness import (
     REQUEST_LOST,
     Schedule,
 )
-from labkit import Operation, checks, seeded_random
+from labkit import Operation, Requirement, checks, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
 INVOICES, ORDERS = COUNTER_PATHS
+OWN_ZNODE = Requirement("increment sends only GetData and SetData, on the counter's own path")
+NEVER_WAITS = Requirement("increment never waits for another client")
+RETURNS_VALUE = Requirement("increment never gives up, and returns the new value as an integer")
+SEQUENTIAL = Requirement("successive increments of one counter return 1, 2, 3 and so on")
 
 
 class Counters(Schedule):
@@ -44,13 +48,19 @@ class Counters(Schedule):
         if packet := self.in_flight.get(id):
             request, path = packet.body, self.calls[id].key
             is_allowed = isinstance(request, GetData | SetData) and request.path == path
-            self.require(is_allowed, f"{id} sent {request}; use only GetData and SetData on {path}")
+            self.require(
+                is_allowed, f"{id} sent {request}; use only GetData and SetData on {path}", OWN_ZNODE
+            )
         super().step(id, fate)
 
     def finish(self, *ids: str) -> None:
         self.run(*ids)
         for id in ids:
-            self.require(id not in self.calls, f"{id} waits for an event instead of finishing its increment")
+            self.require(
+                id not in self.calls,
+                f"{id} waits for an event instead of finishing its increment",
+                NEVER_WAITS,
+            )
 
     def increment(self, id: str, path: str = INVOICES, times: int = 1) -> None:
         for _ in range(times):
@@ -60,7 +70,7 @@ class Counters(Schedule):
     def returned(self, id: str, call: Operation, result: Any) -> None:
         what, results = f"{id}'s increment of {call.key} returned {result!r}", self.results[call.key]
         before, calls = self.highest_at_start[id], self.started[call.key]
-        self.require(type(result) is int, f"{what}, not an integer")
+        self.require(type(result) is int, f"{what}, not an integer", RETURNS_VALUE)
         self.require(result not in results, f"{what}, which a call by {results.get(result)} also returned")
         self.require(result > before, f"{what}, but the counter was already {before} before the call")
         self.require(result <= calls, f"{what}, but the number of calls so far is {calls}")
@@ -100,7 +110,8 @@ def random_increments(program: Program, runs: int) -> None:
 def counter_is_atomic(program: Program) -> None:
     run = Counters(program, ("c1", "c11", "c2"))
     for path in (INVOICES, ORDERS, INVOICES):
-        run.increment("c1", path, times=2)
+        with SEQUENTIAL:
+            run.increment("c1", path, times=2)
         for id in run.clients:
             run.begin(id, path)
         run.finish(*run.clients)
@@ -116,7 +127,6 @@ def counter_is_atomic(program: Program) -> None:
     "27.1",
     "an increment counts once, whether its request or its reply is lost",
     points=3,
-    source=RECIPES,
     look_at="how a client can tell whether its write took effect, even after others have written",
 )
 def counter_survives_connection_loss(program: Program) -> None:
@@ -147,7 +157,6 @@ def counter_survives_connection_loss(program: Program) -> None:
     "27.1",
     "a call in a new session is not mistaken for an earlier call",
     points=1,
-    source=RECIPES,
     look_at="whether the identifier of a call can repeat after a restart",
 )
 def counter_survives_new_sessions(program: Program) -> None:
@@ -181,6 +190,6 @@ def counter_stays_small(program: Program) -> None:
     )
 
 
-@checks("27.1", "the counter is correct under random schedules and faults", points=1, source=RECIPES)
+@checks("27.1", "the counter is correct under random schedules and faults", points=1)
 def counter_in_random_schedules(program: Program) -> None:
     random_increments(program, 8)

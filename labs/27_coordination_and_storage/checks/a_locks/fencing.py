@@ -7,13 +7,17 @@ from random import Random
 
 from given_a_files import FILE_STORE, FencedRead, FencedReply, FencedWrite
 
-from labkit import checks, expect, model_based_test, node_harness
+from labkit import Requirement, checks, expect, model_based_test, node_harness
+from labkit.judging.verdict import Check
 from labkit.nodes.program import Program
 
 SEQUENCERS = "Burrows, The Chubby lock service (2006), section 2.4"
 WORKERS = ("c1", "c2", "c3")
 CONTENTS: dict[str, tuple[str, ...]] = {"clear": (), "short": ("B",), "long": ("B", "A", "A")}
 """The kinds of write whose lines can recur. The kind "write" has a new line each time."""
+REPLIES = Requirement("a request gets a FencedReply with its number, also if it is rejected or is a retry")
+ACCEPTS = Requirement("a request or its retry is accepted unless a later holder has accessed that file")
+LATEST_WRITE = Requirement("a read returns exactly the lines of the latest accepted write")
 
 
 class Files:
@@ -25,6 +29,8 @@ class Files:
         self.lines: dict[str, tuple[str, ...]] = {}
         self.numbers: dict[tuple[str, int], int] = {}
         self.sent: list[FencedRead | FencedWrite] = []
+        self.writers: set[tuple[str, int]] = set()  # (file, token)
+        self.has_crashed = self.has_late_duplicate = False
         self.note = ""
 
     def request(self, kind: str, token: int, file: str = "report") -> FencedRead | FencedWrite:
@@ -42,11 +48,13 @@ class Files:
             are_replies and any(reply.number == request.number for reply in sent),
             f"{request} needs a FencedReply to {worker} with its number, "
             f"but the store sent {sent or 'nothing'}",
+            rule=REPLIES,
         )
         return [reply for reply in sent if reply.number == request.number]
 
     def send(self, request: FencedRead | FencedWrite) -> None:
         if request.number < self.numbers[request.file, request.token]:  # nobody waits for this reply
+            self.has_late_duplicate = True
             self.node.deliver(WORKERS[request.token % len(WORKERS)], request)
         else:
             self.judge(request, self.replies_to(request))
@@ -60,22 +68,42 @@ class Files:
             self.require(
                 not any(reply.accepted for reply in replies),
                 f"{request} was accepted after token {highest} had accessed the file",
+                store_fences_earlier_holders,
+                self.fencing_advice(request),
             )
             return
         self.require(
             all(reply.accepted for reply in replies),
             f"{request} was rejected, but no higher token has accessed that file",
+            ACCEPTS,
         )
         self.highest[file] = token
         if isinstance(request, FencedWrite):
             self.lines[file] = request.lines
+            self.writers.add((file, token))
         else:
+            rule = store_ignores_late_duplicates if self.has_late_duplicate else LATEST_WRITE
             for reply in replies:
-                self.require(reply.lines == lines, f"{request} returned {reply.lines}, expected {lines}")
+                self.require(
+                    reply.lines == lines, f"{request} returned {reply.lines}, expected {lines}", rule
+                )
 
-    def require(self, condition: bool, what: str) -> None:
-        """Like `expect`, but also mention a crash that lost a save."""
-        expect(condition, what + self.note)
+    def fencing_advice(self, request: FencedRead | FencedWrite) -> str:
+        """Say where to look if this request of an earlier holder was accepted."""
+        if isinstance(request, FencedRead):
+            return "how you treat a read with an old token"
+        has_only_read = (request.file, self.highest[request.file]) not in self.writers
+        return "which requests tell the store that a file has a new holder" if has_only_read else ""
+
+    def require(self, condition: bool, what: str, rule: Requirement | Check, look_at: str = "") -> None:
+        """Like `expect`, but report a failure that follows a crash as a loss of state."""
+        if self.has_crashed:
+            rule, look_at = store_fences_across_crashes, ""
+        expect(condition, what + self.note, look_at, rule=rule)
+
+    def restart(self) -> None:
+        self.has_crashed = True
+        self.node.restart()
 
     def access(self, token: int, *kinds: str, file: str = "report") -> None:
         for kind in kinds:
@@ -94,7 +122,7 @@ class Files:
             if disk != self.node.storage:
                 self.note = f" (the store replied to {request} before it saved, and crashed in between)"
         self.node.storage = disk
-        self.node.restart()
+        self.restart()
         return not lost
 
 
@@ -118,16 +146,10 @@ class RandomFiles:
             self.files.send(draw.choice(self.files.sent[-6:]))
 
     def restart(self, _: Random) -> None:
-        self.files.node.restart()
+        self.files.restart()
 
 
-@checks(
-    "27.3",
-    "a holder is rejected once a later holder has accessed the file",
-    points=2,
-    source=SEQUENCERS,
-    look_at="which requests tell the store that a file has a new holder",
-)
+@checks("27.3", "a holder is rejected once a later holder has accessed the file", points=2, source=SEQUENCERS)
 def store_fences_earlier_holders(program: Program) -> None:
     for first, token in product(("write", "read"), (10, 12)):
         files = Files(program)
@@ -157,7 +179,7 @@ def store_ignores_late_duplicates(program: Program) -> None:
             files.access(1, kind)
             files.send(files.sent[-1])
         if restarts:
-            files.node.restart()
+            files.restart()
         for request in files.sent[:6:2]:
             files.send(request)
         files.access(1, "read", "write")
@@ -174,10 +196,9 @@ def store_ignores_late_duplicates(program: Program) -> None:
 
 @checks(
     "27.3",
-    "files and tokens survive a crash at any point",
+    "files, tokens and request numbers survive a crash at any point",
     points=2,
-    source=SEQUENCERS,
-    look_at="what you save, and whether a crash between two saves leaves a consistent state",
+    look_at="what you save and restore, and what is on disk at each save and send",
 )
 def store_fences_across_crashes(program: Program) -> None:
     for kind in ("write", "read"):
@@ -185,7 +206,7 @@ def store_fences_across_crashes(program: Program) -> None:
         files.access(7, "write", file="index")
         files.access(1, "write")
         files.access(2, kind)
-        files.node.restart()
+        files.restart()
         files.access(1, "write")
         files.access(2, "read")
         files.access(7, "read", file="index")
@@ -209,6 +230,6 @@ def store_fences_across_crashes(program: Program) -> None:
                 break
 
 
-@checks("27.3", "the store is correct for random requests and restarts", points=1, source=SEQUENCERS)
+@checks("27.3", "the store is correct for random requests and restarts", points=1)
 def store_fences_random_requests(program: Program) -> None:
     model_based_test(program, RandomFiles, nodes=8, longest=80)

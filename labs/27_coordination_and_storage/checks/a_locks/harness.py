@@ -7,7 +7,7 @@ from typing import Any
 
 from given_a_api import ZOOKEEPER, SessionExpired, WatchEvent, ZkPacket
 
-from labkit import Operation, expect, node_harness
+from labkit import Operation, Requirement, expect, node_harness
 from labkit.nodes.program import Program
 
 RECIPES = "Hunt et al., ZooKeeper (2010), sections 2.2 to 2.4"
@@ -24,6 +24,7 @@ LOSSES = (
 REQUESTS_MAX = 100
 POSITIONS_MAX = 20
 """A fault is tried before each of this many requests. A recipe that polls never runs out of requests."""
+TERMINATES = Requirement("a call that nothing interferes with finishes after a few requests")
 
 
 class Schedule:
@@ -43,11 +44,13 @@ class Schedule:
         self.fates: dict[str, list[str]] = {id: [] for id in ids}  # of each client's next requests
         self.faults: list[str] = []
 
-    def require(self, condition: object, what: str) -> None:
+    def require(
+        self, condition: object, what: str, rule: Requirement | None = None, look_at: str = ""
+    ) -> None:
         """Like `expect`, but also name the latest faults."""
         if not condition:
             faults = "; ".join(list(dict.fromkeys(self.faults))[-3:])
-            expect(False, f"{what} (earlier: {faults})" if faults else what)
+            expect(False, f"{what} (earlier: {faults})" if faults else what, look_at, rule=rule)
 
     def returned(self, id: str, call: Operation, result: Any) -> None:
         raise NotImplementedError
@@ -83,7 +86,12 @@ class Schedule:
                 return
             for id in busy:
                 self.step(id, self.fates[id].pop(0) if self.fates[id] else DELIVERED)
-        self.require(False, f"{busy[0]} is still sending requests after {REQUESTS_MAX}: it loops or polls")
+        what = f"{busy[0]} is still sending requests after {REQUESTS_MAX}: it loops or polls"
+        self.require(False, what, self.looping_rule(busy[0]))
+
+    def looping_rule(self, id: str) -> Requirement | None:
+        """Return the rule that the client breaks by sending requests forever, or None for the check's own."""
+        return None if self.faults else TERMINATES
 
     def abandon(self, id: str) -> None:
         """Forget the client's current call, because its session has ended."""

@@ -17,12 +17,21 @@ from checks.a_locks.harness import (
     REQUEST_LOST,
     Schedule,
 )
-from labkit import Operation, checks, seeded_random
+from labkit import Operation, Requirement, checks, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
 LOCK, OTHER_LOCK = LOCK_PATHS
 CLIENTS = ("c11", "c1", "c3", "c2", "c4")
+IN_TURN = Requirement("waiting clients get a lock one at a time, in the order in which they began to wait")
+TOKENS = Requirement("acquire returns an integer token that is higher than all earlier ones of this lock")
+NO_HERD = Requirement(
+    "waiters do not poll, and a release or a session expiry wakes at most one of them", source=RECIPES
+)
+ENDED_SESSIONS = Requirement(
+    "the lock stays correct when sessions expire and clients restart",
+    "what a watch event proves, and which session a znode belongs to",
+)
 
 
 class Locks(Schedule):
@@ -56,14 +65,23 @@ class Locks(Schedule):
         path, what = call.key, f"{id} acquired {call.key}"
         self.require(path not in self.holders, f"{what} while {self.holders.get(path)} holds it")
         ahead = " and ".join(sorted(self.ahead[id]))
-        self.require(not ahead, f"{what} before {ahead}, which had been waiting before {id} called acquire")
         self.require(
-            type(result) is int and result >= 0, f"{what} with token {result!r}, not an integer >= 0"
+            not ahead,
+            f"{what} before {ahead}, which had been waiting before {id} called acquire",
+            look_at="" if self.faults else "how you order the waiters",
+        )
+        self.require(
+            type(result) is int and result >= 0, f"{what} with token {result!r}, not an integer >= 0", TOKENS
         )
         last = self.tokens.get(path, -1)
-        self.require(result > last, f"{what} with token {result}, but the previous holder had {last}")
+        self.require(result > last, f"{what} with token {result}, but the previous holder had {last}", TOKENS)
         self.holders[path], self.tokens[path] = id, result
         self._leave_queue(id)
+
+    def looping_rule(self, id: str) -> Requirement | None:
+        call = self.calls.get(id)
+        is_polling = call is not None and call.f == "acquire" and call.key in self.holders and not self.faults
+        return NO_HERD if is_polling else super().looping_rule(id)
 
     def abandon(self, id: str) -> None:
         super().abandon(id)
@@ -116,7 +134,12 @@ class Locks(Schedule):
         self.settle()
         woken = sorted({waiter for waiter, by in self.notified if by != self.holders.get(LOCK)} - {id})
         cause = "session expiry" if expires else "release"
-        self.require(len(woken) <= 1, f"{id}'s {cause} woke {', '.join(woken)}; expected at most one waiter")
+        self.require(
+            len(woken) <= 1,
+            f"{id}'s {cause} woke {', '.join(woken)}; expected at most one waiter",
+            NO_HERD,
+            "which znodes each waiter creates and watches",
+        )
 
 
 def random_locking(program: Program, runs: int) -> None:
@@ -137,13 +160,7 @@ def random_locking(program: Program, runs: int) -> None:
         run.drain()
 
 
-@checks(
-    "27.2",
-    "clients hold a lock one at a time, in order, with increasing tokens",
-    points=2,
-    source=RECIPES,
-    look_at="how you order the waiters, and what you remember about each lock",
-)
+@checks("27.2", IN_TURN.title, points=2, source=RECIPES)
 def lock_is_exclusive_and_fair(program: Program) -> None:
     run = Locks(program, 4)
     for order in (CLIENTS[:2], CLIENTS[:4], CLIENTS[3::-1]):
@@ -162,28 +179,23 @@ def lock_is_exclusive_and_fair(program: Program) -> None:
         run.drain()
 
 
-@checks(
-    "27.2",
-    "a release or a session expiry wakes at most one waiter",
-    points=2,
-    source=RECIPES,
-    look_at="which znode each waiter watches",
-)
+@checks("27.2", NO_HERD.title, points=2, source=RECIPES)
 def lock_has_no_herd_effect(program: Program) -> None:
     for expiring in (None, *CLIENTS[:3]):
         run = Locks(program, 5)
-        run.acquire(*CLIENTS)
-        if expiring:
-            run.expect_no_herd(expiring, expires=True)
-        while run.holders:
-            run.expect_no_herd(run.holders[LOCK])
+        with IN_TURN:
+            run.acquire(*CLIENTS)
+        with ENDED_SESSIONS if expiring else IN_TURN:
+            if expiring:
+                run.expect_no_herd(expiring, expires=True)
+            while run.holders:
+                run.expect_no_herd(run.holders[LOCK])
 
 
 @checks(
     "27.2",
-    "other clients may come and go between any two requests",
+    "the lock stays correct when other clients come and go between two requests",
     points=2,
-    source=RECIPES,
     look_at="what can change between two of your requests, such as before a watch is set",
 )
 def lock_survives_races(program: Program) -> None:
@@ -210,9 +222,8 @@ def lock_survives_races(program: Program) -> None:
 
 @checks(
     "27.2",
-    "the lock survives a lost request or reply at any point",
+    "the lock stays correct when a request or a reply is lost at any point",
     points=3,
-    source=RECIPES,
     look_at="each request after CONNECTION_LOSS: it may or may not have been executed",
 )
 def lock_survives_connection_loss(program: Program) -> None:
@@ -237,13 +248,7 @@ def lock_survives_connection_loss(program: Program) -> None:
                 run.expect_no_herd(run.holders[LOCK])
 
 
-@checks(
-    "27.2",
-    "the lock survives expired sessions and restarts",
-    points=2,
-    source=RECIPES,
-    look_at="what a watch event proves, and which session a znode belongs to",
-)
+@checks("27.2", ENDED_SESSIONS.title, points=2, look_at=ENDED_SESSIONS.look_at)
 def lock_survives_ended_sessions(program: Program) -> None:
     for expiring in (("c11",), ("c1",), ("c3", "c1"), ("c1", "c11")):
         run = Locks(program, 4)
@@ -275,6 +280,6 @@ def lock_survives_ended_sessions(program: Program) -> None:
     run.drain()
 
 
-@checks("27.2", "the lock is correct under random schedules and faults", points=1, source=RECIPES)
+@checks("27.2", "the lock is correct under random schedules and faults", points=1)
 def lock_in_random_schedules(program: Program) -> None:
     random_locking(program, 8)

@@ -6,7 +6,7 @@ from given_a_api import SESSION_TIMEOUT_MS, ZOOKEEPER
 from given_a_files import FILE_STORE, edit_under_lock
 
 from checks.a_locks.fencing import SEQUENCERS, WORKERS
-from checks.progress import within_limit
+from checks.progress import COMPLETES, within_limit
 from labkit import Link, Simulation, System, checks, expect, scenarios
 from labkit.nodes.program import Program
 
@@ -27,6 +27,7 @@ def perform(run: Simulation, work: dict[str, list[tuple[str, ...]]], paused: str
     expect(
         within_limit(run, have_ended, STALL_MS, absent=[paused]),
         f"the operations of {', '.join(work)} did not all end within {STALL_MS:,} ms without lost messages",
+        rule=COMPLETES,
     )
 
 
@@ -60,7 +61,11 @@ def pause_holders(run: Simulation) -> None:
     run.run(run.now_ms + 2 * SESSION_TIMEOUT_MS)
     perform(run, {"c1": edit_under_lock("last")[:3]})
     expect_no_lost_update(run)
-    expect(list(run.history)[-1].result == "accepted", "c1 could not write after all faults had ended")
+    expect(
+        list(run.history)[-1].result == "accepted",
+        "c1 could not write after all faults had ended",
+        rule=COMPLETES,
+    )
 
 
 @checks(

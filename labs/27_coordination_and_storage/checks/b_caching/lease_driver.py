@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import nullcontext
 from typing import Any
 
 from given_b_database import DATABASE
@@ -10,7 +11,7 @@ from given_b_read_leases import MAX_CLOCK_RATIO, WRITE_POLL_MS
 
 from checks.b_caching.histories import latency_ms, stale_reads
 from checks.progress import cannot_judge, is_fault_free
-from labkit import KeyValue, Link, Simulation, System, expect, linearizable, scenarios
+from labkit import KeyValue, Link, Requirement, Simulation, System, expect, linearizable, scenarios
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
 
@@ -20,13 +21,20 @@ READERS = ("c1", "c2", "c3")
 MANY_READERS = (*READERS, "c4", "c5", "c6")
 MANY_KEYS = "xyzuvw"
 MAX_DRIFT_PPM = round((MAX_CLOCK_RATIO - 1) * 1_000_000)
-LINEARIZABLE = linearizable(KeyValue(initial=0), "gets and puts are linearizable")
+SAFETY = Requirement("gets and puts are linearizable")
+CACHING = Requirement(
+    "for 0.75 terms after a miss, that client's gets of the key are hits, unless it is written"
+)
+FAST_WRITES = Requirement("a write is fast if every client with an unexpired lease on its key is reachable")
+NO_STARVATION = Requirement("a write waits for at most 1.5 terms, however often its key is read")
+LINEARIZABLE = linearizable(KeyValue(initial=0), SAFETY.title)
 
 
 class LeaseTest:
     """Drives a simulation one operation at a time. Each put writes a new value."""
 
-    def __init__(self, run: Simulation, term_ms: int, scenario: str) -> None:
+    def __init__(self, run: Simulation, term_ms: int, scenario: str, rule: Requirement | None = None) -> None:
+        self.rule = rule  # the rule that a stale read breaks, if it is not the check's own
         self.run, self.term_ms, self.puts = run, term_ms, 0
         self.scenario = f"\nScenario: {scenario}"
         self.wait(1.5 * term_ms + 1)
@@ -54,12 +62,12 @@ class LeaseTest:
         self.wait(1)
         for get, _ in stale_reads(self.run.history):
             what = f"not linearizable: {get} is stale, because a later put had already completed."
-            expect(False, what + self.scenario, about=(get.client,))
+            expect(False, what + self.scenario, about=(get.client,), rule=self.rule)
         return self.took_ms(position) == 0
 
     def expect_hit(self, client: str, key: str, when: str) -> None:
         what = f"{client}'s get of {key!r} went to the database, expected a hit {when}.{self.scenario}"
-        expect(self.get(client, key), what, about=(client, key))
+        expect(self.get(client, key), what, about=(client, key), rule=CACHING)
 
     def await_put(self, position: int, fast_because: str = "") -> None:
         limit_ms = 2 * WRITE_POLL_MS if fast_because else 1.5 * self.term_ms
@@ -77,6 +85,7 @@ class LeaseTest:
             + f".{self.scenario}",
             "which leases the write waits for, and how they end",
             about=tuple(put),
+            rule=FAST_WRITES if fast_because else NO_STARVATION,
         )
 
     def put(self, key: str = "x", client: str = "writer", fast_because: str = "") -> None:
@@ -106,17 +115,22 @@ def run_case(
     ahead: str = "",
     fast: str = "",
     readers: tuple[str, ...] = READERS,
+    rule: Requirement | None = None,
 ) -> None:
-    """Run `case` and check linearizability. `ahead` and `fast` name nodes with a skewed or drifting clock."""
+    """Run `case` and check linearizability. `ahead` and `fast` name nodes with a skewed or drifting clock.
+
+    A stale read is reported as a violation of `rule`, if one is given.
+    """
 
     def play(run: Simulation) -> None:
         if ahead:
             run.set_clock(ahead, skew_ms=60_000)
         if fast:
             run.set_clock(fast, drift_ppm=MAX_DRIFT_PPM)
-        case(LeaseTest(run, term_ms, case.__doc__ or case.__name__), *arguments)
+        case(LeaseTest(run, term_ms, case.__doc__ or case.__name__, rule), *arguments)
 
     database, client = ROLES[term_ms]
     workload = dict.fromkeys((*readers, "writer"), ())
     system = System.of({DATABASE: database}, client=client, workload=workload, gap_ms=0)
-    scenarios(program, system, play, runs=1, link=Link(delay_ms=(0.1, 0.1)), judge=LINEARIZABLE)
+    with rule or nullcontext():
+        scenarios(program, system, play, runs=1, link=Link(delay_ms=(0.1, 0.1)), judge=LINEARIZABLE)

@@ -17,11 +17,17 @@ from given_b_look_aside import (
     CacheWait,
 )
 
-from labkit import checks, expect, model_based_test, node_harness
+from labkit import Requirement, checks, expect, model_based_test, node_harness
 from labkit.nodes.program import Program
 
 MEMCACHE_LEASES = "Nishtala et al. 2013, section 3.2.1"
 DAY_MS = 86_400_000
+ONE_RESPONSE = Requirement("on_cache_get returns a CacheHit, CacheMiss or CacheWait with the request's id")
+TRUE_HIT = Requirement("a hit returns a value that a set of that key has delivered")
+BOUNDED_WAIT = Requirement(
+    "a get waits only if a lease on its key was granted within the last FILL_LEASE_MS",
+    "when a lease starts and ends",
+)
 
 
 @dataclass
@@ -57,22 +63,36 @@ class CacheTest:
         expect(
             len(sent) == 1 and isinstance(sent[0], CacheHit | CacheMiss | CacheWait) and sent[0].id == id,
             f"the cache sent {sent}, expected one CacheHit, CacheMiss or CacheWait with id {id}",
+            rule=ONE_RESPONSE,
         )
         response, got = sent[0], f"a get of {key!r} returned {sent[0]}"
         if isinstance(response, CacheHit):
             origins = [fill for fill in fills if fill.has_arrived and fill.request.value == response.value]
-            expect(origins, f"{got}, but no set of that key had this value")
+            expect(origins, f"{got}, but no set of that key had this value", rule=TRUE_HIT)
             since = origins[-1].stale_since
-            expect(not since, f"{got}, which may be stale: its lease was granted before {since}")
+            expect(
+                not since,
+                f"{got}, which may be stale: its lease was granted before {since}",
+                rule=cache_rejects_stale_sets,
+            )
             return
-        expect(key not in self.cached, f"{got}, expected a hit: the key was set under an active lease")
+        expect(
+            key not in self.cached,
+            f"{got}, expected a hit: the key was set under an active lease",
+            rule=cache_hits_until_delete,
+        )
         if isinstance(response, CacheWait):
             expect(
                 fills and self.age_ms(fills[-1]) <= FILL_LEASE_MS,
                 f"{got}, but no lease on that key was granted in the last {FILL_LEASE_MS} ms",
+                rule=BOUNDED_WAIT,
             )
             return
-        expect(not any(map(self.is_active, fills)), f"{got}, but another lease on that key is still active")
+        expect(
+            not any(map(self.is_active, fills)),
+            f"{got}, but another lease on that key is still active",
+            rule=cache_stops_thundering_herds,
+        )
         value = len(self.fills) * 61 % 101  # distinct, and in no order
         self.fills.append(Fill(client, CacheSet(key, value, response.token), self.node.now_us))
 
@@ -143,7 +163,7 @@ def reissued_tokens(test: CacheTest) -> None:
         test.delete("x")
 
 
-@checks("27.4", "a filled key is a hit until it is deleted", points=2, source=MEMCACHE_LEASES)
+@checks("27.4", "after a set with an active lease, a key is a hit until it is deleted", points=2)
 def cache_hits_until_delete(program: Program) -> None:
     test = CacheTest(program)
     for delay_ms in (0, FILL_LEASE_MS - 1):
@@ -175,10 +195,10 @@ def cache_hits_until_delete(program: Program) -> None:
 
 @checks(
     "27.4",
-    "a set from before a delete or a restart has no effect",
+    "a hit never returns a value whose lease predates a delete or a restart",
     points=3,
     source=MEMCACHE_LEASES,
-    look_at="which tokens are still valid, and whether an old token can equal a new one",
+    look_at="what a delete removes, which sets you accept, and whether a token can repeat",
 )
 def cache_rejects_stale_sets(program: Program) -> None:
     orders = (("old",), ("miss", "old", "new"), ("miss", "new", "old"))
@@ -216,7 +236,7 @@ def cache_rejects_stale_sets(program: Program) -> None:
 
 @checks(
     "27.4",
-    "one client at a time fills a key, and an unused lease expires",
+    "a key has at most one active lease",
     points=2,
     source=MEMCACHE_LEASES,
     look_at="when a lease starts and ends",
@@ -237,6 +257,6 @@ def cache_stops_thundering_herds(program: Program) -> None:
         test.get("x")
 
 
-@checks("27.4", "the requirements hold for random requests", points=1, source=MEMCACHE_LEASES)
+@checks("27.4", "the requirements hold for random requests", points=1)
 def cache_handles_random_requests(program: Program) -> None:
     model_based_test(program, RandomCacheRequests, nodes=30, longest=50)

@@ -7,12 +7,27 @@ from itertools import product
 from given_b_database import DATABASE, DbRead
 from given_b_read_leases import Invalidate, InvalidateAck, LeasedValue
 
-from checks.b_caching.lease_driver import MANY_KEYS, MANY_READERS, READERS, ROLES, LeaseTest, run_case
+from checks.b_caching.lease_driver import (
+    CACHING,
+    FAST_WRITES,
+    MANY_KEYS,
+    MANY_READERS,
+    READERS,
+    ROLES,
+    SAFETY,
+    LeaseTest,
+    run_case,
+)
 from checks.b_caching.lease_model import expired_holder, many_leases, random_operations
-from labkit import checks, seeded_random
+from labkit import Requirement, checks, seeded_random
 from labkit.nodes.program import Program
 
 READ_LEASES = "Gray & Cheriton 1989"
+CLOCKS = Requirement(
+    "a lease expires at the client first, despite delay, skew and drift",
+    "when each side starts counting the term, and on whose clock",
+    READ_LEASES,
+)
 
 
 def repeated_reads(test: LeaseTest) -> None:
@@ -256,30 +271,20 @@ def restart_with_holders(test: LeaseTest) -> None:
     test.put(fast_because="the database had been up for more than 1.5 terms")
 
 
-@checks("27.5", "repeated reads are served from the client's cache", points=2, source=READ_LEASES)
+@checks("27.5", CACHING.title, points=2)
 def read_leases_give_hits(program: Program) -> None:
-    run_case(program, repeated_reads)
-    run_case(program, read_during_another_write)
-    run_case(program, repeated_reads, ahead=DATABASE)
-    run_case(program, repeated_reads, term_ms=1_000, ahead="c1")
-
-
-@checks(
-    "27.5", "a write invalidates reachable caches without waiting for expiry", points=2, source=READ_LEASES
-)
-def read_leases_are_revoked(program: Program) -> None:
-    for term_ms in ROLES:
-        run_case(program, reachable_holders, term_ms=term_ms)
-    run_case(program, many_leases, readers=MANY_READERS)
-    run_case(program, expired_holder, False)
+    run_case(program, repeated_reads, rule=SAFETY)
+    run_case(program, read_during_another_write, rule=SAFETY)
+    run_case(program, repeated_reads, ahead=DATABASE, rule=CLOCKS)
+    run_case(program, repeated_reads, term_ms=1_000, ahead="c1", rule=CLOCKS)
 
 
 @checks(
     "27.5",
-    "a write waits for unreachable holders, and readers cannot starve it",
+    "a write waits until the lease of every unreachable holder has expired",
     points=3,
     source=READ_LEASES,
-    look_at="the database's record of each client's latest lease on each key",
+    look_at="which leases a write waits for, and how long each side counts a lease",
 )
 def read_leases_survive_partitions(program: Program) -> None:
     for holder in READERS:
@@ -292,13 +297,15 @@ def read_leases_survive_partitions(program: Program) -> None:
         run_case(program, busy_readers, lost)
 
 
-@checks(
-    "27.5",
-    "a lease expires at the client first, despite delay, skew and drift",
-    points=2,
-    source=READ_LEASES,
-    look_at="when each side starts counting the term, and on whose clock",
-)
+@checks("27.5", FAST_WRITES.title, points=2)
+def read_leases_are_revoked(program: Program) -> None:
+    for term_ms in ROLES:
+        run_case(program, reachable_holders, term_ms=term_ms, rule=SAFETY)
+    run_case(program, many_leases, readers=MANY_READERS, rule=SAFETY)
+    run_case(program, expired_holder, False, rule=SAFETY)
+
+
+@checks("27.5", CLOCKS.title, points=2, source=CLOCKS.source, look_at=CLOCKS.look_at)
 def read_leases_tolerate_clocks(program: Program) -> None:
     run_case(program, slow_grant)
     for id in (DATABASE, "c1"):
@@ -311,7 +318,7 @@ def read_leases_tolerate_clocks(program: Program) -> None:
     "27.5",
     "reordered and duplicate messages cause no stale read",
     points=2,
-    look_at="what an acknowledgement promises, and which lease it refers to",
+    look_at="which lease an acknowledgement is for, and what it promises about a reply in flight",
 )
 def read_leases_tolerate_reordering(program: Program) -> None:
     for duplicate, overtakes in product((None, DbRead, Invalidate), (False, True)):
@@ -339,4 +346,4 @@ def read_leases_survive_restarts(program: Program) -> None:
     for terms in (0.8, 0.808, 0.816):
         run_case(program, write_near_expiry, terms, True, term_ms=1_000, fast=DATABASE)
     run_case(program, expired_holder, True)
-    run_case(program, random_operations, seeded_random().getrandbits(32))
+    run_case(program, random_operations, seeded_random().getrandbits(32), rule=SAFETY)

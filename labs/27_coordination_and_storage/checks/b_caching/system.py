@@ -7,7 +7,7 @@ from given_b_look_aside import CACHE_SERVER
 
 from checks.b_caching.histories import stale_reads
 from checks.b_caching.lease_driver import LINEARIZABLE, MAX_DRIFT_PPM, READERS
-from checks.progress import within_limit
+from checks.progress import COMPLETES, within_limit
 from labkit import Link, Simulation, System, Violation, checks, expect, scenarios, seeded_random
 from labkit.nodes.program import Program
 from labkit.runs.network import Stream
@@ -56,6 +56,7 @@ def random_faults(run: Simulation) -> None:
     expect(
         within_limit(run, lambda: done() == total, STALL_MS),
         f"only {done()} of {total} operations had succeeded after {STALL_MS:,} ms without faults",
+        rule=COMPLETES,
     )
     run.run(run.now_ms + UNRELIABLE.tail_ms)  # late messages arrive
 

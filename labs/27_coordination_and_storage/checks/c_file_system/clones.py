@@ -8,12 +8,20 @@ from itertools import permutations, product
 from given_c_api import GFS_MASTER, Clone
 from given_c_probes import CallPlanClones
 
-from labkit import checks, expect, node_harness, seeded_random
+from labkit import Requirement, checks, expect, node_harness, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
 SOURCE = "Ghemawat et al. 2003, sections 4.2 and 4.3"
 PLACEMENTS = ("1", "12", "14", "123", "124", "146", "1234", "1246")  # 1 to 4 replicas in 1 to 3 racks
+THROTTLING = Requirement("there are at most `limit` clones, and no chunk or server is part of two")
+USEFULNESS = Requirement(
+    "a clone copies a chunk below its goal from a live server that has it to one that does not"
+)
+PLACEMENT = Requirement("a target shares a rack with a replica only if every rack has one", source=SOURCE)
+PRIORITY = Requirement(
+    "a chunk below its goal gets a clone, unless those of equally or more endangered chunks leave no room"
+)
 
 
 class CloneTest:
@@ -32,14 +40,22 @@ class CloneTest:
         plan = self.node.deliver("check", call)[-1].clones
         live = {handle: [one for one in servers if one in racks] for handle, servers in replicas.items()}
         case = f"\nplan_clones({replicas}, {racks}, {goal=}, {limit=}) returned {list(plan)}"
-        expect(len(plan) <= limit, f"the plan has {len(plan)} clones, expected at most {limit}{case}")
+        expect(
+            len(plan) <= limit,
+            f"the plan has {len(plan)} clones, expected at most {limit}{case}",
+            rule=THROTTLING,
+        )
         for clone in plan:
-            problem = clone_problem(clone, live.get(clone.handle, []), racks, goal)
-            expect(not problem, f"{clone}: {problem}{case}")
+            problem = usefulness_problem(clone, live.get(clone.handle, []), racks, goal)
+            expect(not problem, f"{clone}: {problem}{case}", rule=USEFULNESS)
+            problem = placement_problem(clone, live[clone.handle], racks)
+            expect(not problem, f"{clone}: {problem}{case}", rule=PLACEMENT)
         for name, count in Counter(
             name for one in plan for name in (one.handle, one.source, one.target)
         ).items():
-            expect(count == 1, f"{name} is part of {count} clones, expected at most one{case}")
+            expect(
+                count == 1, f"{name} is part of {count} clones, expected at most one{case}", rule=THROTTLING
+            )
         for handle, holders in live.items():
             ahead = [one for one in plan if len(live[one.handle]) <= len(holders)]
             if len(ahead) == limit or any(one.handle == handle for one in plan):
@@ -52,19 +68,28 @@ class CloneTest:
             ):
                 expect(
                     clone_problem(clone, holders, racks, goal),
-                    f"{handle} has {len(holders)} of {goal} replicas and gets no clone, although the "
+                    f"{handle} has {len(holders)} of {goal} live replicas and gets no clone, although the "
                     f"clones of equally or more endangered chunks leave room for {clone}{case}",
+                    rule=PRIORITY,
                 )
 
 
 def clone_problem(clone: Clone, holders: list[str], racks: dict[str, str], goal: int) -> str:
     """Say why a clone is not allowed even on its own, or return ""."""
+    return usefulness_problem(clone, holders, racks, goal) or placement_problem(clone, holders, racks)
+
+
+def usefulness_problem(clone: Clone, holders: list[str], racks: dict[str, str], goal: int) -> str:
     if clone.source not in holders:
         return "the source is not a live chunkserver with a replica"
     if clone.target in holders or clone.target not in racks:
         return "the target is not a live chunkserver without a replica"
     if len(holders) >= goal:
         return f"the chunk already has {len(holders)} live replicas"
+    return ""
+
+
+def placement_problem(clone: Clone, holders: list[str], racks: dict[str, str]) -> str:
     unused = set(racks.values()) - {racks[server] for server in holders}
     if unused and racks[clone.target] not in unused:
         return f"{racks[clone.target]} already has a replica, while {min(unused)} has none"
@@ -83,13 +108,7 @@ def try_random_plans(program: Program, count: int) -> None:
         test.plan("".join(live), " ".join(chunks), goal, random.randint(1, 4))
 
 
-@checks(
-    "27.9",
-    "a clone copies a live replica to a new rack, if there is one",
-    points=2,
-    source=SOURCE,
-    look_at="which replicas are live, and which racks they are in",
-)
+@checks("27.9", "a clone copies a live replica to a new rack, if there is one", points=2)
 def clones_spread_over_racks(program: Program) -> None:
     test = CloneTest(program)
     for layout in ("12 34 56", "56 34 12", "12 34", "1234", "1 3"):
@@ -105,13 +124,7 @@ def clones_spread_over_racks(program: Program) -> None:
             test.plan(layout, chunk, goal)
 
 
-@checks(
-    "27.9",
-    "the most endangered chunks go first, within the limits",
-    points=2,
-    source=SOURCE,
-    look_at="the order of the chunks, and what happens after one that cannot be cloned",
-)
+@checks("27.9", "the most endangered chunks go first, within the limits", points=2)
 def endangered_chunks_go_first(program: Program) -> None:
     test = CloneTest(program)
     for limit in (1, 2, 4, 0):

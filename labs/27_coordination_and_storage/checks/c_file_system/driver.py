@@ -21,13 +21,29 @@ from given_c_api import (
 )
 
 from checks.c_file_system.crashes import deliver
-from labkit import expect, node_harness
+from labkit import Requirement, expect, node_harness
 from labkit.nodes.program import Program
 
 PRIMARY, OTHERS = "cs1", ("cs2", "cs3", "cs4")
 CHUNK, OTHER = "sales#0", "views#0"
 EVENTS = ("restart", "new lease", "shorter copy", "other primary")
 Writes = list[tuple[str, WriteChunk]]
+SOURCE = "Ghemawat et al. 2003, sections 3.1 and 3.3"
+AUTHORITY = Requirement(
+    "a request gets 'not primary', and changes no replica, exactly if there is no valid lease",
+    "the ways in which a chunkserver can lack a valid lease",
+)
+DURABILITY = Requirement(
+    "an acknowledged record is at its offset on every replica, and is never overwritten", source=SOURCE
+)
+PADDING = Requirement(
+    "a record gets 'full', and every replica is padded, exactly if it does not fit", source=SOURCE
+)
+CONSECUTIVE = Requirement("records take consecutive ranges of a chunk, in order of arrival")
+ANSWERED = Requirement(
+    "a request is answered unless one of its messages is lost, its lease ends or the primary crashes"
+)
+RECEIVERS = Requirement("a write goes to the secondaries of its lease, and a result to the client that asked")
 
 
 @dataclass
@@ -64,6 +80,11 @@ class AppendTest:
         self.granted: dict[tuple[str, int], ChunkLease] = {}  # by (handle, version)
         self.reserved: dict[tuple[str, int], int] = {}  # where the writes of each lease end
         self.note = ""
+        self.gives_advice = True  # False for a random schedule, whose faults may be unrelated to the failure
+        self.suspect = ""  # where to look, given the latest fault
+
+    def advice(self) -> str:
+        return self.suspect if self.gives_advice else ""
 
     def replica(self, handle: str) -> ChunkReplica:
         return dict[str, ChunkReplica](self.node.storage["replicas"])[handle]
@@ -79,6 +100,7 @@ class AppendTest:
         return self
 
     def advance_version(self, handle: str = CHUNK) -> None:
+        self.suspect = "what you remember from an earlier lease, or forget when one ends"
         self.node.deliver(GFS_MASTER, SetVersion(handle, self.replica(handle).version + 1))
 
     def disrupt(self, event: str, handle: str = CHUNK) -> None:
@@ -103,6 +125,7 @@ class AppendTest:
 
     def recover(self) -> None:
         """Send the same leases again after a crash, which excuses the primary from all earlier requests."""
+        self.suspect = "what a crash leaves of an unfinished append, on this replica and on the secondaries"
         for append in self.appends.values():
             append.interrupted = True
         for lease in self.leases.values():
@@ -126,6 +149,7 @@ class AppendTest:
                 expect(
                     lease and receiver in lease.secondaries,
                     f"{sent} went to {receiver}, which is not a secondary of that version",
+                    rule=RECEIVERS,
                 )
                 self.writes.append((receiver, sent))
                 self.in_flight.append((receiver, sent))
@@ -140,6 +164,7 @@ class AppendTest:
         expect(
             isinstance(result, AppendResult) and (client, result.request_id) in self.appends,
             f"{client} got {result}, which answers none of its requests",
+            rule=RECEIVERS,
         )
         append = self.appends[client, result.request_id]
         append.answered, handle = True, append.request.handle
@@ -150,18 +175,25 @@ class AppendTest:
         if append.is_retry and result.status == "ok":
             append.status, append.offset = "ok", None
         wanted = append.status
+        is_about_lease = "not primary" in (result.status, wanted)
         expect(
             result.status == wanted,
             f"{PRIMARY} replied {result.status!r} to {client}, expected {wanted!r}: "
             f"{append.reason}{self.note}",
+            look_at="" if is_about_lease else self.advice(),
+            rule=AUTHORITY if is_about_lease else PADDING,
         )
         if result.status == "ok":
             expect(
-                result.offset is not None, f"{result} has no offset; say where in {handle} the record starts"
+                result.offset is not None,
+                f"{result} has no offset; say where in {handle} the record starts",
+                rule=DURABILITY,
             )
             expect(
                 append.offset in (None, result.offset),
                 f"the offset is {result.offset}, expected {append.offset}: {append.reason}{self.note}",
+                look_at=self.advice(),
+                rule=CONSECUTIVE,
             )
             self.acknowledged.append((append, result.offset))
 
@@ -172,19 +204,25 @@ class AppendTest:
                 expect(
                     len(data) <= CHUNK_SIZE,
                     f"{server}'s replica has {len(data)} bytes, expected at most {CHUNK_SIZE}",
+                    rule=PADDING,
                 )
                 expect(
                     data.startswith(self.initial),
                     f"records from an earlier lease were overwritten on {server}",
+                    rule=DURABILITY,
                 )
         for append, offset in self.acknowledged:
             record = append.request.data
             for server in (PRIMARY, *self.leases[append.request.handle].secondaries):
                 found = self.stored(server, append.request.handle)[offset : offset + len(record)]
+                is_unconfirmed = any(receiver == server for receiver, _ in self.in_flight)
+                replies = "which append a ChunkWritten belongs to, and who has yet to send one"
                 expect(
                     found == record,
                     f"{record!r} was acknowledged at offset {offset}, where {server} has "
                     f"{found!r}{self.note}",
+                    look_at=self.advice() or (replies if is_unconfirmed and self.gives_advice else ""),
+                    rule=DURABILITY,
                 )
 
     def append(
@@ -216,6 +254,7 @@ class AppendTest:
             expect(
                 not writes and disk == self.node.storage["replicas"],
                 f"{PRIMARY} started a write, although {problem}",
+                rule=AUTHORITY,
             )
             return []
         lease = self.leases[handle]
@@ -239,7 +278,9 @@ class AppendTest:
         queue = list(writes)
         for index, (server, write) in enumerate(queue):
             expect(
-                index < len(writes) + 200, "the primary keeps sending writes; expected a reply to the client"
+                index < len(writes) + 200,
+                "the primary keeps sending writes; expected a reply to the client",
+                rule=ANSWERED,
             )
             if write.version == self.replica(write.handle).version:
                 key = server, write.handle
@@ -261,6 +302,7 @@ class AppendTest:
             append.answered,
             f"none of its messages was lost, but {client}'s {append.request} got no reply; "
             f"expected {append.status!r}: {append.reason}",
+            rule=ANSWERED,
         )
 
     def settle(self) -> None:
@@ -278,6 +320,8 @@ class AppendTest:
                         size == CHUNK_SIZE,
                         f"{client}'s {append.request} got 'full' and all writes have arrived, but "
                         f"{server}'s replica has {size} bytes; expected padding to {CHUNK_SIZE}",
+                        look_at=self.advice(),
+                        rule=PADDING,
                     )
 
     def complete(self, size: int = 10, client: str = "c1", handle: str = CHUNK) -> None:

@@ -14,18 +14,17 @@ from given_c_api import (
     WriteChunk,
 )
 
-from checks.c_file_system.driver import CHUNK, EVENTS, OTHER, OTHERS, PRIMARY, AppendTest
+from checks.c_file_system.driver import CHUNK, EVENTS, OTHER, OTHERS, PADDING, PRIMARY, AppendTest
 from labkit import checks, expect, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
-
-SOURCE = "Ghemawat et al. 2003, sections 3.1 and 3.3"
 
 
 def try_random_appends(program: Program, count: int) -> None:
     random = seeded_random()
     for _ in range(trial().count(count)):
         test = AppendTest(program, random.randint(0, 3), random.randint(0, 45)).lease().lease(OTHER)
+        test.gives_advice = False
         for _ in range(25):
             handle, draw = random.choice((CHUNK, CHUNK, OTHER)), random.random()
             size, client = random.randint(1, 16), random.choice(("c1", "c2"))
@@ -65,13 +64,7 @@ def try_unfinished_appends(program: Program, event: str, crash_after: int = 0) -
         test.settle()
 
 
-@checks(
-    "27.7",
-    "an acknowledged record is at the same offset on every replica",
-    points=3,
-    source=SOURCE,
-    look_at="which append a ChunkWritten belongs to, and who has yet to send one",
-)
+@checks("27.7", "an acknowledged record is at the same offset on every replica", points=3)
 def appends_reach_every_replica(program: Program) -> None:
     for secondaries in (2, 0, 1, 3):
         AppendTest(program, secondaries, used=5).lease().complete()
@@ -89,13 +82,7 @@ def appends_reach_every_replica(program: Program) -> None:
     test.settle()
 
 
-@checks(
-    "27.7",
-    "only a chunkserver with a valid lease accepts an append",
-    points=1,
-    source=SOURCE,
-    look_at="the three ways in which a chunkserver can lack a valid lease",
-)
+@checks("27.7", "only a chunkserver with a valid lease accepts an append", points=1)
 def appends_need_a_chunk_lease(program: Program) -> None:
     test = AppendTest(program)
     test.complete()
@@ -111,13 +98,7 @@ def appends_need_a_chunk_lease(program: Program) -> None:
         test.lease().complete()
 
 
-@checks(
-    "27.7",
-    "a chunk is padded when a record does not fit",
-    points=1,
-    source=SOURCE,
-    look_at="a record that just fits, and what each replica holds after one that does not",
-)
+@checks("27.7", PADDING.title, points=1)
 def full_chunks_are_padded(program: Program) -> None:
     for secondaries, used in ((2, 54), (2, 55), (0, 60), (3, 64)):
         test = AppendTest(program, secondaries, used).lease()
@@ -136,13 +117,7 @@ def full_chunks_are_padded(program: Program) -> None:
     test.expect_answers(2)
 
 
-@checks(
-    "27.7",
-    "lost writes, late replies and crashes do not affect other appends",
-    points=2,
-    source=SOURCE,
-    look_at="whether one offset can be used twice, and what is left of an append that failed",
-)
+@checks("27.7", "lost writes, late replies and crashes do not affect other appends", points=2)
 def appends_survive_failed_appends(program: Program) -> None:
     test = AppendTest(program).lease()
     late = test.append()
@@ -176,13 +151,7 @@ def appends_survive_failed_appends(program: Program) -> None:
         try_unfinished_appends(program, "restart", crash_after)
 
 
-@checks(
-    "27.7",
-    "a new lease continues at the end of the local replica",
-    points=1,
-    source=SOURCE,
-    look_at="what you remember from an earlier lease",
-)
+@checks("27.7", "a new lease continues at the end of the local replica", points=1)
 def appends_span_chunk_leases(program: Program) -> None:
     test = AppendTest(program).lease()  # cs2 is the primary in between
     test.complete()

@@ -6,23 +6,28 @@ from collections.abc import Sequence
 
 from given_c_api import RECORD_HEADER_SIZE, RECORD_MAGIC, encode_record, write_at
 
-from labkit import checks, expect, seeded_random
+from labkit import Requirement, checks, expect, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
 SOURCE = "Ghemawat et al. 2003, section 2.7.2"
 A, B, C = encode_record(700, b"A"), encode_record(2, b"B"), encode_record(0, b"C")
+CHECKSUM = "which fields you trust before you have verified the checksum"
 
 
-def expect_payloads(program: Program, case: str, chunks: Sequence[bytes], *wanted: bytes) -> None:
+def expect_payloads(
+    program: Program, case: str, chunks: Sequence[bytes], *wanted: bytes, look_at: str = ""
+) -> None:
     found = program.call("read_records", tuple(chunks))
     shown = list(found) if isinstance(found, tuple) else found
     expect(
         found == wanted,
         f"{case}: got {shown!r}, expected {list(wanted)!r}, from read_records({tuple(chunks)!r})",
+        look_at=look_at,
     )
 
 
+@Requirement("read_records returns one payload for each id with an intact record, in file order")
 def try_random_files(program: Program, count: int) -> None:
     random = seeded_random()
     for _ in range(trial().count(count)):
@@ -44,13 +49,7 @@ def try_random_files(program: Program, count: int) -> None:
         expect_payloads(program, "a random file", chunks, *intact.values())
 
 
-@checks(
-    "27.8",
-    "each record is returned once, in file order, without the padding",
-    points=2,
-    source=SOURCE,
-    look_at="what makes two records duplicates, and where zeros can occur",
-)
+@checks("27.8", "each record is returned once, in file order, without the padding", points=2)
 def reader_skips_padding_and_duplicates(program: Program) -> None:
     expect_payloads(program, "an empty file", [])
     expect_payloads(program, "three records", [A + B + C], b"A", b"B", b"C")
@@ -61,7 +60,12 @@ def reader_skips_padding_and_duplicates(program: Program) -> None:
     expect_payloads(program, "a duplicate in the next chunk", [A + B, C + A], b"A", b"B", b"C")
     for other_id in (701, 700 + 256):
         expect_payloads(
-            program, "two ids with equal payloads", [A + encode_record(other_id, b"A")], b"A", b"A"
+            program,
+            "two ids with equal payloads",
+            [A + encode_record(other_id, b"A")],
+            b"A",
+            b"A",
+            look_at="what makes two records duplicates",
         )
     for payload in (b"", b"\0x\0", RECORD_MAGIC * 2, B, b"x" * 255):
         record = encode_record(9, payload)
@@ -69,17 +73,11 @@ def reader_skips_padding_and_duplicates(program: Program) -> None:
         expect_payloads(program, "a duplicate with an unusual payload", [record + A + record], payload, b"A")
 
 
-@checks(
-    "27.8",
-    "a damaged record is skipped, and hides no intact record",
-    points=2,
-    source=SOURCE,
-    look_at="which fields you trust before you have verified the checksum",
-)
+@checks("27.8", "a damaged record is skipped, and hides no intact record", points=2, source=SOURCE)
 def reader_skips_fragments(program: Program) -> None:
     record = encode_record(5, b"some seats")
     for cut in range(len(record) - 1, 0, -1):
-        expect_payloads(program, "a fragment before a record", [record[:cut] + A], b"A")
+        expect_payloads(program, "a fragment before a record", [record[:cut] + A], b"A", look_at=CHECKSUM)
         expect_payloads(program, "a fragment at the end of a chunk", [A + record[:cut], B], b"A", b"B")
         expect_payloads(program, "a record without its start", [A + record[cut:] + B], b"A", b"B")
         expect_payloads(
@@ -91,7 +89,12 @@ def reader_skips_fragments(program: Program) -> None:
     for index in range(len(record)):
         damaged = write_at(record, index, bytes([record[index] ^ 16]))
         expect_payloads(
-            program, "a damaged record and its retry", [damaged + A + record], b"A", b"some seats"
+            program,
+            "a damaged record and its retry",
+            [damaged + A + record],
+            b"A",
+            b"some seats",
+            look_at=CHECKSUM,
         )
         expect_payloads(program, "a damaged duplicate", [record + damaged + A], b"some seats", b"A")
     for zeros in (4, 7):

@@ -9,7 +9,7 @@ from given_c_api import GFS_MASTER, REPLICATION_GOAL
 from given_c_master import gfs_nodes
 
 from checks.progress import within_limit
-from labkit import Link, Simulation, System, checks, expect, scenarios
+from labkit import Link, Requirement, Simulation, System, checks, expect, scenarios
 from labkit.nodes.program import Program
 from labkit.runs.nemesis import calm
 
@@ -31,6 +31,7 @@ def settle(run: Simulation, operations: int, lost: str = "") -> None:
         "operations have completed, and the replicas are "
         f"{dict(run.observe(GFS_MASTER).get('locations', ()))}; expected all operations, and "
         f"{REPLICATION_GOAL} replicas of each chunk",
+        rule=Requirement("after the faults, all operations complete and lost replicas are replaced"),
     )
 
 
@@ -88,12 +89,6 @@ def try_outages(program: Program, runs: int) -> None:
     scenarios(program, system, partial(run_outages, program), runs=runs, link=link)
 
 
-@checks(
-    "27.F",
-    "reads return every acknowledged record once, and lost replicas are replaced",
-    points=3,
-    source="Ghemawat et al. 2003, section 2.7",
-    look_at="the checks of exercises 27.6 to 27.9, whose counterexamples are shorter",
-)
+@checks("27.F", "reads return every acknowledged record once, and lost replicas are replaced", points=3)
 def file_system_keeps_records(program: Program) -> None:
     try_outages(program, 6)

@@ -10,13 +10,24 @@ from given_c_api import GFS_MASTER, SetVersion, VersionRecorded
 from given_c_probes import CalledGrantLease, CallIsCurrent, CallPrepareLease
 
 from checks.c_file_system.crashes import deliver
-from labkit import checks, expect, node_harness, seeded_random
+from labkit import Requirement, checks, expect, node_harness, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
 SOURCE = "Ghemawat et al. 2003, section 4.5"
 SERVERS = ("cs1", "cs2", "cs3", "cs4")
 CHUNK, OTHER = "sales#0", "sales#1"
+SET_VERSION = Requirement("the master sends only SetVersion messages, to the servers of the latest attempt")
+ONE_LEASE = Requirement("only the latest attempt gets a lease: once, and for its own servers")
+NEW_VERSION = Requirement("each lease raises the chunk's version", source=SOURCE)
+SAFE_LEASE = Requirement("a lease is granted only when all of its servers have its version", source=SOURCE)
+GRANTS = Requirement("the latest attempt gets its lease, unless a message is lost or the master crashes")
+DETECTION = Requirement("a replica that was left out of a granted lease is not current", source=SOURCE)
+NO_FALSE_ALARM = Requirement(
+    "a replica stays current until all servers of an attempt that leaves it out have acknowledged it"
+)
+UNFINISHED = "the versions that replicas may have, and may report, after an attempt that did not finish"
+ON_DISK = "what must be on the master's disk before a SetVersion is sent, and before a lease is granted"
 
 
 @dataclass
@@ -45,7 +56,8 @@ class ChunkModel:
 class VersionTest:
     """Acts as the chunkservers and the network of a master."""
 
-    def __init__(self, program: Program, replicas: int = 3) -> None:
+    def __init__(self, program: Program, replicas: int = 3, look_at: str = "") -> None:
+        self.look_at = look_at  # advice that fits the faults of the scenario
         servers = SERVERS[:replicas]
         self.node = node_harness(program, "ChunkVersionProbe", GFS_MASTER, peers=(*servers, "check"))
         self.chunks = {one: ChunkModel(dict.fromkeys(servers, 0), servers) for one in (CHUNK, OTHER)}
@@ -62,26 +74,42 @@ class VersionTest:
             expect(
                 isinstance(sent, SetVersion | CalledGrantLease) and sent.handle in self.chunks,
                 f"the master sent {sent}, expected a SetVersion for {message.handle}",
+                rule=SET_VERSION,
             )
             if isinstance(sent, CalledGrantLease):
                 self.granted(sent)
             else:
                 chunk = self.chunks[sent.handle]
                 expect(
-                    receiver in chunk.attempt or (receiver, sent) in chunk.requests,  # a repeat is harmless
+                    receiver in chunk.attempt or (receiver, sent) in chunk.requests,
                     f"{sent} went to {receiver}, which is not part of an attempt in progress",
+                    rule=SET_VERSION,
                 )
                 chunk.requests.append((receiver, sent))
                 self.requests.append((receiver, sent))
 
     def granted(self, grant: CalledGrantLease) -> None:
         chunk, what = self.chunks[grant.handle], f"version {grant.version} of {grant.handle} was granted"
-        expect(chunk.attempt, f"{what}, but the latest attempt already has its lease")
-        expect(grant.servers == chunk.attempt, f"{what} to {grant.servers}, expected {chunk.attempt}")
-        expect(grant.version > chunk.granted, f"{what}, expected a version above {chunk.granted}{self.note}")
+        expect(chunk.attempt, f"{what}, but the latest attempt already has its lease", rule=ONE_LEASE)
+        expect(
+            grant.servers == chunk.attempt,
+            f"{what} to {grant.servers}, expected {chunk.attempt}",
+            rule=ONE_LEASE,
+        )
+        expect(
+            grant.version > chunk.granted,
+            f"{what}, expected a version above {chunk.granted}{self.note}",
+            look_at=self.look_at,
+            rule=NEW_VERSION,
+        )
         for server in grant.servers:
             version = chunk.versions[server]
-            expect(version == grant.version, f"{what}, but {server} has version {version}{self.note}")
+            expect(
+                version == grant.version,
+                f"{what}, but {server} has version {version}{self.note}",
+                look_at=self.look_at,
+                rule=SAFE_LEASE,
+            )
         chunk.current, chunk.granted, chunk.attempt = grant.servers, grant.version, ()
         chunk.abandoned, chunk.acknowledged = [], set()
 
@@ -103,12 +131,15 @@ class VersionTest:
     def finish(self, handle: str = CHUNK, replies: int = 1) -> None:
         chunk = self.chunks[handle]
         for index, request in enumerate(chunk.requests):
-            expect(index < 500, "the master keeps sending SetVersion messages: 500 in one attempt")
+            expect(
+                index < 500, "the master keeps sending SetVersion messages: 500 in one attempt", rule=GRANTS
+            )
             self.record(*request, replies)
         expect(
             not chunk.attempt,
             f"every SetVersion of the latest attempt has arrived, but {handle} has no lease; the "
             f"replicas have versions {chunk.versions}{self.note}",
+            rule=GRANTS,
         )
 
     def clone(self, handle: str = CHUNK) -> None:
@@ -132,7 +163,21 @@ class VersionTest:
                 (version in accepted) == wanted,
                 f"{server} has version {version} and {reason}, but is_current({handle!r}, {version}) "
                 f"is {not wanted}{self.note}",
+                look_at=self.look_at,
+                rule=NO_FALSE_ALARM if wanted else DETECTION,
             )
+
+
+def try_two_chunks(program: Program, *, audits_unfinished: bool) -> None:
+    """Start an attempt for each of two chunks, and finish them in the opposite order."""
+    test = VersionTest(program)
+    test.prepare(SERVERS[:2])
+    test.prepare(SERVERS[1:3], OTHER)
+    for handle in (OTHER, CHUNK):
+        test.finish(handle)
+        if handle == CHUNK or audits_unfinished:
+            test.audit()
+        test.audit(OTHER)
 
 
 def try_attempt_pairs(program: Program) -> None:
@@ -144,7 +189,7 @@ def try_attempt_pairs(program: Program) -> None:
         (SERVERS[:2], SERVERS[1:3]),
     ]
     for members, first, second in product(memberships, outcomes, outcomes):
-        test = VersionTest(program)
+        test = VersionTest(program, look_at=ON_DISK if first[1] or second[1] else "")
         for servers, (finishes, restarts) in zip(members, (first, second), strict=True):
             test.clone()
             test.prepare(servers)
@@ -185,13 +230,7 @@ def try_random_versions(program: Program, count: int) -> None:
             test.audit(handle)
 
 
-@checks(
-    "27.6",
-    "a lease waits for all its replicas, and makes the others stale",
-    points=2,
-    source=SOURCE,
-    look_at="which replicas have recorded which version of which chunk",
-)
+@checks("27.6", "a lease waits for all its replicas, and makes the others stale", points=2)
 def leases_advance_chunk_versions(program: Program) -> None:
     for replies in (1, 2):
         test = VersionTest(program, 4)
@@ -201,25 +240,13 @@ def leases_advance_chunk_versions(program: Program) -> None:
             test.finish(replies=replies)
             test.audit()
         test.audit(OTHER)
-    test = VersionTest(program)
-    test.prepare(SERVERS[:2])
-    test.prepare(SERVERS[1:3], OTHER)
-    for handle in (OTHER, CHUNK):
-        test.finish(handle)
-        test.audit()
-        test.audit(OTHER)
+    try_two_chunks(program, audits_unfinished=False)
 
 
-@checks(
-    "27.6",
-    "an abandoned attempt neither hides a stale replica nor loses a current one",
-    points=2,
-    source=SOURCE,
-    look_at="the versions that replicas may have after an attempt that did not finish",
-)
+@checks("27.6", "an abandoned attempt neither hides a stale replica nor loses a current one", points=2)
 def survives_abandoned_versions(program: Program) -> None:
     for replies, size in ((0, 2), (1, 2), (0, 3)):
-        test = VersionTest(program)
+        test = VersionTest(program, look_at=UNFINISHED)
         test.prepare(SERVERS[:3])
         old = list(test.requests)
         for request in old[-2:]:
@@ -231,18 +258,13 @@ def survives_abandoned_versions(program: Program) -> None:
             test.record(*request)
         test.finish()
         test.audit()
+    try_two_chunks(program, audits_unfinished=True)
 
 
-@checks(
-    "27.6",
-    "stale replicas are detected across crashes of the master",
-    points=2,
-    source=SOURCE,
-    look_at="what must be on the master's disk before a SetVersion is sent, and before a lease is granted",
-)
+@checks("27.6", "stale replicas are detected across crashes of the master", points=2)
 def chunk_versions_survive_crashes(program: Program) -> None:
     for crash_after in (0, 3):
-        test = VersionTest(program)
+        test = VersionTest(program, look_at=ON_DISK)
         test.prepare(SERVERS[:3], crash_after=crash_after)
         test.node.restart()
         test.audit()
@@ -253,12 +275,12 @@ def chunk_versions_survive_crashes(program: Program) -> None:
         test.finish()
         test.node.restart()
         test.audit()
-    test = VersionTest(program)
+    test = VersionTest(program, look_at=ON_DISK)
     test.prepare(SERVERS[:1])
     for request in list(test.requests):
         test.record(*request, crash_after=1)
     test.audit()
-    test = VersionTest(program, 4)
+    test = VersionTest(program, 4, ON_DISK)
     for size in (4, 3, 2, 1):
         test.prepare(SERVERS[:size])
         test.finish()
