@@ -80,7 +80,7 @@ class AppendTest:
         self.granted: dict[tuple[str, int], ChunkLease] = {}  # by (handle, version)
         self.reserved: dict[tuple[str, int], int] = {}  # where the writes of each lease end
         self.note = ""
-        self.gives_advice = True  # False for a random schedule, whose faults may be unrelated to the failure
+        self.gives_advice = True  # False if the scenario's faults may be unrelated to a failure
         self.suspect = ""  # where to look, given the latest fault
 
     def advice(self) -> str:

@@ -93,6 +93,7 @@ def appends_need_a_chunk_lease(program: Program) -> None:
         test.complete()
     for used in (0, CHUNK_SIZE):
         test = AppendTest(program, used=used).lease()
+        test.gives_advice = False  # this is the first test of a full chunk
         test.advance_version()
         test.complete()
         test.lease().complete()
