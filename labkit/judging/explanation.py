@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Verdict, main_cause
+from labkit.loading.sections import REFERENCE
 from labkit.nodes.facts import STORM
 from labkit.nodes.legacy_text import read_exception
 
@@ -43,6 +44,8 @@ def look_at(verdict: Verdict) -> str:
     if not frames or is_part or f"exercise {exercise}" in sections or Cause.NEVER_RETURNED in verdict.causes:
         return ""
     file, line = frames[-1]
+    if file.startswith(REFERENCE):
+        return "the values that your answer returns or stores, which the code in the traceback could not use"
     return f"{file}, line {line}, and where your code produces the values that this line uses"
 
 

@@ -418,9 +418,11 @@ def _activated(trial: Trial) -> Iterator[Trial]:
 
 
 def _counterexample(trial: Trial, violation: CheckViolation) -> Counterexample | None:
-    if violation.counterexample is not None:
-        setup = {"name": trial.check.name, **violation.counterexample.setup}  # lets replay find the check
-        return replace(violation.counterexample, check=trial.check.exercise, setup=setup)
+    title = (violation.rule or trial.check).title
+    if (found := violation.counterexample) is not None:
+        setup = {"name": trial.check.name, **found.setup}  # lets replay find the check
+        rule = title if found.rule == trial.check.title else found.rule
+        return replace(found, check=trial.check.exercise, rule=rule, setup=setup)
     steps = last_case(trial.taken) if trial.explains else []
     if not steps:
         return None
@@ -429,7 +431,7 @@ def _counterexample(trial: Trial, violation: CheckViolation) -> Counterexample |
     has_state = trial.budget == "public" or len(shown) == len(steps)
     return Counterexample(
         check=trial.check.exercise,
-        rule=(violation.rule or trial.check).title,
+        rule=title,
         what=violation.what,
         steps=shown,
         events=len(steps),

@@ -77,6 +77,12 @@ def test_the_innermost_requirement_covers_a_failure_of_the_harness():
     assert shown(check) == OF_RULE
 
 
+def test_a_requirement_around_a_scenario_also_names_its_counterexample():
+    check = checks("1.1", "the title")(RULE(in_a_scenario(lambda: expect(False, "no"))))
+    verdict = run_check(check, LocalProgram.of(Ticking))
+    assert (broken_rule(verdict), verdict.counterexample.rule) == ("the rule", "the rule")
+
+
 def test_an_invariant_reports_the_requirement_that_is_declared_for_it():
     def judge(run):
         return Violation("no tick", "n1 ticked") if run.observe("n1")["ticks"] else None
