@@ -6,12 +6,11 @@ from itertools import product
 
 from given import Clerk, Letter, Order
 
-from labkit import Link, System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
 from labkit.nodes.facts import Violation
 from labkit.runs.network import Stream
 
 LAMPORT = "Lamport 1978"
-VECTORS = "Fidge 1988; Mattern 1989"
 KULKARNI = "Kulkarni et al. 2014"
 ANY_ORDER = Walk(steps_max=70, duplicates=True, timers=30)
 LATE = Link(delay_ms=(1, 25), duplication=0.1, tail=0.15, tail_ms=120)
@@ -36,24 +35,12 @@ def gets(node, source, stamp, number=1):
     return node.observe()["log"][-1].stamp
 
 
+def unsaved(name, stored, returned):
+    """Return advice if the clock `name` holds another value than the one that was returned, and "" otherwise."""
+    return "" if stored == returned else f"whether you update {name}: it was {stored} after you returned {returned}"
+
+
 # -- 2.1 Lamport's clock ---------------------------------------------------------------------------
-
-
-@checks("2.1", "every event advances the clock", points=1, source=f"{LAMPORT}, IR1", look_at="self.time")
-def lamport_goes_on(program):
-    node, before = clerk(program, "LamportClerk"), 0
-    for received in (None, None, 1, None, 2, 2, None, 40, 3, None):
-        now = works(node) if received is None else gets(node, "n2", received)
-        what = "had a local event" if received is None else f"received a message with timestamp {received}"
-        expect(
-            now > before,
-            f"n1's clock was {before}; it then {what}, and timestamped that event {now}, expected more "
-            f"than {before}",
-            look_at="whether you update self.time as well as returning the new value"
-            if now == before and received is None
-            else "",
-        )
-        before = now
 
 
 @checks(
@@ -61,7 +48,6 @@ def lamport_goes_on(program):
     "a receive has a higher timestamp than its send",
     points=2,
     source=f"{LAMPORT}, IR2",
-    look_at="received",
 )
 def lamport_believes_letters(program):
     node = clerk(program, "LamportClerk")
@@ -69,23 +55,43 @@ def lamport_believes_letters(program):
         now = gets(node, "n3", received)
         expect(
             now > received,
-            f"n1 received a message with timestamp {received}, and timestamped the receive {now}",
+            f"n1 received a message with timestamp {received}, and timestamped the receive {now}, expected more "
+            f"than {received}",
+            look_at="how the new value depends on the argument `received`",
         )
-        later = works(node)
+        stored, later = node.observe()["time"], works(node)
         expect(
             later > received,
-            f"after receiving a message with timestamp {received}, n1 timestamped its next event {later}",
+            f"n1 timestamped a receive {now}, and its next event {later}, expected more than {now}",
+            look_at=unsaved("self.time", stored, now),
+            rule=lamport_goes_on,
         )
 
 
-@checks("2.1", "the new timestamp is the maximum plus one", points=1, source=LAMPORT, look_at="max")
+@checks("2.1", "every event advances the clock", points=1, source=f"{LAMPORT}, IR1")
+def lamport_goes_on(program):
+    node, before = clerk(program, "LamportClerk"), 0
+    for received in (None, None, 1, None, 2, 2, None, 40, 3, None):
+        stored = node.observe()["time"]
+        now = works(node) if received is None else gets(node, "n2", received)
+        what = "had a local event" if received is None else f"received a message with timestamp {received}"
+        expect(
+            now > before,
+            f"n1's previous timestamp was {before}; it then {what}, and timestamped that event {now}, expected more "
+            f"than {before}",
+            look_at=unsaved("self.time", stored, before),
+        )
+        before = now
+
+
+@checks("2.1", "the new timestamp is the smallest integer greater than both self.time and received", points=1)
 def lamport_counts_by_one(program):
     node, time = clerk(program, "LamportClerk"), 0
     for received in (None, 5, 5, None, 9, 4, 4, None, 30):
         now = works(node) if received is None else gets(node, "n2", received)
-        time = max(time, received or 0) + 1
+        before, time = time, max(time, received or 0) + 1
         said = "a local event" if received is None else f"the receipt of a message with timestamp {received}"
-        expect(now == time, f"{said} was timestamped {now}, expected {time}")
+        expect(now == time, f"n1's clock was {before}, and {said} was timestamped {now}, expected {time}")
     for ahead in (0, -1, 1, 0, 0, 2, -2, 100_000, -100_000, 0):
         received, before = time + ahead, time
         now, time = gets(node, "n3", received), max(time, received) + 1
@@ -99,45 +105,44 @@ def lamport_counts_by_one(program):
 # -- 2.2 Vector clocks -----------------------------------------------------------------------------
 
 
-@checks(
-    "2.2", "a local event increments the node's own entry", points=1, source=VECTORS, look_at="self.place"
-)
+def expect_vector(node, source, received, before, wanted):
+    """Run one event on a node whose last timestamp was `before`, and compare the new vector with `wanted`."""
+    seen = node.observe()
+    place = seen["place"]
+    got = works(node) if received is None else gets(node, source, received)
+    event = "had a local event" if received is None else f"received the vector {received}"
+    what = f"{node.id}'s clock was {before}, with self.place {place}, and it {event}; the new vector is {got}"
+    is_vector = isinstance(got, tuple) and len(got) == len(wanted)
+    expect(is_vector, f"{what}, expected {wanted}", rule=Requirement("the result is a tuple with one entry per node"))
+    wrong = [at for at in range(len(wanted)) if got[at] != wanted[at]]
+    if advice := unsaved("self.vector", seen["vector"], before):
+        rule = Requirement("self.vector holds the timestamp of the latest event", advice)
+    elif wrong == [place]:
+        rule = Requirement("every event adds exactly 1 to the node's own entry")
+    elif received is None:
+        rule = Requirement("a local event increments only the node's own entry, at index self.place")
+    else:
+        rule = Requirement("a receive takes the element-wise maximum, and then increments only the node's own entry")
+    expect(not wrong, f"{what}, expected {wanted}; they differ at index {', '.join(map(str, wrong))}", rule=rule)
+
+
+@checks("2.2", "a local event increments the node's own entry", points=1)
 def vector_counts_own(program):
     for id, *peers in (("n1", "n2", "n3"), ("n2", "n1", "n3"), ("bob", "eve", "ada", "n1", "zoe")):
         node, everyone = by_hand(program, "VectorClerk", id, peers=peers), sorted([id, *peers])
         for number in (1, 2, 3):
-            wanted = tuple(number if member == id else 0 for member in everyone)
-            got = works(node)
-            expect(
-                got == wanted,
-                f"event {number} of {id}, in the group {', '.join(everyone)}, has the vector {got}, "
-                f"expected {wanted}",
-            )
+            before, wanted = (tuple(n if member == id else 0 for member in everyone) for n in (number - 1, number))
+            expect_vector(node, None, None, before, wanted)
 
 
-@checks(
-    "2.2",
-    "a receive merges the vectors and increments its own entry",
-    points=2,
-    source=VECTORS,
-    look_at="the element-wise maximum",
-)
+@checks("2.2", "a receive merges the vectors and increments its own entry", points=2)
 def vector_merges(program):
     node, known = clerk(program, "VectorClerk", "n2"), (0, 0, 0)
     for received in ((1, 0, 0), (1, 0, 4), None, (3, 1, 2), (0, 0, 9), (9, 2, 9), None, (2, 0, 1)):
         before = known
         merged = known if received is None else tuple(map(max, known, received))
         known = (merged[0], merged[1] + 1, merged[2])
-        got = works(node) if received is None else gets(node, "n1", received)
-        what = "had a local event" if received is None else f"received a message with the vector {received}"
-        counted = got[1] - merged[1] if len(got) == 3 else 1
-        expect(
-            got == known,
-            f"n2's clock was {before} and it {what}; the new vector is {got}, expected {known}",
-            look_at=""
-            if counted == 1
-            else f"n2's own entry: it increased by {counted}, but each event adds exactly 1",
-        )
+        expect_vector(node, "n1", received, before, known)
     for id, *peers in (("n2", "n1"), ("n10", "n1", "n2", "n3"), ("n3", "n1", "n10", "n2", "n4", "n5", "n6")):
         node, everyone = by_hand(program, "VectorClerk", id, peers=peers), sorted([id, *peers])
         place, known = everyone.index(id), (0,) * len(everyone)
@@ -145,15 +150,10 @@ def vector_merges(program):
             # Some entries are ahead and some behind. No sender is ahead in the receiver's own entry.
             changes = [0 if at == place else (9, -1, 0, 1)[(at + turn) % 4] for at in range(len(known))]
             received = tuple(max(0, count + change) for count, change in zip(known, changes, strict=True))
-            for again in ("", " again"):
+            for _ in range(2):  # a duplicate is an event too
                 before = known
                 known = tuple(max(known[at], received[at]) + (at == place) for at in range(len(known)))
-                got = gets(node, peer, received)
-                expect(
-                    got == known,
-                    f"{id}'s clock was {before}, with self.place {place}, and it received {received}{again}; "
-                    f"the new vector is {got}, expected {known}",
-                )
+                expect_vector(node, peer, received, before, known)
 
 
 # -- 2.3 Before, after, or neither -------------------------------------------------------------------
@@ -165,6 +165,7 @@ def expect_order(program, left, right, wanted):
         isinstance(got, Order),
         f"compare({left}, {right}) returned {got!r}, expected Order.BEFORE, Order.AFTER, Order.SAME or "
         "Order.CONCURRENT",
+        rule=Requirement("compare returns a member of Order"),
     )
     expect(got == wanted, f"compare({left}, {right}) returned {got.name}, expected {wanted.name}")
 
@@ -187,13 +188,7 @@ def less(left, right):
     return left != right and all(a <= b for a, b in zip(left, right, strict=True))
 
 
-@checks(
-    "2.3",
-    "an event with a smaller vector happened before",
-    points=1,
-    source=VECTORS,
-    look_at="entries that are equal in both vectors",
-)
+@checks("2.3", "of two different vectors, one that is not larger in any entry is BEFORE the other", points=1)
 def compare_before(program):
     for left, right in pairs():
         if less(left, right):
@@ -201,20 +196,14 @@ def compare_before(program):
             expect_order(program, right, left, Order.AFTER)
 
 
-@checks(
-    "2.3",
-    "events with incomparable vectors are concurrent",
-    points=2,
-    source=VECTORS,
-    look_at="the case where neither vector is before the other",
-)
+@checks("2.3", "two vectors are CONCURRENT if each is larger in some entry", points=2)
 def compare_concurrent(program):
     for left, right in pairs():
         if left != right and not less(left, right) and not less(right, left):
             expect_order(program, left, right, Order.CONCURRENT)
 
 
-@checks("2.3", "equal vectors belong to the same event", points=1, look_at="two equal vectors")
+@checks("2.3", "equal vectors are the SAME", points=1)
 def compare_same(program):
     for vector in product(range(3), repeat=3):
         expect_order(program, vector, tuple(vector), Order.SAME)
@@ -231,108 +220,75 @@ def hybrid(program, wall_ms):
     return node
 
 
-@checks(
-    "2.4",
-    "the clock follows physical time when it advances",
-    points=1,
-    source=KULKARNI,
-    look_at="self.wall_ms()",
+FIGURE_5 = f"{KULKARNI}, figure 5"
+NEW_L = Requirement("the new l is the maximum of the old l, the received l and the physical time", source=FIGURE_5)
+C_RESETS = Requirement("c is 0 if the physical time is greater than the old l and the received l", source=FIGURE_5)
+C_COUNTS = Requirement(
+    "if the new l equals the old or the received l, c is one more than the highest c that came with that l",
+    source=FIGURE_5,
 )
+
+
+def expect_hybrid(node, received, wanted):
+    """Run a local event, or a receive of the pair `received`, and compare the timestamp with `wanted`."""
+    seen = node.observe()
+    stored, before = (seen["l"], seen["c"]), seen["log"][-1].stamp if seen["log"] else (0, 0)
+    got = works(node) if received is None else gets(node, "n3", received)
+    event = "a local event occurs" if received is None else f"a message with {received} arrives"
+    what = (
+        f"the hybrid clock is {before}, the physical clock reads {node.now_us // 1000} ms, and {event}; "
+        f"the timestamp is {got}, expected {wanted}"
+    )
+    expect(isinstance(got, tuple) and len(got) == 2, what, rule=Requirement("the result is the pair (l, c)"))
+    if advice := unsaved("(self.l, self.c)", stored, before):
+        expect(got == wanted, what, advice, rule=Requirement("self.l and self.c hold the latest timestamp"))
+    expect(got[0] == wanted[0], f"{what}: l differs", rule=NEW_L)
+    expect(got[1] == wanted[1], f"{what}: c differs", rule=C_COUNTS if wanted[1] else C_RESETS)
+
+
+@checks("2.4", "the clock follows physical time when it advances", points=1)
 def hybrid_follows_the_wall(program):
     node = hybrid(program, 100)
     for wall, wait in ((100, 7), (107, 1), (108, 900)):
-        got = works(node)
-        expect(
-            got == (wall, 0),
-            f"the physical clock advanced to {wall} ms, and the timestamp is {got}, expected {(wall, 0)}",
-        )
+        expect_hybrid(node, None, (wall, 0))
         node.pass_ms(wait)
-    got = gets(node, "n2", (700, 3))
-    expect(
-        got == (1008, 0),
-        "the physical clock read 1008 ms when a message with (700, 3) arrived; the timestamp is "
-        f"{got}, expected (1008, 0)",
-    )
+    expect_hybrid(node, (700, 3), (1008, 0))
 
 
-@checks(
-    "2.4",
-    "the counter advances when physical time does not",
-    points=2,
-    source=KULKARNI,
-    look_at="self.c",
-)
+@checks("2.4", "the counter advances when physical time does not", points=2)
 def hybrid_counts(program):
     node = hybrid(program, 100)
-    steps = ((0, "100"), (0.4, "100 again"), (0.4, "100 again"), (-30, "70 after being set back"), (29, "99"))
-    for number, (step_ms, says) in enumerate(steps):
+    for number, step_ms in enumerate((0, 0.4, 0.4, -30, 29)):
         node.pass_ms(step_ms)
-        got = works(node)
-        expect(
-            got == (100, number),
-            f"the physical clock reads {says}, and event {number + 1} has the timestamp {got}, expected "
-            f"{(100, number)}",
-        )
+        expect_hybrid(node, None, (100, number))
 
 
-@checks(
-    "2.4",
-    "a receive is later than its send and all earlier local events",
-    points=2,
-    source=f"{KULKARNI}, figure 5",
-    look_at="the value of c when l stays the same or comes from the message",
-)
+@checks("2.4", "a receive is later than its send and all earlier local events", points=2)
 def hybrid_receives(program):
     cases = (
-        ((180, 4), (180, 5), "the message is ahead"),
-        ((180, 2), (180, 6), "both have l = 180, and the local counter is higher"),
-        ((180, 9), (180, 10), "both have l = 180, and the message's counter is higher"),
-        ((120, 7), (180, 11), "the message is behind"),
-        ((181, 0), (181, 1), "the message is ahead, with a counter of 0"),
+        ((180, 4), (180, 5)),  # the message is ahead
+        ((180, 2), (180, 6)),  # both have the same l, and the local counter is higher
+        ((180, 9), (180, 10)),  # both have the same l, and the message's counter is higher
+        ((120, 7), (180, 11)),  # the message is behind
+        ((181, 0), (181, 1)),  # the message is ahead, with a counter of 0
     )
     node = hybrid(program, 100)
-    for received, wanted, why in cases:
-        got = gets(node, "n3", received)
-        expect(
-            got == wanted,
-            f"the physical clock reads 100 ms and a message with {received} arrives ({why}); the "
-            f"timestamp is {got}, expected {wanted}",
-        )
+    for received, wanted in cases:
+        expect_hybrid(node, received, wanted)
     node.pass_ms(81)
-    got = gets(node, "n3", (150, 3))
-    expect(
-        got == (181, 2),
-        "the hybrid clock is (181, 1), the physical clock reads 181 ms, and a message with (150, 3) "
-        f"arrives; the timestamp is {got}, expected (181, 2)",
-    )
+    expect_hybrid(node, (150, 3), (181, 2))
     node.pass_ms(19)
-    got = gets(node, "n3", (200, 4))
-    expect(
-        got == (200, 5),
-        "the physical clock has just reached 200 ms and a message with (200, 4) arrives; the "
-        f"timestamp is {got}, expected (200, 5)",
-        look_at="a physical time equal to the received l: c resets only if it is ahead of both clocks",
-    )
+    expect_hybrid(node, (200, 4), (200, 5))
     # Every ordering of the local l, the received l and physical time, with a lower, equal and higher c.
     for own, theirs in product((199, 200, 201, 202), (198, 199, 200, 201, 90_000)):
         for count, step_ms in ((0, -50), (5, 3), (70_000, 1)):
             node = hybrid(program, 100)
             gets(node, "n2", (own, 4))
             node.pass_ms(100)
-            got, wanted = gets(node, "n3", (theirs, count)), max((200, 0), (own, 6), (theirs, count + 1))
-            expect(
-                got == wanted,
-                f"the hybrid clock is {(own, 5)}, the physical clock reads 200 ms, and a message with "
-                f"{(theirs, count)} arrives; the timestamp is {got}, expected {wanted}",
-            )
+            wanted = max((200, 0), (own, 6), (theirs, count + 1))
+            expect_hybrid(node, (theirs, count), wanted)
             node.pass_ms(step_ms)
-            before, wall = wanted, 200 + step_ms
-            got, wanted = works(node), max((wall, 0), (before[0], before[1] + 1))
-            expect(
-                got == wanted,
-                f"after a receive at {before}, the physical clock reads {wall} ms; the next local event "
-                f"has the timestamp {got}, expected {wanted}",
-            )
+            expect_hybrid(node, None, max((200 + step_ms, 0), (wanted[0], wanted[1] + 1)))
 
 
 # -- Part C: the clocks together -------------------------------------------------------------------
@@ -425,7 +381,6 @@ def compared_rightly(run):
     "Lamport clocks satisfy the clock condition",
     points=2,
     source=f"{LAMPORT}: clock condition",
-    look_at="messages from a node whose clock is ahead or behind",
     not_shown="that a smaller timestamp implies happens-before",
 )
 def lamport_clock_condition(program):
@@ -436,8 +391,6 @@ def lamport_clock_condition(program):
     "2.C",
     "vector clocks capture happens-before exactly",
     points=3,
-    source=VECTORS,
-    look_at="how a receive merges the vectors, and when it increments the node's own entry",
 )
 def vector_clock_condition(program):
     for count in (2, 3, 5):
@@ -450,13 +403,7 @@ def vector_clock_condition(program):
         )
 
 
-@checks(
-    "2.C",
-    "compare agrees with happens-before in simulated runs",
-    points=1,
-    source=VECTORS,
-    look_at="compare, and the vectors that it receives",
-)
+@checks("2.C", "compare agrees with happens-before in simulated runs", points=1)
 def compare_on_events(program):
     walks(program, clerks(3, "VectorClerk"), count=40, limits=ANY_ORDER, judge=compared_rightly)
 
@@ -499,7 +446,6 @@ def wrong_clocks(run, until_ms=400):
     "hybrid clocks satisfy the clock condition despite skew and drift",
     points=2,
     source=f"{KULKARNI}, section 3",
-    look_at="a physical clock that is behind the message, or that was set back",
 )
 def hybrid_clock_condition(program):
     scenarios(
@@ -515,10 +461,9 @@ def hybrid_clock_condition(program):
 
 @checks(
     "2.C",
-    "a hybrid clock never runs ahead of the fastest physical clock",
+    "l is the highest physical time in an event's causal past, and c is at most the number of its events with that l",
     points=2,
     source=f"{KULKARNI}, section 3",
-    look_at="the value that you assign to l",
     not_shown="that the physical clocks themselves are accurate",
 )
 def hybrid_stays_near(program):

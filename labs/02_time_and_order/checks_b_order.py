@@ -8,12 +8,11 @@ from random import Random
 
 from given import BALANCE, Ack, Marker, Post, Request, Transfer
 
-from labkit import Link, System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
 from labkit.nodes.facts import Violation
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 
-BIRMAN = "Birman, Schiper & Stephenson 1991"
-LAMPORT = "Lamport 1978"
 SNAPSHOT = "Chandy & Lamport 1985"
 ANY_ORDER = Walk(steps_max=90, duplicates=True, timers=18)
 OVERTAKEN = Walk(steps_max=90, timers=18, demotions=8)
@@ -44,30 +43,43 @@ def feed(node):
 # -- 2.5 Causal order: may this be read? -----------------------------------------------------------
 
 
-def expect_read(node, post, wanted, why):
-    """The post comes: is it read exactly if it is `wanted`?"""
-    before = feed(node)
+def expect_read(node, post, wanted, why=""):
+    """Deliver `post`, and check that the node delivers it exactly if it is `wanted`."""
+    before = node.observe()
     node.deliver(post.author, post)
-    after = feed(node)
-    is_read = after[len(before) :] == (post.text,)
-    done = "delivered" if is_read else "did not deliver"
-    late = wanted and "more" in why
+    after = node.observe()
+    members, count = before["members"], list(before["count"])
+    author, new = members.index(post.author), after["feed"][len(before["feed"]) :]
+    what = f"{node.id}'s self.members is {members}, and self.count was {count}"
+    due = [number + (bool(new) and at == author) for at, number in enumerate(count)]
     expect(
-        is_read == wanted and len(after) <= len(before) + 1,
-        f"{node.id}'s feed was {before}, and it {done} {post}, but {why}",
-        look_at="the other members' entries: the receiver may be ahead of post.clock there, but not behind"
-        if late
-        else "",
+        list(after["count"]) == due and new in ((), (post.text,)),
+        f"{what}; after {post}, self.count is {list(after['count'])} and the feed has gained {new}",
+        rule=Requirement("may_deliver changes no state: its caller delivers and counts the post"),
+    )
+    expected = "it is deliverable" if wanted else "it is not deliverable"
+    expect(
+        bool(new) == wanted,
+        f"{what}; it {'delivered' if new else 'did not deliver'} {post}, but {why or expected}",
+        rule=_delivery_rule(post.clock, count, author),
     )
 
 
-@checks(
-    "2.5",
-    "only the author's next post is deliverable",
-    points=2,
-    source=BIRMAN,
-    look_at="the author's own entry",
-)
+def _delivery_rule(clock, count, author):
+    """Return the rule that decides whether a post with `clock` is deliverable. `author` is an index."""
+    others = [(clock[at], count[at]) for at in range(len(count)) if at != author]
+    if clock[author] <= count[author]:
+        return Requirement("a post that has been delivered is not deliverable again", "the author's own entry")
+    if clock[author] > count[author] + 1:
+        return Requirement("a post waits for its author's earlier posts", "the author's own entry")
+    if any(theirs > ours for theirs, ours in others):
+        return author_had_read
+    if any(theirs < ours for theirs, ours in others):
+        return reader_knows_more
+    return Requirement("the author's next post is deliverable if none of its dependencies is missing")
+
+
+@checks("2.5", "only the author's next post is deliverable", points=2)
 def author_by_author(program):
     node = members(program, "ForgetfulForum", "n2", 4)
     steps = (
@@ -96,23 +108,15 @@ def author_by_author(program):
             cases += [({**known, other: count[other] + 1}, False)] if other else []
             cases += [(known, True), ({**known, author: 1}, False)]
             for clock, wanted in cases:
-                why = f"self.members is {tuple(everyone)} and self.count was {list(count.values())}"
-                expect_read(node, Post(author, tuple(clock.values()), "same text"), wanted, why)
+                expect_read(node, Post(author, tuple(clock.values()), "same text"), wanted)
                 count[author] += wanted
-                got = list(node.observe()["count"])
-                expect(
-                    got == list(count.values()),
-                    f"{id}'s self.count is {got}, expected {list(count.values())}: may_deliver must not "
-                    "change it",
-                )
 
 
 @checks(
     "2.5",
     "a post waits for everything that its author had delivered",
     points=2,
-    source=BIRMAN,
-    look_at="the other members' entries",
+    look_at="how you compare the entries of members other than the author",
 )
 def author_had_read(program):
     node = members(program, "ForgetfulForum", "n2", 4)
@@ -149,10 +153,9 @@ def author_had_read(program):
 
 @checks(
     "2.5",
-    "the receiver may be ahead of the author",
+    "a post is deliverable even if the receiver has delivered posts that its author had not",
     points=1,
-    source=BIRMAN,
-    look_at="whether the other entries must be equal, or only not larger",
+    look_at="the entries in which self.count is ahead of post.clock",
 )
 def reader_knows_more(program):
     node = by_hand(program, "ForgetfulForum", "bob", peers=("ada", "eve", "zoe"))
@@ -170,7 +173,11 @@ def reader_knows_more(program):
 
 # -- 2.6 The hold-back queue -----------------------------------------------------------------------
 
-
+ONCE = Requirement("each post is delivered exactly once")
+CAUSAL = Requirement("a post is delivered only after all the posts that it depends on")
+HELD = Requirement("self.held contains exactly the posts that have arrived but are not delivered, each once")
+SAME_TEXT = Requirement("different posts may have the same text, and each of them is delivered")
+HOLD_BACK = Requirement("each post is delivered once, as early as causal order allows, and is held until then")
 CHAIN = (
     Post("n1", (1, 0, 0, 0), "n1.1"),
     Post("n3", (1, 0, 1, 0), "n3.1"),
@@ -180,84 +187,75 @@ CHAIN = (
 """Each of these answers the one before it."""
 
 
-@checks(
-    "2.6",
-    "held posts are delivered once their dependencies arrive",
-    points=3,
-    source=BIRMAN,
-    look_at="whether one delivery can unblock other held posts",
-)
+@checks("2.6", "a deliverable post is delivered immediately", points=1)
+def no_needless_waiting(program):
+    node = members(program, "CausalForum", "n2", 4)
+    for number, post in enumerate((CHAIN[0], Post("n4", (0, 0, 0, 1), "n4.1"), CHAIN[1], CHAIN[2]), 1):
+        node.deliver(post.author, post)
+        got = feed(node)
+        expect(len(got) <= number, f"after {counted(number, 'post')} arrived, n2 has delivered {got}", rule=ONCE)
+        expect(
+            len(got) == number,
+            f"{post} has no missing dependencies, but n2 has delivered {got or 'nothing'}",
+            look_at="what happens to the post that has just arrived, and whether you call self.deliver",
+        )
+
+
+@checks("2.6", "held posts are delivered once their dependencies arrive", points=3)
 def chain_in_any_order(program):
     wanted = tuple(post.text for post in CHAIN)
     for order in permutations(CHAIN):
         node = members(program, "CausalForum", "n2", 4)
         for post in order:
             node.deliver(post.author, post)
-        came, left = ", ".join(post.text for post in order), [text for text in wanted if text not in feed(node)]
-        what = (
-            f"without {', '.join(left)}, although no dependency is missing"
-            if left
-            else f"but the causal order is {wanted}"
-        )
-        hint = "" if left else "whether you test may_deliver again after every delivery"
-        if left == [order[-1].text]:
-            hint = "the post that has just arrived: do you consider it along with the held posts?"
+        got, held = feed(node), [post.text for post in node.observe()["held"]]
+        what = f"the posts arrived in the order {', '.join(post.text for post in order)}; n2 delivered {got}"
+        expect(len(got) == len(set(got)), f"{what}, expected {wanted}", rule=ONCE)
+        expect(got == wanted[: len(got)], f"{what}, but the causal order is {wanted}", rule=CAUSAL)
+        left = wanted[len(got) :]
         expect(
-            feed(node) == wanted,
-            f"the posts arrived in the order {came}; n2 delivered {feed(node)}, {what}",
-            hint,
+            not left,
+            f"{what}, without {', '.join(left)}, although no dependency is missing; self.held contains {held}",
+            look_at="whether one delivery can unblock other held posts, wherever they are in self.held"
+            if set(left) <= set(held)
+            else "where a post is dropped, or never added to self.held, without being delivered",
         )
 
 
-@checks(
-    "2.6",
-    "a deliverable post is delivered immediately",
-    points=1,
-    source=BIRMAN,
-    look_at="the end of on_post",
-)
-def no_needless_waiting(program):
-    node = members(program, "CausalForum", "n2", 4)
-    for number, post in enumerate((CHAIN[0], Post("n4", (0, 0, 0, 1), "n4.1"), CHAIN[1], CHAIN[2]), 1):
-        node.deliver(post.author, post)
-        expect(
-            len(feed(node)) == number,
-            f"{post} has no missing dependencies, but n2 has delivered only {feed(node)}",
-        )
-
-
-@checks(
-    "2.6",
-    "duplicates are neither delivered nor held",
-    points=2,
-    source=BIRMAN,
-    look_at="posts that are already delivered or already held",
-)
+@checks("2.6", "duplicates are neither delivered nor held", points=2)
 def copies_are_dropped(program):
     first, second, third, _ = CHAIN
     node = members(program, "CausalForum", "n2", 4)
     for post, held in (
-        (third, 1),
-        (third, 1),
-        (second, 2),
-        (third, 2),
-        (first, 0),
-        (third, 0),
-        (first, 0),
-        (second, 0),
+        (third, [third]),
+        (third, [third]),
+        (second, [second, third]),
+        (third, [second, third]),
+        (first, []),
+        (third, []),
+        (first, []),
+        (second, []),
     ):
+        was_delivered = post.text in feed(node)
         node.deliver(post.author, post)
-        kept = node.observe()["held"]
-        texts, read = [one.text for one in kept], [one.text for one in kept if one.text in feed(node)]
+        texts, hint = [one.text for one in node.observe()["held"]], ""
+        if len(texts) > len(set(texts)):
+            hint = "a duplicate of a post that is already held"
+        elif was_delivered and post.text in texts:
+            hint = "a duplicate of a post that was already delivered: it can never become deliverable"
+        elif set(texts) & set(feed(node)):
+            hint = "whether you remove a post from self.held when you deliver it"
         expect(
-            len(kept) == held,
-            f"after {post.text} arrived, self.held contains {texts}, but its length should be {held}",
-            look_at=f"{read[0]}, which was delivered but is still in self.held" if read else "",
+            len(texts) == len(held),
+            f"after {post.text} arrived, self.held contains {texts}, expected {[one.text for one in held]}",
+            look_at=hint,
+            rule=HELD,
         )
     wanted = (first.text, second.text, third.text)
     expect(
         feed(node) == wanted,
         f"after some duplicates arrived, n2 has delivered {feed(node)}, expected {wanted}",
+        rule=ONCE,
     )
     for number in (3, 2, 1):
         node.deliver("n4", Post("n4", (2, 0, 1, number), first.text))
@@ -265,6 +263,8 @@ def copies_are_dropped(program):
         feed(node) == (*wanted, *[first.text] * 3),
         f"n4 wrote three separate posts with the same text as n1's, {first.text!r}, and they arrived "
         f"in reverse order; n2 delivered {feed(node)}, expected all three as well",
+        look_at="how you recognise a duplicate",
+        rule=SAME_TEXT,
     )
     for id, *peers in GROUPS[:3]:
         everyone = sorted([id, *peers])
@@ -278,9 +278,9 @@ def copies_are_dropped(program):
     got = feed(node)
     expect(
         got == tuple(f"n1.{number}" for number in range(1, count + 1)),
-        f"n1's posts 2 to {count} arrived before its first; n2 delivered {len(got)} posts, expected all "
-        f"{count} in order",
-        look_at="whether you ever drop a post from self.held without delivering it",
+        f"n1's posts 2 to {count} arrived before its first; n2 delivered {len(got)} of them and holds "
+        f"{len(node.observe()['held'])}, expected it to deliver all {count} in order",
+        rule=HOLD_BACK,
     )
     for seed, (id, *peers) in enumerate((*GROUPS[1:], GROUPS[1], GROUPS[2])):
         expect_equal_texts_delivered(by_hand(program, "CausalForum", id, peers=peers), peers, Random(seed))
@@ -319,8 +319,9 @@ def expect_equal_texts_delivered(node, peers, random):
         ):
             expect(
                 got == wanted,
+                "in this run, different posts have the same text, and different authors use the same sequence numbers; "
                 f"after {post} arrived at {node.id}, {what} {got}, expected {wanted}",
-                look_at="how you identify a post: different posts may have the same text or sequence number",
+                rule=HOLD_BACK,
             )
 
 
@@ -352,11 +353,11 @@ def expect_causal_delivery(node, everyone, arrivals):
             sorted(got) == wanted and held == waiting,
             f"after {post} arrived, {node.id} has delivered {got} and holds {held}; expected it to have "
             f"delivered {wanted} and to hold {waiting}",
-            look_at="whether every deliverable post is delivered, and every other post is held once",
+            rule=HOLD_BACK,
         )
     for place, text in enumerate(got, 1):
         missing = sorted(needs[text] - set(got[:place]))
-        expect(not missing, f"{node.id} delivered {text} before {missing}, which it depends on: {got}")
+        expect(not missing, f"{node.id} delivered {text} before {missing}, which it depends on: {got}", rule=CAUSAL)
 
 
 # -- 2.7 Total order: when is the head stable? -----------------------------------------------------
@@ -373,11 +374,40 @@ class Numbered:
         self.node.deliver(source, cls(*fields, number))
 
 
+@checks("2.7", "the head is delivered as soon as every peer has sent a timestamp >= head.time", points=2)
+def not_for_ever(program):
+    node = members(program, "TotalForum", "n2", 3)
+    tell = Numbered(node)
+    tell("n3", Ack, 1)
+    node.fire("n2.1")
+    time = node.sent_to("n1", Request).time
+    tell("n1", Ack, time + 1)
+    tell("n3", Ack, time + 1)
+    expect(
+        feed(node) == ("n2.1",),
+        f"n2's own request has the timestamp {time}, and both peers have sent {time + 1}, but n2 has delivered "
+        f"{feed(node) or 'nothing'}",
+    )
+    tell("n3", Request, time + 5, "n3", "n3.1")
+    tell("n1", Ack, time + 5)
+    expect(
+        feed(node) == ("n2.1", "n3.1"),
+        f"n3 sent request n3.1 with timestamp {time + 5}, and n1 has sent the same timestamp, so it is "
+        f"stable; n2 has delivered {feed(node)}, expected ('n2.1', 'n3.1')",
+        look_at="a peer whose latest timestamp equals the request's",
+    )
+    node = members(program, "TotalForum", "n2", 2)
+    Numbered(node)("n1", Request, 3, "n1", "n1.1")
+    expect(
+        feed(node) == ("n1.1",),
+        f"n2's only peer sent a request, which is stable at once, but n2 has delivered {feed(node) or 'nothing'}",
+    )
+
+
 @checks(
     "2.7",
     "a request waits until every peer's clock has reached it",
     points=2,
-    source=LAMPORT,
     look_at="the latest timestamp of every peer, in self.heard",
 )
 def waits_for_all(program):
@@ -397,6 +427,7 @@ def waits_for_all(program):
         feed(node) == ("first",),
         "n1, n3 and n4 have all sent timestamps above 5, so the request is stable, but n2 has "
         f"delivered {feed(node)}",
+        rule=not_for_ever,
     )
     node = members(program, "TotalForum", "n2", 4)
     tell = Numbered(node)
@@ -427,17 +458,12 @@ def waits_for_all(program):
             expect(
                 feed(node) == (*before, "same text"),
                 f"all {len(peers)} peers of {id} have reached {time}, the timestamp of request {turn + 1}, "
-                f"but it has delivered {len(feed(node))} requests, expected {turn + 1}",
+                f"but it has delivered {counted(len(feed(node)), 'request')}, expected {turn + 1}",
+                rule=not_for_ever,
             )
 
 
-@checks(
-    "2.7",
-    "requests are delivered in (time, author) order",
-    points=2,
-    source=f"{LAMPORT}: total order",
-    look_at="how you choose the head of the queue",
-)
+@checks("2.7", "requests are delivered in (time, author) order", points=2)
 def by_time_and_author(program):
     node = members(program, "TotalForum", "n2", 4)
     tell = Numbered(node)
@@ -450,11 +476,15 @@ def by_time_and_author(program):
     place = next((n for n, text in enumerate(texts) if got[n : n + 1] != (text,)), 0)
     stamps = {text: (time, author) for time, author, text in wanted}
     read = f"{got[place]!r} {stamps.get(got[place])}" if got[place:] else "nothing"
+    is_reordered = sorted(got) == sorted(texts)
+    is_tie = is_reordered and stamps[got[place]][0] == stamps[texts[place]][0]
+    hint = "how you order requests with equal timestamps" if is_tie else "how you choose the head of self.queue"
     expect(
         got == texts,
         f"in position {place + 1}, n2 delivered {read}, expected {texts[place]!r} {stamps[texts[place]]}, "
         "the smallest (time, author) in the queue",
-        look_at="how you choose the head: the queue is in arrival order, not timestamp order",
+        look_at=hint if is_reordered else "",
+        rule=None if got[place:] else not_for_ever,
     )
     for authors in permutations(("n1", "n10", "n3")):
         node = by_hand(program, "TotalForum", "n2", peers=("n1", "n10", "n3"))
@@ -462,6 +492,11 @@ def by_time_and_author(program):
         node.fire("n2.1")
         for author in authors:
             tell(author, Request, 1, author, f"{author}.1")
+            expect(
+                author != authors[0] or "n2.1" not in feed(node),
+                f"n2 delivered its own request with timestamp 1, although it has heard only from {author}",
+                rule=waits_for_all,
+            )
         for author in authors:
             tell(author, Ack, 9)
         texts = ("n1.1", "n10.1", "n2.1", "n3.1")
@@ -469,43 +504,10 @@ def by_time_and_author(program):
             feed(node) == texts,
             f"n2 and then {', '.join(authors)} each sent a request with timestamp 1; n2 delivered "
             f"{feed(node)}, expected {texts}",
-            look_at="how you break a tie: compare the authors as strings, and this node is no exception",
+            look_at="how you break a tie: authors are compared as strings, including this node"
+            if sorted(feed(node)) == sorted(texts)
+            else "",
         )
-
-
-@checks(
-    "2.7",
-    "a stable request is delivered immediately",
-    points=2,
-    source=LAMPORT,
-    look_at="a peer whose latest timestamp equals the request's, and the case of an empty queue",
-)
-def not_for_ever(program):
-    node = members(program, "TotalForum", "n2", 3)
-    tell = Numbered(node)
-    tell("n3", Ack, 1)
-    node.fire("n2.1")
-    time = node.sent_to("n1", Request).time
-    tell("n1", Ack, time + 1)
-    tell("n3", Ack, time + 1)
-    expect(
-        feed(node) == ("n2.1",),
-        f"both peers acknowledged n2's own request with timestamp {time}, but n2 has delivered {feed(node)}",
-    )
-    tell("n3", Request, time + 5, "n3", "n3.1")
-    tell("n1", Ack, time + 5)
-    expect(
-        feed(node) == ("n2.1", "n3.1"),
-        f"n3 sent request n3.1 with timestamp {time + 5}, and n1 has sent the same timestamp, so it is "
-        f"stable; n2 has delivered only {feed(node)}",
-        look_at="the comparison: a peer's timestamp may equal the request's",
-    )
-    node = members(program, "TotalForum", "n2", 2)
-    Numbered(node)("n1", Request, 3, "n1", "n1.1")
-    expect(
-        feed(node) == ("n1.1",),
-        f"n2's only peer sent a request, which is stable at once, but n2 has delivered {feed(node)}",
-    )
 
 
 # -- Part O: the orders together -------------------------------------------------------------------
@@ -546,6 +548,7 @@ def reads_causes_first(run):
     return None
 
 
+@Requirement("every post is eventually delivered by every member")
 def everything_read(run):
     """All members have read all posts of all."""
     run.run(UNTIL_MS)
@@ -563,12 +566,16 @@ def forum(count, role):
     return System.of(count, role)
 
 
+DELIVERY_RULES = {
+    name: Requirement(name) for name in ("each post is delivered at most once", "posts are delivered in causal order")
+}
+
+
 @checks(
     "2.O",
     "causal broadcast preserves causal order",
     points=3,
-    source=BIRMAN,
-    look_at="may_deliver",
+    invariants=DELIVERY_RULES,
     not_shown="that every post is eventually delivered",
 )
 def causal_in_any_order(program):
@@ -580,8 +587,7 @@ def causal_in_any_order(program):
     "2.O",
     "causal broadcast delivers every post",
     points=2,
-    source=BIRMAN,
-    look_at="posts that remain in self.held",
+    invariants=DELIVERY_RULES,
 )
 def causal_reads_all(program):
     for count in (3, 5):
@@ -600,8 +606,7 @@ def causal_reads_all(program):
     "2.O",
     "total-order broadcast delivers in the same order everywhere",
     points=3,
-    source=LAMPORT,
-    look_at="next_stable",
+    invariants=DELIVERY_RULES,
     not_shown="that every post is eventually delivered",
 )
 def total_in_any_order(program):
@@ -611,10 +616,9 @@ def total_in_any_order(program):
 
 @checks(
     "2.O",
-    "total-order broadcast delivers every post, in causal order",
+    "total-order broadcast delivers every post, in the same causal order everywhere",
     points=2,
-    source=LAMPORT,
-    look_at="the timestamp that you require from each peer",
+    invariants=DELIVERY_RULES,
     not_shown="what happens when a member crashes (see section 4)",
 )
 def total_reads_all(program):
@@ -631,6 +635,17 @@ def total_reads_all(program):
 
 
 # -- 2.8 to 2.10 The snapshot ----------------------------------------------------------------------
+
+BALANCE_UNCHANGED = Requirement("a snapshot does not change any balance")
+RECORDED_ONCE = Requirement("self.recorded is the balance when the snapshot began, and never changes")
+CHANNEL_STATE = Requirement("each channel lists, in order, exactly the transfers delivered while it is recorded")
+SNAPSHOT_RULES = {
+    "recorded": RECORDED_ONCE,
+    "balance": BALANCE_UNCHANGED,
+    "open": Requirement("during a snapshot, self.open contains exactly the peers whose marker has not been delivered"),
+    "channels": CHANNEL_STATE,
+}
+"""The rule for each attribute of a branch."""
 
 
 def branch(program, id="n1", count=3):
@@ -678,64 +693,17 @@ def expect_snapshots_follow_model(program, names):
                 got, wanted = compared[name]
                 expect(
                     got == wanted,
-                    f"after {message} from {source} arrived, {id}'s self.{name} is {got}, expected {wanted}",
-                    look_at="early messages: they count only once the FIFO channel delivers them",
+                    f"after {message} from {source} arrived, {id}'s self.{name} is {got}, expected {wanted}; a "
+                    "message counts only once its FIFO channel delivers it, in the order of the numbers",
+                    rule=SNAPSHOT_RULES[name],
                 )
-
-
-@checks("2.8", "the branch records its current balance", points=1, source=SNAPSHOT, look_at="self.recorded")
-def records_its_balance(program):
-    node = branch(program)
-    for payment in ("pay 1", "pay 2"):
-        node.fire(payment)
-    has = node.observe()["balance"]
-    node.fire("snapshot")
-    got = node.observe()["recorded"]
-    expect(got == has, f"n1 had {has} when the snapshot began, and recorded {got}")
-    node.fire("pay 3")
-    seen = node.observe()
-    expect(
-        seen["recorded"] == has and seen["balance"] < has,
-        f"n1 recorded {has} and then made a payment; self.recorded is now {seen['recorded']}",
-    )
-    node = members(program, "EmptyBank", "n1", 3)
-    node.fire("snapshot")
-    got = node.observe()["recorded"]
-    expect(got == 0, f"n1 had no money when the snapshot began, but recorded {got}, expected 0")
-    node = branch(program)
-    node.deliver("n2", Transfer(7, 2))
-    node.deliver("n3", Marker(2))
-    sent, seen = node.fire("snapshot"), node.observe()
-    got = (seen["recorded"], sorted(seen["open"]), dict(seen["channels"]), len(sent))
-    wanted = (BALANCE, ["n2", "n3"], {"n2": (), "n3": ()}, 2)
-    expect(
-        got == wanted,
-        "a transfer and a marker arrived early, and the FIFO channels have not delivered them yet; n1's "
-        f"(recorded, open, channels, markers sent) are {got}, expected {wanted}",
-    )
-    with suppress(Unwritten):  # transfers need exercise 2.10
-        node = branch(program)
-        node.deliver("n2", Transfer(5, 1))
-        node.deliver("n2", Transfer(7, 3))
-        node.fire("snapshot")
-        seen = node.observe()
-        got, wanted = (seen["recorded"], sorted(seen["open"])), (BALANCE + 5, ["n2", "n3"])
-        expect(got == wanted, f"n1 had received 5 from n2; its (recorded, open) are {got}, expected {wanted}")
-        node.deliver("n2", Transfer(1, 2))
-        got = node.observe()["balance"]
-        expect(
-            got == BALANCE + 13,
-            f"n2 paid 5, 1 and 7, and the 7 overtook the 1 just before the snapshot; n1's balance is {got}, "
-            f"expected {BALANCE + 13}",
-        )
 
 
 @checks(
     "2.8",
-    "a marker is sent on every outgoing channel",
+    "exactly one marker is sent on every outgoing FIFO channel",
     points=2,
     source=f"{SNAPSHOT}: marker-sending rule",
-    look_at="self.tell_all",
 )
 def sends_markers_first(program):
     node = branch(program, count=4)
@@ -747,37 +715,32 @@ def sends_markers_first(program):
         new = node.all_sent_to(peer)[before:]
         expect(
             len(new) == 1 and markers(new),
-            f"when the snapshot began, n1 sent {new} to {peer}, expected one Marker",
+            f"when the snapshot began, n1 sent {new or 'nothing'} to {peer}, expected one Marker",
         )
         expect(
             new[0].number == before + 1,
-            f"n1's marker to {peer} has the sequence number {new[0].number}, expected {before + 1}: "
-            "send it on the FIFO channel",
+            f"n1's marker to {peer} has the sequence number {new[0].number}, expected {before + 1}",
+            look_at="the method that you send markers with: self.send and self.broadcast bypass the FIFO channels",
         )
     expect(len(sent) == 3, f"n1 sent {sent}, expected one marker for each of its three peers")
     for peers in (("n2",), ("n10", "n2", "n3", "n4", "n5", "n6")):
         node = by_hand(program, "Bank", "n1", peers=peers)
         node.fire("snapshot")
         seen = node.observe()
-        for what, got, wanted in (
-            ("it sent", sorted(node.sent, key=lambda one: one[0]), [(peer, Marker(1)) for peer in peers]),
-            ("self.open contains", sorted(seen["open"]), list(peers)),
-            ("self.channels is", dict(seen["channels"]), dict.fromkeys(peers, ())),
-            ("self.balance is", seen["balance"], BALANCE),
+        for what, got, wanted, rule in (
+            ("it sent", sorted(node.sent, key=lambda one: one[0]), [(peer, Marker(1)) for peer in peers], None),
+            ("self.open contains", sorted(seen["open"]), list(peers), opens_all_channels),
+            ("self.channels is", dict(seen["channels"]), dict.fromkeys(peers, ()), opens_all_channels),
+            ("self.balance is", seen["balance"], BALANCE, BALANCE_UNCHANGED),
         ):
             expect(
                 got == wanted,
                 f"n1 began a snapshot with the peers {', '.join(peers)}; {what} {got}, expected {wanted}",
+                rule=rule,
             )
 
 
-@checks(
-    "2.8",
-    "recording starts on every incoming channel",
-    points=1,
-    source=SNAPSHOT,
-    look_at="self.open and self.channels",
-)
+@checks("2.8", "self.open is the set of all peers, and each peer has its own empty list in self.channels", points=1)
 def opens_all_channels(program):
     node = branch(program, count=4)
     node.fire("snapshot")
@@ -804,12 +767,65 @@ def opens_all_channels(program):
         )
 
 
+@checks("2.8", "the branch records its current balance in self.recorded", points=1)
+def records_its_balance(program):
+    node = branch(program)
+    for payment in ("pay 1", "pay 2"):
+        node.fire(payment)
+    has = node.observe()["balance"]
+    node.fire("snapshot")
+    got = node.observe()["recorded"]
+    expect(got == has, f"n1 had {has} when the snapshot began, and recorded {got}")
+    node.fire("pay 3")
+    seen = node.observe()
+    expect(
+        seen["recorded"] == has and seen["balance"] < has,
+        f"n1 recorded {has} and then made a payment; self.recorded is now {seen['recorded']} and self.balance "
+        f"{seen['balance']}",
+        rule=RECORDED_ONCE,
+    )
+    node = members(program, "EmptyBank", "n1", 3)
+    node.fire("snapshot")
+    got = node.observe()["recorded"]
+    expect(got == 0, f"n1 had no money when the snapshot began, but recorded {got}, expected 0")
+    node = branch(program)
+    node.deliver("n2", Transfer(7, 2))
+    node.deliver("n3", Marker(2))
+    sent, seen = node.fire("snapshot"), node.observe()
+    what = "a transfer and a marker arrived early, and the FIFO channels have not delivered them yet"
+    for name, got, wanted, rule in (
+        ("self.recorded", seen["recorded"], BALANCE, None),
+        ("self.open", sorted(seen["open"]), ["n2", "n3"], opens_all_channels),
+        ("self.channels", dict(seen["channels"]), {"n2": (), "n3": ()}, opens_all_channels),
+        ("number of markers sent", len(sent), 2, sends_markers_first),
+    ):
+        expect(got == wanted, f"{what}; n1 began a snapshot, and its {name} is {got}, expected {wanted}", rule=rule)
+    with suppress(Unwritten):  # transfers need exercise 2.10
+        node = branch(program)
+        node.deliver("n2", Transfer(5, 1))
+        node.deliver("n2", Transfer(7, 3))
+        node.fire("snapshot")
+        seen = node.observe()
+        what = "n1 began a snapshot after a transfer of 5 from n2, with one of 7 still in the FIFO buffer"
+        got = seen["recorded"]
+        expect(got == BALANCE + 5, f"{what}; self.recorded is {got}, expected {BALANCE + 5}")
+        got = sorted(seen["open"])
+        expect(got == ["n2", "n3"], f"{what}; self.open contains {got}, expected n2 and n3", rule=opens_all_channels)
+        node.deliver("n2", Transfer(1, 2))
+        got = node.observe()["balance"]
+        expect(
+            got == BALANCE + 13,
+            f"n2 paid 5, 1 and 7, and the 7 overtook the 1 just before the snapshot; n1's balance is {got}, "
+            f"expected {BALANCE + 13}",
+            rule=Requirement("every transfer is credited once, even if it is in the FIFO buffer during a snapshot"),
+        )
+
+
 @checks(
     "2.9",
     "the first marker starts the local snapshot and closes its channel",
     points=2,
     source=f"{SNAPSHOT}: marker-receiving rule",
-    look_at="the case where nothing has been recorded yet",
 )
 def first_marker_begins(program):
     node = branch(program, "n2", 4)
@@ -821,16 +837,20 @@ def first_marker_begins(program):
     expect(
         seen["recorded"] == seen["balance"],
         f"n2 had {seen['balance']} when the first marker arrived, but recorded {seen['recorded']}",
+        look_at="whether, and when, you call self.begin_snapshot",
     )
     to = sorted(peer for peer, message in node.sent[before:] if isinstance(message, Marker))
     expect(
         to == ["n1", "n3", "n4"],
         f"after the first marker arrived, n2 sent markers to {', '.join(to) or 'nobody'}, expected n1, "
-        "n3 and n4",
+        "n3 and n4, once each",
     )
     expect(
         set(seen["open"]) == {"n1", "n4"},
         f"after n3's marker, n2 is recording the channels from {sorted(seen['open'])}, expected n1 and n4",
+        look_at="whether the first marker also closes its channel, after begin_snapshot has opened it"
+        if "n3" in seen["open"]
+        else "",
     )
 
 
@@ -878,15 +898,16 @@ def later_markers_end(program):
             if peer != peers[-1]:
                 tell(peer, Marker)
             seen, still = node.observe(), peers[place + 1 : -1]
-            got = {name: seen[name] for name in wanted}
-            expect(got == wanted, f"{peer}'s marker changed {id}'s state from {wanted} to {got}")
+            for name, was in wanted.items():
+                expect(seen[name] == was, f"{peer}'s marker changed {id}'s self.{name} from {was} to {seen[name]}")
             expect(
                 sorted(seen["open"]) == still,
                 f"after {peer}'s marker, {id} is recording the channels from {sorted(seen['open'])}, "
                 f"expected {still}",
+                rule=SNAPSHOT_RULES["open"],
             )
         to = sorted(peer for peer, _ in node.sent)
-        expect(to == peers, f"{id} sent markers to {to}, expected one to each of {peers}")
+        expect(to == peers, f"{id} sent markers to {to}, expected one to each of {peers}", rule=sends_markers_first)
     with suppress(Unwritten):  # transfers need exercise 2.10
         expect_snapshots_follow_model(program, ("recorded", "open"))
 
@@ -895,7 +916,6 @@ def later_markers_end(program):
     "2.9",
     "a branch with a balance of 0 starts its snapshot only once",
     points=1,
-    source=SNAPSHOT,
     look_at="the difference between 0 and None",
 )
 def empty_branch_begins_once(program):
@@ -908,7 +928,7 @@ def empty_branch_begins_once(program):
         wanted = 2 if source == "n3" else 0
         expect(
             new == wanted,
-            f"n1 has a balance of 0; when {source}'s marker arrived, it sent {new} messages, expected "
+            f"n1 has a balance of 0; when {source}'s marker arrived, it sent {counted(new, 'message')}, expected "
             f"{wanted}",
         )
         expect(
@@ -918,13 +938,7 @@ def empty_branch_begins_once(program):
         )
 
 
-@checks(
-    "2.10",
-    "transfers that precede the marker are recorded on the channel",
-    points=2,
-    source=SNAPSHOT,
-    look_at="self.channels",
-)
+@checks("2.10", "transfers that precede the marker are recorded on the channel", points=2)
 def records_channels(program):
     for role, had in (("Bank", BALANCE), ("EmptyBank", 0)):
         node = members(program, role, "n2", 3)
@@ -937,22 +951,18 @@ def records_channels(program):
         expect(
             got == (7, 30, 7),
             f"n2 recorded {had}, and transfers of 7, 30 and 7 arrived before n3's marker; the channel "
-            f"from n3 contains {got}",
+            f"from n3 contains {got}, expected (7, 30, 7)",
             look_at="" if had else "how you detect a running snapshot: the recorded balance may be 0",
         )
         expect(
             seen["balance"] == had + 44,
             f"n2 had {had} and received 7, 30 and 7; its balance is {seen['balance']}, expected {had + 44}",
+            look_at="whether you change self.balance: the caller has already updated it",
+            rule=BALANCE_UNCHANGED,
         )
 
 
-@checks(
-    "2.10",
-    "transfers before the snapshot or after the marker are not recorded",
-    points=2,
-    source=SNAPSHOT,
-    look_at="self.open",
-)
+@checks("2.10", "transfers before the snapshot or after the marker are not recorded", points=2)
 def records_nothing_else(program):
     node = branch(program, "n2", 3)
     tell = Numbered(node)
@@ -966,11 +976,16 @@ def records_nothing_else(program):
     seen = node.observe()
     recorded = {peer: amounts for peer, amounts in seen["channels"] if amounts}
     expect(
-        recorded == {"n3": (9,)}, f"only a transfer of 9 from n3 was in flight, but n2 recorded {recorded}"
+        recorded == {"n3": (9,)},
+        "n2 received 5 from n3, then 6, a marker and 8 from n1, then 9, a marker and 11 from n3; only the 9 was in "
+        f"flight, but n2 recorded {recorded}",
+        look_at="how you decide that a channel is being recorded" if recorded.keys() - {"n3"} else "",
+        rule=CHANNEL_STATE,
     )
     expect(
         seen["recorded"] == BALANCE + 11,
         f"n2 had {BALANCE + 11} when its snapshot began, but recorded {seen['recorded']}",
+        rule=RECORDED_ONCE,
     )
     for starter in ("n1", "n3"):
         node, still = branch(program, "n1", 5), {"n2", "n3", "n4", "n5"} - {starter}
@@ -989,11 +1004,16 @@ def records_nothing_else(program):
                     got == wanted,
                     f"n1 is recording the channels from {sorted(still)} and received {amount} from {peer}; "
                     f"it has recorded {got}, expected {wanted}",
+                    rule=CHANNEL_STATE,
                 )
             tell(closing, Marker)
             still.discard(closing)
         got = node.observe()["recorded"]
-        expect(got == BALANCE, f"later transfers changed n1's recorded balance from {BALANCE} to {got}")
+        expect(
+            got == BALANCE,
+            f"later transfers changed n1's recorded balance from {BALANCE} to {got}",
+            rule=RECORDED_ONCE,
+        )
     expect_snapshots_follow_model(program, ("recorded", "open", "channels"))
 
 
@@ -1085,6 +1105,18 @@ def snapshot_is_consistent(run):
     return None
 
 
+AUDIT_RULES = {
+    name: Requirement(name)
+    for name in (
+        "the cut is consistent",
+        "a branch records its balance at the cut",
+        "a snapshot does not change any balance",
+        "each channel records exactly the transfers that cross the cut",
+        "money is conserved",
+    )
+}
+
+
 def snapshot_ends(run):
     """The snapshot ends at every branch, and the money is all there."""
     run.run(UNTIL_MS)
@@ -1102,7 +1134,7 @@ def snapshot_ends(run):
     "the snapshot is a consistent cut",
     points=3,
     source=f"{SNAPSHOT}, theorem 1",
-    look_at="when each value is recorded, and where the markers are sent",
+    invariants=AUDIT_RULES,
     not_shown="that the snapshot terminates",
 )
 def consistent_in_any_order(program):
@@ -1115,8 +1147,7 @@ def consistent_in_any_order(program):
     "2.S",
     "the snapshot terminates and accounts for all the money",
     points=3,
-    source=SNAPSHOT,
-    look_at="which branches send markers, and when a channel is closed",
+    invariants=AUDIT_RULES,
     not_shown="what happens if a marker is lost: the snapshot would wait forever",
 )
 def snapshot_has_all_the_money(program):

@@ -43,7 +43,7 @@ def own_and_letters(draw, stamp, length=40, own=7):
     return events
 
 
-@checks("2.1", "random sequences of local events and messages", points=3)
+@checks("2.1", "random local events and messages get the specified Lamport timestamps", points=3)
 def lamport_any(program):
     draw = dice()
     for _ in range(10):
@@ -61,7 +61,7 @@ def possible(vector, place, events):
     return (*vector[:place], min(vector[place], events), *vector[place + 1 :])
 
 
-@checks("2.2", "random vectors in groups of different sizes", points=3)
+@checks("2.2", "random events get the specified vectors, in groups of different sizes", points=3)
 def vector_any(program):
     draw = dice()
     for count in (2, 3, 5, 7):
@@ -80,7 +80,7 @@ def vector_any(program):
             )
 
 
-@checks("2.3", "random pairs of vectors", points=3)
+@checks("2.3", "compare returns the specified order for random pairs of vectors", points=3)
 def compare_any(program):
     draw = dice()
     for _ in range(400):
@@ -94,7 +94,7 @@ def compare_any(program):
         expect_order(program, left, right, wanted)
 
 
-@checks("2.4", "random physical clock readings and messages", points=3)
+@checks("2.4", "random physical clock readings and messages give the specified timestamps", points=3)
 def hybrid_any(program):
     draw = dice()
     for _ in range(10):
@@ -113,7 +113,7 @@ def hybrid_any(program):
             expect(got == (l, c), f"{what}; the timestamp is {got}, expected {(l, c)}")
 
 
-@checks("2.C", "Lamport and vector clocks with six nodes and reordered messages", points=3)
+@checks("2.C", "Lamport and vector clocks respect happens-before with six nodes", points=3)
 def six_clerks(program):
     for limits in (ANY_ORDER, OVERTAKEN):
         walks(
@@ -132,7 +132,7 @@ def six_clerks(program):
         )
 
 
-@checks("2.C", "hybrid clocks with six nodes and faulty physical clocks", points=3)
+@checks("2.C", "hybrid clocks keep their guarantees with six nodes and faulty physical clocks", points=3)
 def six_walls(program):
     system = System.of(NAMES[:6], "HybridClerk")
     for judge in (keeps_the_clock_condition, stays_near):

@@ -43,7 +43,7 @@ def may_read(post, members, count):
     ) and (post.clock[members.index(post.author)] > count[members.index(post.author)])
 
 
-@checks("2.5", "random causal histories", points=3)
+@checks("2.5", "in random histories, exactly the deliverable posts are delivered", points=3)
 def any_history(program):
     draw = dice()
     for size in (2, 3, 4, 6):
@@ -57,7 +57,7 @@ def any_history(program):
             count[members.index(post.author)] += wanted
 
 
-@checks("2.6", "random arrival orders with duplicates", points=3)
+@checks("2.6", "posts are delivered or held as specified, in random arrival orders", points=3)
 def any_arrival(program):
     draw = dice()
     for size in (2, 3, 4, 6):
@@ -89,7 +89,7 @@ def _expect_reference(node, members, arrivals):
         expect(len(seen["held"]) == len(waiting), f"{node.id} holds a post twice: {seen['held']}")
 
 
-@checks("2.7", "random requests and acknowledgements", points=3)
+@checks("2.7", "exactly the stable requests are delivered, in order, in a random run", points=3)
 def any_requests(program):
     draw = dice()
     for size in (2, 3, 4, 6):
@@ -135,7 +135,7 @@ def _stable(asked, is_stable):
     return texts
 
 
-@checks("2.O", "causal broadcast in larger groups", points=3)
+@checks("2.O", "causal broadcast delivers every post in causal order in larger groups", points=3)
 def other_causal_groups(program):
     for limits in MANY:
         walks(program, System.of(NAMES[:5], "CausalForum"), count=60, limits=limits, judge=reads_causes_first)
@@ -150,7 +150,7 @@ def other_causal_groups(program):
     )
 
 
-@checks("2.O", "total-order broadcast in other groups", points=3)
+@checks("2.O", "total-order broadcast delivers every post in one order in other groups", points=3)
 def other_total_groups(program):
     for limits in MANY:
         walks(program, System.of(NAMES[:3], "TotalForum"), count=60, limits=limits, judge=reads_causes_first)
@@ -258,7 +258,7 @@ def any_transfers(program):
             )
 
 
-@checks("2.S", "snapshots of larger banks", points=3)
+@checks("2.S", "snapshots of larger banks are consistent and terminate", points=3)
 def more_branches(program):
     for limits in MANY:
         walks(program, System.of(NAMES[:5], "Bank"), count=60, limits=limits, judge=snapshot_is_consistent)

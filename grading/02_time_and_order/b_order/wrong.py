@@ -64,7 +64,7 @@ def may_deliver(self, post):
 @answer(
     "2.5",
     misconception="at least as much, the wrong way round",
-    rejected_by="not before what its author had read",
+    rejected_by=("author_had_read", "reader_knows_more"),
 )
 def may_deliver(self, post):
     author = self.members.index(post.author)
@@ -320,7 +320,7 @@ def next_stable(self):
 @answer(
     "2.7",
     misconception="somebody has heard of it",
-    rejected_by="not before every peer was heard with a time as late",
+    rejected_by=("waits_for_all", "not_for_ever"),
 )
 def next_stable(self):
     head = min(self.queue, key=lambda request: (request.time, request.author), default=None)
@@ -724,7 +724,7 @@ def note_transfer(self, source, amount):
 @answer(
     "2.10",
     misconception="the money must still be credited",
-    rejected_by="nothing before the record, nothing after the marker",
+    rejected_by="records_channels",
 )
 def note_transfer(self, source, amount):
     self.balance += amount
