@@ -26,8 +26,9 @@ from given import (
     star,
 )
 
-from labkit import Link, System, by_hand, checks, expect, scenarios
+from labkit import Link, Requirement, System, by_hand, checks, expect, scenarios
 from labkit.nodes.facts import Violation
+from labkit.nodes.plain import counted as count_of
 from labkit.nodes.plain import differences
 from labkit.runs.nemesis import calm
 from labkit.runs.network import Stream
@@ -54,13 +55,14 @@ MANY = same_text("n8", *range(1, 1_101))
 """More updates than a typical limit on the size of a message."""
 
 
-def expect_all_of_many(batches, what):
+def expect_all_of_many(batches, what, rule=None):
     """`batches`, the News sent to one peer, must be a single one with all of MANY."""
     expect(
         [sorted(batch) for batch in batches] == [list(MANY)],
         f"{what} {len(MANY):,} updates with the same origin and text but different numbers; it sent "
         f"batches of {[len(batch) for batch in batches]} updates, expected one with all of them",
         look_at="whether you limit the size of a message, or take equal texts for duplicates",
+        rule=rule,
     )
 
 
@@ -92,14 +94,33 @@ ALL_NEW = (
 )
 """To a tower that knows n3's first, second and fifth."""
 
+ONE_BATCH = Requirement("the new updates are forwarded together, in one News per neighbour")
+STORED_ONCE = Requirement("a known update is not stored again", "the updates that you pass to self.keep")
 
-@checks(
-    "3.1",
-    "new updates go to every neighbour except the sender",
-    points=2,
-    source=f"flooding; {DEMERS}, section 1",
-    look_at="which neighbours you skip",
-)
+
+def recipients_advice(recipients, neighbours, source):
+    """Return where to look if a flood went to `recipients` instead of the neighbours other than `source`."""
+    if set(recipients) - {*neighbours, source}:
+        return "whom you send to: self.neighbours is only a part of self.peers"
+    return "whether you skip the source" if source in recipients else ""
+
+
+@checks("3.1", "a client's update goes to all neighbours", points=1)
+def posts_go_to_all(program):
+    for id in ("n5", "n1", "n6"):
+        node = tower_of(program, id=id)
+        news = told(node, node.deliver, "c1", Request(1, "post", "smoke"))
+        wanted = grid(id, NINE)
+        expect(
+            by_number(news) == by_number(wanted),
+            f"a client posted an update at {id}, which forwarded it to {by_number(news) or 'nobody'}, expected "
+            f"{wanted}",
+            look_at=recipients_advice(news, wanted, "c1"),
+            rule=news_is_passed_on if set(news) - set(wanted) else None,
+        )
+
+
+@checks("3.1", "new updates go to exactly the neighbours other than the sender", points=2)
 def news_is_passed_on(program):
     for id, source in (("n5", "n2"), ("n5", "n8"), ("n1", "n4"), ("n5", "n9"), ("n9", "n8")):
         node = tower_of(program, id=id)
@@ -107,11 +128,12 @@ def news_is_passed_on(program):
         wanted = [n for n in grid(id, NINE) if n != source]
         expect(
             by_number(news) == by_number(wanted),
-            f"{id} received a new update from {source} and forwarded it to {by_number(news)}, expected "
+            f"{id} received a new update from {source} and forwarded it to {by_number(news) or 'nobody'}, expected "
             f"{by_number(wanted)}",
+            look_at=recipients_advice(news, wanted, source),
         )
         odd = next((what for what in news.values() if what != [seen("n2", 1)]), None)
-        expect(odd is None, f"{id} received {seen('n2', 1)} but forwarded {odd}")
+        expect(odd is None, f"{id} received {seen('n2', 1)} but sent a neighbour the batches {odd}", rule=ONE_BATCH)
     node = tower_of(program)
     node.deliver("n2", News(seen("n3", 1, 2, 5)))
     news = told(node, node.deliver, "n8", News((*seen("n3", 1), *ALL_NEW)))
@@ -121,7 +143,9 @@ def news_is_passed_on(program):
             set(sent) >= set(ALL_NEW),
             "n5 received seven updates from n8, six of them new; the batch that it forwarded to "
             f"{neighbour} {differences(sent, ALL_NEW)}",
-            look_at="how you recognise a known update: its origin, number and text must all be equal",
+            look_at="how you recognise a known update: its origin, number and text must all be equal"
+            if sent
+            else "a News that contains both known and new updates",
         )
     expect(
         by_number(news) == ["n2", "n4", "n6"],
@@ -131,36 +155,15 @@ def news_is_passed_on(program):
         all(len(what) == 1 for what in news.values()),
         f"n5 received seven updates in one News and forwarded them in {max(map(len, news.values()))} "
         "messages, expected one per neighbour",
+        rule=ONE_BATCH,
     )
     node = tower_of(program, id="n1")
     node.deliver("n2", News(same_text("n8", len(MANY) + 1)))
-    expect_all_of_many(told(node, node.deliver, "n2", News(MANY)).get("n4", ()), "n1 had to forward")
+    batches = told(node, node.deliver, "n2", News(MANY)).get("n4", ())
+    expect_all_of_many(batches, "n1 had to forward", ONE_BATCH if len(batches) > 1 else None)
 
 
-@checks(
-    "3.1",
-    "a client's update goes to all neighbours",
-    points=1,
-    look_at="the case where the source is not a neighbour",
-)
-def posts_go_to_all(program):
-    for id in ("n5", "n1", "n6"):
-        node = tower_of(program, id=id)
-        news = told(node, node.deliver, "c1", Request(1, "post", "smoke"))
-        wanted = grid(id, NINE)
-        expect(
-            by_number(news) == by_number(wanted),
-            f"a client posted an update at {id}, which forwarded it to {by_number(news)}, expected {wanted}",
-        )
-
-
-@checks(
-    "3.1",
-    "known updates are not forwarded again",
-    points=2,
-    source=DEMERS,
-    look_at="what makes a flood terminate",
-)
+@checks("3.1", "known updates are not forwarded again", points=2)
 def known_news_stops(program):
     node = tower_of(program)
     node.deliver("n2", News(seen("n3", 1, 2, 5)))
@@ -168,15 +171,20 @@ def known_news_stops(program):
         ("n2", (2, 1), ""),
         ("n8", (5, 1), ""),
         ("n4", (), ""),
-        ("n2", (1, 2), " before its crash (see self.keep)"),
+        ("n2", (1, 2), " before its crash"),
     ):
         if crashed:
             node.restart()
+        is_stored = set(seen("n3", *known)) <= set(node.observe()["book"])
         news = told(node, node.deliver, source, News(seen("n3", *known)))
+        batches = [batch for sent in news.values() for batch in sent]
+        hint = "how you decide that an update is new" if any(batches) else "the case in which no update is new"
         expect(
             not news,
-            f"n5 received {seen('n3', *known)} from {source}, all of which it already had{crashed}, "
-            f"but forwarded to {by_number(news)}; the flood would never end",
+            f"n5 received {seen('n3', *known)} from {source}, all of which it had already received{crashed}, "
+            f"but sent News({batches and batches[0]}) to {by_number(news)}",
+            look_at=hint if is_stored else "whether you store new updates with self.keep",
+            rule=None if is_stored else news_is_kept,
         )
     news = told(node, node.deliver, "n8", News((*seen("n3", 1), *ALL_NEW)))
     for neighbour, sent in news.items():
@@ -191,10 +199,11 @@ def known_news_stops(program):
     expect(
         len(written) == len(set(written)),
         f"n5 wrote updates to disk that were already there: {written}",
+        rule=STORED_ONCE,
     )
 
 
-@checks("3.1", "updates are persisted before they are forwarded", points=1, look_at="self.keep")
+@checks("3.1", "new updates are persisted with self.keep before they are forwarded", points=1)
 def news_is_kept(program):
     node = tower_of(program)
     node.deliver("n2", News(seen("n3", 1, 2)))
@@ -204,11 +213,12 @@ def news_is_kept(program):
         "send" not in kinds or kinds.index("save") < kinds.index("send"),
         "n5 forwarded an update before persisting it; after a crash, an origin could reuse that "
         "sequence number",
+        look_at="the order of self.keep and self.send",
     )
     node.deliver("c1", Request(1, "post", "smoke"))
     wanted = ("n3 sees 1", "n3 sees 2", "smoke")
     got = book_of(node)
-    expect(got == wanted, f"n5 received two updates and created one, but a read returned {got}")
+    expect(got == wanted, f"n5 received two updates and created one, but a read returned {got}, expected {wanted}")
     node.restart()
     got = book_of(node)
     expect(got == wanted, f"after a crash, a read at n5 returned {got}, expected {wanted}")
@@ -228,22 +238,45 @@ def expect_flooded(node, source, updates, book, neighbours):
     fresh = sorted(set(updates) - book)
     book.update(fresh)
     news = told(node, node.deliver, source, News(updates))
-    what = f"{node.id}, whose neighbours are {neighbours}, received {len(fresh)} new updates from {source}"
+    received = f"{count_of(len(updates), 'update')} ({len(fresh)} new)"
+    what = f"{node.id}, whose neighbours are {neighbours}, received {received} from {source}"
     early = takewhile(lambda effect: effect[0] != "send", node.effects)
     saves = [effect[1] for effect in early if effect[0] == "save"]
     pages = [page for save in saves for name, page in save.items() if name.startswith("page ")]
     kept = sorted(update for page in pages for update in page)
-    expect(kept == fresh, f"{what}; what it persisted before sending {differences(kept, fresh)}")
+    expect(
+        kept == fresh,
+        f"{what}; what it persisted before sending {differences(kept, fresh)}",
+        rule=news_is_kept if set(fresh) - set(kept) else STORED_ONCE,
+    )
     wanted = [peer for peer in neighbours if fresh and peer != source]
-    expect(by_number(news) == wanted, f"{what}; it forwarded to {by_number(news)}, expected {wanted}")
+    expect(
+        by_number(news) == wanted,
+        f"{what}; it forwarded to {by_number(news)}, expected {wanted}",
+        rule=news_is_passed_on if fresh else known_news_stops,
+    )
     for peer, batches in news.items():
         expect(
             [sorted(batch) for batch in batches] == [fresh],
             f"{what}; it sent {batches} to {peer}, expected one News with {fresh}",
+            rule=ONE_BATCH,
         )
 
 
 # -- 3.2 Anti-entropy --------------------------------------------------------------------------------
+
+ONLY_TO_SOURCE = Requirement("a digest is answered with at most one News and one Digest, sent only to its source")
+RETRIED = "any state that you keep about earlier responses, which may have been lost"
+
+
+def push_advice(got, wanted, have):
+    """Return where to look if the updates `got` were pushed instead of `wanted`, for the digest `have`."""
+    if set(got) - set(wanted):
+        return "how you compare an update's sequence number with the digest"
+    missing = set(wanted) - set(got)
+    if got and missing and missing == {update for update in wanted if update[0] not in have}:
+        return "origins that the digest does not list: the sender has none of their updates"
+    return ""
 
 
 def comparing(program, *sightings, id="n5"):
@@ -266,50 +299,31 @@ def answers_to(node, digest, source="n9"):
 
 @checks(
     "3.2",
-    "exactly the missing updates are pushed",
+    "a node that is behind for some origin pulls with one digest of its own, marked is_answer",
     points=2,
-    source=f"{DEMERS}, section 1.3",
-    look_at="how you compare an update's sequence number with the digest",
+    source=f"{DEMERS}, section 1.3: push-pull",
 )
-def lacking_is_pushed(program):
-    everything = seen("n1", 1, 2, 3) + seen("n3", 1) + seen("n7", 2) + seen("n9", 1)
-    cases = (
-        ((("n1", 1), ("n3", 1)), seen("n1", 2, 3) + seen("n7", 2) + seen("n9", 1)),
-        ((), everything),
-        ((("n1", 3), ("n7", 1), ("n9", 1)), seen("n3", 1) + seen("n7", 2)),
-        ((("n1", 9), ("n3", 4), ("n7", 2), ("n9", 1)), ()),
-    )
-    for is_answer in (False, True):
-        for have, wanted in cases:
-            node = comparing(program, *everything)
-            for time in ("", " for the second time, because the response was lost"):
-                news, _, others = answers_to(node, Digest(have, is_answer))
-                got = tuple(sorted(s for sightings in news for s in sightings))
-                says = f"n9 sent the digest {dict(have)}{time}"
+def lacking_is_pulled(program):
+    few = (("n1", 1), ("n7", 1))  # n5 has n7's second, and not its first
+    for have in ((("n1", 3),), (("n1", 1), ("n8", 1)), (("n1", 1), ("n7", 2)), few, (("n1", 1), ("n5", 1))):
+        for book, own in ((seen("n1", 1, 2) + seen("n3", 1) + seen("n7", 2), (("n1", 2), ("n3", 1))), ((), ())):
+            node, wanted = comparing(program, *book), Digest(own, is_answer=True)
+            for time in ("", " (this is a retry, because the response was lost)"):
+                _, digests, _ = answers_to(node, Digest(have))
+                tower, upto = next((of, number) for of, number in have if number > dict(own).get(of, 0))
+                hint = "how you compare the digest with self.have(), and what you send if this node is behind"
+                if time:
+                    hint = RETRIED
+                elif digests:
+                    hint = "the fields of the Digest that you send" if len(digests) == 1 else "how often you send it"
+                elif tower not in dict(own):
+                    hint = "origins that self.have() does not list: they count as 0, even this node itself"
                 expect(
-                    got == tuple(sorted(wanted)),
-                    f"{says}; n5's response {differences(got, wanted)}",
-                    look_at=""
-                    if set(got) - set(wanted)
-                    else "any state that you keep about earlier responses, which may have been lost"
-                    if time
-                    else "origins that the digest does not list: the sender has none of their updates",
+                    digests == [wanted],
+                    f"n9's digest is {dict(have)} and n5's is {dict(own)}, so n5 lacks update {upto} from "
+                    f"{tower}{time}; n5 sent {digests or 'no digest'} to n9, expected {wanted}",
+                    look_at=hint,
                 )
-                expect(
-                    len(news) == bool(wanted),
-                    f"{says}; n5 sent {len(news)} News messages, expected {int(bool(wanted))}",
-                    look_at="" if wanted else "the case where nothing is missing: do not send an empty News",
-                )
-                expect(not others, f"{says}; n5 sent {others} messages that were not a News or Digest for n9")
-    less = (("n1", 1), ("n3", 1))
-    _, digests, _ = answers_to(comparing(program, *everything), Digest(less))
-    expect(
-        not digests,
-        f"n9's digest {dict(less)} covers nothing that n5 lacks, but n5 responded with {digests}",
-        look_at="when you send a digest back: only if the sender is ahead for some origin",
-    )
-    expect_reconciled(comparing(program))
-    expect_all_of_many(answers_to(comparing(program, *MANY), Digest(()))[0], "n5 had to push")
 
 
 GROWTH = (
@@ -322,7 +336,7 @@ GROWTH = (
 
 def expect_reconciled(node):
     """Send one node many digests from two peers while its replica grows, and compare every response."""
-    book, hint = [], "whether your response depends only on this digest and the current self.book"
+    book = []
     for updates, own in GROWTH:
         node.deliver("n4", News(updates))
         book += updates
@@ -343,40 +357,19 @@ def expect_reconciled(node):
                 says = f"n5's own digest is {own}, and {source} sent {digest}"
                 sent = sorted(update for batch in news for update in batch)
                 lacking = sorted(update for update in book if update[1] > have.get(update[0], 0))
-                expect(sent == lacking, f"{says}; n5's response {differences(sent, lacking)}", look_at=hint)
+                expect(sent == lacking, f"{says}; n5's response {differences(sent, lacking)}")
                 pulls = not is_answer and any(upto > own.get(origin, 0) for origin, upto in have.items())
                 wanted = [Digest(tuple(sorted(own.items())), is_answer=True)] if pulls else []
-                expect(got == wanted, f"{says}; n5 sent the digests {got}, expected {wanted}", look_at=hint)
+                expect(
+                    got == wanted,
+                    f"{says}; n5 sent {got or 'no digest'}, expected {wanted or 'none'}",
+                    rule=lacking_is_pulled if pulls else answers_end_it if is_answer else equal_books_are_silent,
+                )
                 expect(
                     len(news) == bool(lacking) and not others,
-                    f"{says}; n5 sent {len(news)} News to {source} and {others} other messages, expected "
+                    f"{says}; n5 sent {len(news)} News to {source} and {count_of(others, 'other message')}, expected "
                     f"{int(bool(lacking))} and 0",
-                )
-
-
-@checks(
-    "3.2",
-    "missing updates are pulled",
-    points=2,
-    source=f"{DEMERS}, section 1.3: push-pull",
-    look_at="how you compare the digest with self.have()",
-)
-def lacking_is_pulled(program):
-    few = (("n1", 1), ("n7", 1))  # n5 has n7's second, and not its first
-    for have in ((("n1", 3),), (("n1", 1), ("n8", 1)), (("n1", 1), ("n7", 2)), few, (("n1", 1), ("n5", 1))):
-        for book, own in ((seen("n1", 1, 2) + seen("n3", 1) + seen("n7", 2), (("n1", 2), ("n3", 1))), ((), ())):
-            node, wanted = comparing(program, *book), Digest(own, is_answer=True)
-            for time in ("", " (this is a retry, because the response was lost)"):
-                _, digests, _ = answers_to(node, Digest(have))
-                tower, upto = next((of, number) for of, number in have if number > dict(own).get(of, 0))
-                expect(
-                    digests == [wanted],
-                    f"n9 has the updates from {tower} up to number {upto}, and n5 only up to "
-                    f"{dict(own).get(tower, 0)}{time}; n5 sent {digests or 'no digest'}, expected "
-                    f"{wanted}",
-                    look_at=""
-                    if tower in dict(own)
-                    else "origins that self.have() does not list: they count as 0, even this node itself",
+                    rule=ONLY_TO_SOURCE if lacking or others else equal_books_are_silent,
                 )
 
 
@@ -391,18 +384,59 @@ def answers_end_it(program):
     )
     expect(
         news == [seen("n1", 1)],
-        f"a digest marked is_answer also shows what n9 is missing; n5 sent {news}, expected the first "
-        "update from n1",
+        f"n5 has one update, from n1, which n9's digest (marked is_answer) does not cover; n5 sent n9 the batches "
+        f"{news}, expected {[seen('n1', 1)]}",
+        look_at="whether you send the missing updates to source, even if digest.is_answer",
+        rule=lacking_is_pushed,
     )
 
 
-@checks(
-    "3.2",
-    "identical replicas exchange only one message",
-    points=2,
-    source=DEMERS,
-    look_at="the case where neither node is missing anything",
-)
+@checks("3.2", "the source is sent exactly the updates that its digest does not cover", points=2)
+def lacking_is_pushed(program):
+    everything = seen("n1", 1, 2, 3) + seen("n3", 1) + seen("n7", 2) + seen("n9", 1)
+    cases = (
+        ((("n1", 1), ("n3", 1)), seen("n1", 2, 3) + seen("n7", 2) + seen("n9", 1)),
+        ((), everything),
+        ((("n1", 3), ("n7", 1), ("n9", 1)), seen("n3", 1) + seen("n7", 2)),
+        ((("n1", 9), ("n3", 4), ("n7", 2), ("n9", 1)), ()),
+    )
+    for is_answer in (False, True):
+        for have, wanted in cases:
+            node = comparing(program, *everything)
+            for time in ("", " for the second time, because the response was lost"):
+                news, _, others = answers_to(node, Digest(have, is_answer))
+                got = tuple(sorted(s for sightings in news for s in sightings))
+                says = f"n9 sent {Digest(have, is_answer)}{time}"
+                strays = [one for one in node.sent if one[0] != "n9" and isinstance(one[1], News | Digest)]
+                expect(
+                    not others,
+                    f"{says}; n5 sent {count_of(others, 'other message')}, such as {(strays or node.sent)[-1:]}",
+                    rule=ONLY_TO_SOURCE,
+                )
+                expect(
+                    got == tuple(sorted(wanted)),
+                    f"{says}; n5's response {differences(got, wanted)}",
+                    look_at=RETRIED if time else push_advice(got, wanted, dict(have)),
+                )
+                expect(
+                    len(news) == bool(wanted),
+                    f"{says}; n5 sent {count_of(len(news), 'News message')}, expected {int(bool(wanted))}",
+                    look_at="" if wanted else "the case in which the sender is missing nothing",
+                    rule=ONLY_TO_SOURCE if wanted else equal_books_are_silent,
+                )
+    less = (("n1", 1), ("n3", 1))
+    _, digests, _ = answers_to(comparing(program, *everything), Digest(less))
+    expect(
+        not digests,
+        f"n9's digest {dict(less)} covers nothing that n5 lacks, but n5 responded with {digests}",
+        look_at="when you send a digest back: only if the sender is ahead for some origin",
+        rule=equal_books_are_silent,
+    )
+    expect_reconciled(comparing(program))
+    expect_all_of_many(answers_to(comparing(program, *MANY), Digest(()))[0], "n5 had to push")
+
+
+@checks("3.2", "a News or a Digest is sent only if it is needed", points=2)
 def equal_books_are_silent(program):
     for sightings in ((), seen("n1", 1, 2) + seen("n9", 1)):
         node = comparing(program, *sightings)
@@ -414,13 +448,7 @@ def equal_books_are_silent(program):
         )
 
 
-@checks(
-    "3.2",
-    "two replicas converge in four messages",
-    points=2,
-    source=DEMERS,
-    look_at="both the push and the pull",
-)
+@checks("3.2", "two replicas converge in four messages", points=2)
 def two_books_become_one(program):
     mine, theirs = seen("n1", 1, 2, 4) + seen("n5", 1), seen("n1", 1, 3) + seen("n9", 1, 2)
     pair = {"n5": comparing(program, *mine), "n9": comparing(program, *theirs, id="n9")}
@@ -441,6 +469,8 @@ def two_books_become_one(program):
 
 # -- 3.3 Rumours -------------------------------------------------------------------------------------
 
+HOT_NEWS = Requirement("each chosen peer gets one News with all the hot rumours")
+
 
 def monger_of(program, *sightings, ids=NINE, role="Monger"):
     node = tower_of(program, role, ids=ids)
@@ -454,17 +484,12 @@ def a_round(node):
         "round" in node.timers,
         f"{node.id} has a hot rumour but has not set the timer 'round', so there will be no next round",
         look_at="whether every round that sends something also sets the timer",
+        rule=rounds_end,
     )
     return told(node, node.fire, "round")
 
 
-@checks(
-    "3.3",
-    "each round contacts self.fanout distinct peers",
-    points=2,
-    source=f"{DEMERS}, section 1.4",
-    look_at="how you choose the peers",
-)
+@checks("3.3", "each round contacts self.fanout distinct peers", points=2)
 def fanout_is_kept(program):
     wanted = [tuple(sorted(seen("n3", 1) + seen("n4", 1)))]
     for role, fanout in (("Monger", FANOUT), ("Chatterbox", Chatterbox.fanout)):
@@ -472,27 +497,29 @@ def fanout_is_kept(program):
         for count in range(1, 31):
             news = a_round(node)
             expect(
+                news,
+                f"two rumours have had no Known reply, but n5 sent no News in round {count}",
+                rule=tired_of_a_rumour,
+            )
+            expect(
                 len(news) == fanout and set(news) <= set(node.system[1:9]),
                 f"in round {count}, n5 contacted {by_number(news)}, expected {fanout} distinct peers "
                 "(self.fanout)",
+                look_at="how you choose the peers",
             )
             got = [[tuple(sorted(s)) for s in what] for what in news.values()]
             expect(
                 got == [wanted] * fanout,
                 f"in round {count}, n5 sent {news}; expected one News with both hot rumours for each "
                 "chosen peer",
+                rule=HOT_NEWS,
             )
-    news = a_round(monger_of(program, *MANY, ids=("n4", "n5")))
-    expect_all_of_many(news.get("n4", ()), "n5 had to spread")
+    news = a_round(monger_of(program, *MANY))
+    for batches in news.values() or [()]:
+        expect_all_of_many(batches, "n5 had to spread", HOT_NEWS)
 
 
-@checks(
-    "3.3",
-    "every peer is eventually contacted",
-    points=2,
-    source=DEMERS,
-    look_at="whether you make a new random choice in each round",
-)
+@checks("3.3", "each round chooses afresh, at random, from all of self.peers", points=2)
 def all_peers_get_their_turn(program):
     node, reached, pairs = monger_of(program, *seen("n3", 1)), set(), set()
     for _ in range(80):
@@ -527,15 +554,15 @@ def all_peers_get_their_turn(program):
         one == other,
         f"in two runs with the same seed, n5 contacted {one} and {other}, expected the same choices",
         look_at="whether you use self.random, which is seeded, rather than the random module",
+        rule=Requirement("random choices come from self.random, so that a run can be replayed"),
     )
 
 
 @checks(
     "3.3",
-    "a rumour is dropped when it reaches the threshold",
+    "a rumour is spread until its own count of Known replies reaches self.tired, and then dropped",
     points=2,
     source=f"{DEMERS}, section 1.4: counter",
-    look_at="self.useless and self.tired",
 )
 def tired_of_a_rumour(program):
     for role, tired in (("Monger", TIRED), ("Chatterbox", Chatterbox.tired)):
@@ -546,8 +573,9 @@ def tired_of_a_rumour(program):
             hot = set(seen("n4", 1)) | (set(seen("n3", 1)) if count < tired else set())
             expect(
                 spread == hot,
-                f"one rumour has had {count} Known replies (self.tired is {tired}) and the other none; "
-                f"n5 spread {sorted(spread)}, expected {sorted(hot)}",
+                f"one rumour has had {count} Known {'reply' if count == 1 else 'replies'} (self.tired is {tired}) and "
+                f"the other none; n5 spread {sorted(spread)}, expected {sorted(hot)}",
+                look_at="how you compare each rumour's count in self.useless with self.tired, and which you send",
             )
     rumours = seen("n3", 1, 2, 3)
     node, replies = monger_of(program, *rumours), dict.fromkeys(rumours, 0)
@@ -564,16 +592,11 @@ def tired_of_a_rumour(program):
             spread == hot,
             f"the numbers of Known replies are {replies} (self.tired is {TIRED}); n5 spread "
             f"{sorted(spread)}, expected {sorted(hot)}",
-            look_at="whether you change the count of a rumour that is still hot",
+            look_at="whether you change the count of a rumour that is still hot" if spread - hot else "",
         )
 
 
-@checks(
-    "3.3",
-    "rounds continue only while a rumour is hot",
-    points=1,
-    look_at="when you set the timer, and when you do not",
-)
+@checks("3.3", "a round sets the timer 'round' to ROUND_MS exactly if a rumour is still hot", points=1)
 def rounds_end(program):
     node = monger_of(program, *seen("n3", 1))
     for _ in range(12):
@@ -589,15 +612,18 @@ def rounds_end(program):
     expect(
         got == [sorted(both)] * FANOUT,
         f"n5 received a second rumour between two rounds and then spread {got}, expected both rumours",
+        rule=HOT_NEWS,
     )
     for _ in range(TIRED + 1):  # more than enough, within one round
         node.deliver("n7", Known(both))
     news = a_round(node)
     expect(
         not news,
-        f"both rumours had {TIRED + 1} Known replies within one round (self.tired is {TIRED}), but n5 "
-        "spread them again",
-        look_at="the case where self.useless has already passed self.tired",
+        f"both rumours had {TIRED + 1} Known replies within one round (self.tired is {TIRED}), but n5 sent {news}",
+        look_at="the case where self.useless has already passed self.tired"
+        if any(batch for batches in news.values() for batch in batches)
+        else "the case in which no rumour remains",
+        rule=Requirement("once every rumour has had self.tired or more Known replies, a round sends nothing"),
     )
     expect(not node.timers, f"no rumour is hot, but n5 set the timers {list(node.timers)}")
     for origin in ("n6", "n7"):  # new rumours arrive after the rounds have ended
@@ -607,6 +633,7 @@ def rounds_end(program):
             "round" in node.timers,
             "n5 received new rumours after it had dropped all the old ones, but no round is scheduled",
             look_at="whether you remove dropped rumours from self.hot: on_news relies on that",
+            rule=Requirement("a rumour that reaches the threshold is removed from self.hot"),
         )
         for dropped in ((), rumours[1:4], rumours[:1] + rumours[5:], rumours[4:5]):
             for _ in range(TIRED):
@@ -615,12 +642,13 @@ def rounds_end(program):
             got = [sorted(batch) for batches in a_round(node).values() for batch in batches]
             expect(
                 got == [hot] * (FANOUT if hot else 0),
-                f"{len(dropped)} rumours reached self.tired in one round, which leaves {hot}; n5 "
+                f"{count_of(len(dropped), 'rumour')} reached self.tired in one round, which leaves {hot}; n5 "
                 f"sent {got}",
+                rule=HOT_NEWS,
             )
             expect(
                 ("round" in node.timers) == bool(hot),
-                f"with {len(hot)} hot rumours, n5's timers are {list(node.timers)}; expected "
+                f"with {count_of(len(hot), 'hot rumour')}, n5's timers are {list(node.timers)}; expected "
                 "'round' only while a rumour is hot",
             )
 
@@ -650,12 +678,26 @@ def fewer_peers_than_fanout(program):
                 to = [peer for peer, batches in a_round(node).items() for _ in batches]
                 expect(
                     len(to) == len(set(to)) == min(fanout, count) and set(to) <= set(ids[1:]),
-                    f"n5 has {count} peers and a fan-out of {fanout}, but contacted {to}; expected "
-                    f"{min(fanout, count)} distinct peers",
+                    f"n5 has {count_of(count, 'peer')} and a fan-out of {fanout}, but contacted {to}; expected "
+                    f"{count_of(min(fanout, count), 'distinct peer')}",
+                    rule=fanout_is_kept if count > fanout else None,
                 )
 
 
 # -- 3.4 Parcels -------------------------------------------------------------------------------------
+
+SENDS_NOTHING = Requirement("queue sends nothing: on_timer sends the batches")
+
+
+def flush(node):
+    """Fire the timer "flush", and return the batches that each receiver gets."""
+    expect(
+        "flush" in node.timers,
+        f"{node.id} has queued updates, but has not set the timer 'flush'; its timers are {list(node.timers)}",
+        look_at="the condition for setting the timer, and whether you test it before adding to the outbox",
+        rule=flush_is_not_put_off,
+    )
+    return told(node, node.fire, "flush")
 
 
 def courier_of(program, id="n1", role="Courier"):
@@ -667,12 +709,7 @@ def flush_timers(node):
     return {effect[2:] for effect in node.effects if effect[0] == "set_timer" and effect[1] == "flush"}
 
 
-@checks(
-    "3.4",
-    "each neighbour gets all its updates in one batch",
-    points=2,
-    look_at="which updates go into each neighbour's outbox",
-)
+@checks("3.4", "each neighbour gets all its updates in one batch", points=2)
 def parcels_hold_all(program):
     node = courier_of(program)
     early = told(node, node.deliver, "n3", News(seen("n3", 1)))
@@ -682,9 +719,10 @@ def parcels_hold_all(program):
     early |= told(node, node.deliver, "c1", Request(1, "post", "smoke"))
     expect(
         not early,
-        f"n1 sent to {by_number(early)} immediately; queue should send nothing, and leave that to on_timer",
+        f"n1 sent to {by_number(early)} immediately",
+        rule=SENDS_NOTHING,
     )
-    parcels = {to: [tuple(sorted(s)) for s in what] for to, what in told(node, node.fire, "flush").items()}
+    parcels = {to: [tuple(sorted(s)) for s in what] for to, what in flush(node).items()}
     own = (("n1", 1, "smoke"),)
     wanted = {
         to: [own + (seen("n3", 1) if to != "n3" else ()) + (of_n4 if to != "n4" else ())] for to in NINE[1:]
@@ -694,26 +732,30 @@ def parcels_hold_all(program):
     expect(odd is None or parcels.get(odd), f"n1 had a new update of its own, but sent no batch to {odd}")
     lost = {one for one in wanted.get(odd, [()])[0] if one not in got}
     is_whole = lost in ({*seen("n3", 1)}, {*of_n4}, {*own})
-    hint = (
-        "which neighbours you skip: only the one that the updates came from"
-        if is_whole
-        else "what you add to the outbox: all of `fresh` is new, so do not filter it"
-    )
+    is_returned = odd in ("n3", "n4") and not lost and any(origin == odd for origin, _, _ in got)
+    hint = ""
     if got == list(own):
-        hint = "self.outbox[neighbour]: extend the list instead of replacing it"
+        hint = "whether a call keeps the updates that are already in self.outbox[neighbour]"
+    elif is_whole:
+        hint = "which neighbours you skip: only the one that the updates came from"
+    elif lost:
+        hint = "what you add to the outbox: all of `fresh` is new, and each update is a separate item"
+    elif is_returned:
+        hint = "whether you skip the source, and whether neighbours share one list"
     expect(
         odd is None,
         f"n1 received updates from n3 and n4 and then created one; its batch for {odd} "
         f"{differences(got, wanted.get(odd, [()])[0])}",
         hint,
+        rule=no_parcel_for_the_source if is_returned else None,
     )
     node = tower_of(program, "Courier", "n1", NINE[:3])
     for batch in (MANY[:1], MANY[1:]):
         node.deliver("n2", News(batch))
-    expect_all_of_many(told(node, node.fire, "flush").get("n3", ()), "n1 had to queue")
+    expect_all_of_many(flush(node).get("n3", ()), "n1 had to queue")
 
 
-@checks("3.4", "the timer is set once per batch", points=2, look_at="whether the timer is already running")
+@checks("3.4", "the timer 'flush' is set to self.batch_ms once per batch, when the outbox stops being empty", points=2)
 def flush_is_not_put_off(program):
     for role, batch_ms in (("Courier", BATCH_MS), ("Express", Express.batch_ms)):
         node = courier_of(program, role=role)
@@ -723,7 +765,7 @@ def flush_is_not_put_off(program):
             "an update entered the empty outbox, and n1 set 'flush' to "
             f"{[most / 1000 for _, most in flush_timers(node)] or 'nothing'}, expected self.batch_ms "
             f"({batch_ms} ms)",
-            look_at="" if flush_timers(node) else "whether you test for an empty outbox before adding to it",
+            look_at="the delay that you pass to set_timer" if flush_timers(node) else "the condition for setting it",
         )
         node.fire("flush")
     for batch in range(2, 5):
@@ -735,6 +777,7 @@ def flush_is_not_put_off(program):
                 not flush_timers(node),
                 "n1 reset the timer while it was running, so a steady stream of updates would delay "
                 "the batch forever",
+                look_at="how you tell that updates are already waiting",
             )
         node.fire("flush")
     for id, ids in (("n1", NINE[:2]), ("n1", NINE[:3]), ("n1", (*NINE[:3], "n10")), ("n3", NINE[:4])):
@@ -746,14 +789,14 @@ def flush_is_not_put_off(program):
             for source, size in zip(sources, (1, 2, 60, 1), strict=False):
                 fresh = seen("n7", *islice(numbers, size))
                 expect_queued(node, source, fresh, waiting, neighbours)
-            batches = told(node, node.fire, "flush")
+            batches = flush(node)
             for peer in neighbours:
                 got, wanted = [s for batch in batches.get(peer, ()) for s in batch], waiting.get(peer, [])
                 expect(
                     sorted(got) == sorted(wanted) and (peer in batches) == bool(wanted),
                     f"{id} received updates from {', '.join(sources)}; its batch for {peer} "
                     f"{differences(got, wanted) if wanted or got else 'is empty, expected no message'}",
-                    look_at="which updates go into each neighbour's outbox",
+                    rule=parcels_hold_all,
                 )
     node, numbers = tower_of(program, "Express", "n1", NINE[:4]), iter(range(1, 10_000))
     for sizes in ([1] * 110, [1], [1_100, 1]):  # many small messages, and one large one, in a single batch
@@ -761,13 +804,14 @@ def flush_is_not_put_off(program):
         for source, size in zip(cycle(("n2", "n3", "n2")), sizes):
             fresh = seen("n7", *islice(numbers, size))
             expect_queued(node, source, fresh, waiting, list(NINE[1:4]), after_ms=0.35)
-        batches = told(node, node.fire, "flush")
+        batches = flush(node)
         for peer in NINE[1:4]:
             got, wanted = [s for batch in batches.get(peer, ()) for s in batch], waiting.get(peer, [])
             expect(
                 sorted(got) == sorted(wanted),
-                f"n1 received {sum(sizes):,} updates in {len(sizes)} messages; its batch for {peer} "
-                f"{differences(got, wanted)}",
+                f"n1 received {count_of(sum(sizes), 'update')} in {count_of(len(sizes), 'message')}; its batch for "
+                f"{peer} {differences(got, wanted)}",
+                rule=parcels_hold_all,
             )
 
 
@@ -776,8 +820,9 @@ def expect_queued(node, source, fresh, waiting, neighbours, after_ms=10):
     receivers, was_running = [peer for peer in neighbours if peer != source], "flush" in node.timers
     node.pass_ms(after_ms)
     sent = node.deliver(source, News(fresh))
-    what = f"{node.id}, whose neighbours are {neighbours}, received {len(fresh)} new updates from {source}"
-    expect(not sent, f"{what} and sent {len(sent)} messages at once, expected none")
+    new = count_of(len(fresh), "new update")
+    what = f"{node.id}, whose neighbours are {neighbours}, received {new} from {source}"
+    expect(not sent, f"{what} and sent {count_of(len(sent), 'message')} at once, expected none", rule=SENDS_NOTHING)
     times = flush_timers(node)
     if waiting:
         expect(not times, f"{what} and reset 'flush', although a batch was already waiting")
@@ -797,17 +842,24 @@ def no_parcel_for_the_source(program):
     leaf = courier_of(program, "n4")
     leaf.deliver("n1", News(seen("n3", 1)))
     back = told(leaf, leaf.fire, "flush") if "flush" in leaf.timers else {}
-    expect(not back, f"n4 received an update from n1, its only neighbour, and sent {back}")
+    expect("n1" not in back, "n4 received an update from n1, its only neighbour, and sent it back to n1")
+    expect(
+        not back,
+        f"n4's only neighbour is n1, but it sent a batch to {by_number(back)}",
+        rule=Requirement("updates are queued only for self.neighbours"),
+    )
     leaf.deliver("n1", News(seen("n3", 2)))
     leaf.deliver("c1", Request(1, "post", "smoke"))
     expect(
         "flush" in leaf.timers,
         "a client posted an update at n4, but no timer is set, so the update would never be sent",
+        rule=flush_is_not_put_off,
     )
     parcel = told(leaf, leaf.fire, "flush")
     expect(
         parcel == {"n1": [(("n4", 1, "smoke"),)]},
         f"a client posted an update at n4, which sent {parcel}; expected only that update, sent to n1",
+        rule=parcels_hold_all,
     )
 
 
@@ -828,10 +880,9 @@ def total_of(node):
 
 @checks(
     "3.5",
-    "the merge takes the maximum for each node",
+    "the merge keeps the higher count for each node, and a missing entry counts as 0",
     points=2,
     source="Shapiro et al. 2011: G-counter",
-    look_at="the maximum of each pair of entries",
 )
 def merge_is_a_maximum(program):
     node = counter_of(program, own=5)
@@ -842,9 +893,14 @@ def merge_is_a_maximum(program):
         ((), 16),
         ((("n4", 1),), 17),
     ):
+        before = dict(node.observe()["counts"])
         node.deliver("n2", Counts(counts))
         got = total_of(node)
-        expect(got == wanted, f"after merging {counts}, n1's total is {got}, expected {wanted}")
+        expect(
+            got == wanted,
+            f"n1 had {before} and received {dict(counts)} from n2; it now has {dict(node.observe()['counts'])}, with "
+            f"a total of {got}, expected a total of {wanted}",
+        )
     node.deliver("c2", Request(1, "add", 4))
     node.deliver("n2", Counts((("n2", 7),)))
     got = total_of(node)
@@ -854,13 +910,7 @@ def merge_is_a_maximum(program):
     )
 
 
-@checks(
-    "3.5",
-    "the merge is idempotent and commutative",
-    points=2,
-    source="Shapiro et al. 2011",
-    look_at="what happens when the same message is merged twice",
-)
+@checks("3.5", "the merge is idempotent and commutative", points=2)
 def merge_is_idempotent(program):
     messages = (Counts((("n2", 3), ("n3", 1))), Counts((("n2", 5),)), Counts((("n3", 4), ("n4", 2))))
     for order in permutations(messages):
@@ -877,12 +927,7 @@ def counts_sent(node, since):
     return [(to, {tower: n for tower, n in getattr(m, "counts", ()) if n}) for to, m in messages]
 
 
-@checks(
-    "3.5",
-    "the sender gets a response only if it is behind",
-    points=1,
-    look_at="the condition for sending a response",
-)
+@checks("3.5", "the sender gets one response, with the merged counts, exactly if it is behind in some entry", points=1)
 def counts_are_answered(program):
     for counts, lacks in (
         ((("n1", 5), ("n2", 3)), False),
@@ -901,7 +946,9 @@ def counts_are_answered(program):
             got = counts_sent(node, before)
             expect(
                 got == wanted,
-                f"n1 had (n1: 5, n2: 3) and received {counts}{time}; it sent {got}, expected {wanted}",
+                f"n1 had (n1: 5, n2: 3) and received {dict(counts)} from n2{time}; it sent {got or 'nothing'}, "
+                f"expected {wanted or 'nothing'}",
+                look_at=RETRIED if time and lacks else "",
             )
     node = counter_of(program, own=1)
     before = len(node.sent)
@@ -932,9 +979,9 @@ def counts_are_answered(program):
         node.deliver(source, Counts(tuple(sorted(counts.items()))))
         is_behind = any(count > counts.get(id, 0) for id, count in known.items())
         got, wanted = counts_sent(node, before), [(source, known)] if is_behind else []
-        expect(got == wanted, f"{what}; it sent {got}, expected {wanted}")
         merged = {id: count for id, count in dict(node.observe()["counts"]).items() if count}
-        expect(merged == known, f"{what}; it now has {merged}, expected {known}", look_at="the merge")
+        expect(merged == known, f"{what}; it now has {merged}, expected {known}", rule=merge_is_a_maximum)
+        expect(got == wanted, f"{what}; it sent {got or 'nothing'}, expected {wanted or 'nothing'}")
     for seed, peers in enumerate((("n1",), ("n1", "n10", "n3"), (*NINE[2:], "n1", "n10"))):
         node = by_hand(program, "Counter", "n2", peers=peers, clients=("c1",))
         expect_counter_follows_model(node, peers, Random(seed))
@@ -966,12 +1013,12 @@ def expect_counter_follows_model(node, peers, random):
         got, wanted = counts_sent(node, before), [(source, positive)] if is_behind else []
         stored = dict(node.observe()["counts"])
         may_respond = stored.keys() > counts.keys()  # passing on a 0 ends only if the receiver stores it
+        merged = {id: count for id, count in stored.items() if count}
+        expect(merged == positive, f"{what}; it now has {merged}, expected {positive}", rule=merge_is_a_maximum)
         expect(
             got == wanted or (may_respond and got == [(source, positive)]),
-            f"{what}; it sent {got} (entries of 0 not shown), expected {wanted}",
+            f"{what}; it sent {got or 'nothing'} (entries of 0 not shown), expected {wanted or 'nothing'}",
         )
-        merged = {id: count for id, count in stored.items() if count}
-        expect(merged == positive, f"{what}; it now has {merged}, expected {positive}", look_at="the merge")
 
 
 # -- Part G: all together ----------------------------------------------------------------------------
@@ -1013,6 +1060,7 @@ def all_have_all(run):
     )
 
 
+@Requirement("every node ends up with every acknowledged update, and only with posted ones")
 def expect_all_have_all(run, when):
     if run.violation is None:
         lacking = all_have_all(run)
@@ -1020,13 +1068,7 @@ def expect_all_have_all(run, when):
         expect(any(op.outcome == "ok" for op in run.history), "no client's operation succeeded")
 
 
-@checks(
-    "3.G",
-    "all nodes converge after a partition heals",
-    points=3,
-    source=DEMERS,
-    look_at="the push and the pull in on_digest, and the forwarding in on_news",
-)
+@checks("3.G", "all nodes converge after a partition heals", points=3)
 def partitions_heal(program):
     for count, runs in ((9, 4), (5, 4)):
 
@@ -1075,13 +1117,7 @@ def troubled(run, until_ms=2_500):
 HOSTILE = Link(delay_ms=(1, 30), loss=0.15, duplication=0.15, tail=0.1, tail_ms=250)
 
 
-@checks(
-    "3.G",
-    "no acknowledged update is lost despite loss, duplication and crashes",
-    points=3,
-    source=DEMERS,
-    look_at="your call to self.keep, and any updates that on_digest omits",
-)
+@checks("3.G", "no acknowledged update is lost despite loss, duplication and crashes", points=3)
 def nothing_is_lost(program):
     def play(run):
         troubled(run)
@@ -1092,9 +1128,7 @@ def nothing_is_lost(program):
     scenarios(program, towers("AntiEntropy", 7, each=10), play, runs=6, link=HOSTILE, needs=needs)
 
 
-@checks(
-    "3.G", "converged nodes exchange only digests", points=2, source=DEMERS, look_at="unnecessary messages"
-)
+@checks("3.G", "converged nodes exchange only digests", points=2)
 def agreeing_is_cheap(program):
     def play(run):
         run.run(4_000)
@@ -1111,12 +1145,7 @@ def agreeing_is_cheap(program):
     scenarios(program, towers("AntiEntropy", 9), play, runs=4)
 
 
-@checks(
-    "3.G",
-    "updates still spread after the hub crashes",
-    points=2,
-    look_at="whether anti-entropy works between nodes that are not neighbours",
-)
+@checks("3.G", "updates still spread after the hub crashes", points=2)
 def hubs_may_burn(program):
     for role in ("Star", "Courier"):
 
@@ -1133,7 +1162,6 @@ def hubs_may_burn(program):
     "a rumour reaches almost every node and then dies out",
     points=3,
     source=f"{DEMERS}, section 1.4: residue and traffic",
-    look_at="which peers a round contacts, and when a node stops",
     not_shown="that every node is reached: a rumour can die out too early",
 )
 def rumours_spread_and_die(program):
@@ -1156,13 +1184,7 @@ def rumours_spread_and_die(program):
     scenarios(program, system, play, runs=4, link=Link(delay_ms=(1, 20)))
 
 
-@checks(
-    "3.G",
-    "rumour mongering with anti-entropy reaches every node",
-    points=2,
-    source=DEMERS,
-    look_at="both spread and on_digest",
-)
+@checks("3.G", "rumour mongering with anti-entropy reaches every node", points=2)
 def backed_rumours_reach_all(program):
     def play(run):
         run.at(0, run.isolate, "n7").at(3_000, run.heal)
@@ -1198,6 +1220,7 @@ def _within(run, messages, median_ms, most_ms):
         len(heard) == 400 and not unheard,
         f"of 400 updates, {400 - len(heard)} were never sent, and {unheard} deliveries of the others "
         "are missing",
+        rule=Requirement("every update reaches every node"),
     )
     late = [max(times.values()) - min(times.values()) for times in heard]
     each = messages_between_nodes(run) / 400
@@ -1217,7 +1240,6 @@ def _within(run, messages, median_ms, most_ms):
     "star: under 30 messages per update, median latency under 400 ms, maximum under 600 ms",
     points=3,
     source="Gossip Glomers, challenge 3d",
-    look_at="whether an update is sent back to the node that it came from",
 )
 def efficient_and_quick(program):
     rush(program, "Star", messages=30, median_ms=400, most_ms=600)
@@ -1228,7 +1250,6 @@ def efficient_and_quick(program):
     "batching: under 20 messages per update, median latency under 1 s, maximum under 2 s",
     points=3,
     source="Gossip Glomers, challenge 3e",
-    look_at="when batches are sent, and how often",
 )
 def efficient_and_thrifty(program):
     rush(program, "Courier", messages=20, median_ms=1_000, most_ms=2_000)
@@ -1252,13 +1273,7 @@ def added(run, *outcomes):
     return sum(op.value for op in run.history if op.f == "add" and op.outcome in outcomes)
 
 
-@checks(
-    "3.G",
-    "the counter converges to the sum of all increments",
-    points=3,
-    source="Shapiro et al. 2011; Maelstrom's g-counter",
-    look_at="whether your merge counts an increment twice or loses one",
-)
+@checks("3.G", "the counter converges to the sum of all increments", points=3)
 def totals_are_right(program):
     def play(run):
         troubled(run)
@@ -1288,7 +1303,7 @@ def never_too_many(run):
     return None
 
 
-@checks("3.G", "a node's total never decreases", points=1, look_at="whether a merge can lower an entry")
+@checks("3.G", "a node's total never decreases", points=1)
 def totals_never_sink(program):
     def play(run):
         run.run(5_000)

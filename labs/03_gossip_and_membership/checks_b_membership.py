@@ -28,7 +28,8 @@ from given import (
     messages_between_nodes,
 )
 
-from labkit import Link, System, by_hand, checks, expect, scenarios
+from labkit import Link, Requirement, System, by_hand, checks, expect, scenarios
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.nemesis import LINKS, NODES, calm, swarm
 from labkit.runs.network import Stream
@@ -49,17 +50,15 @@ def suspects(node):
     """Whom the node suspects, when it looks."""
     node.fire("beat")
     found = node.observe()["suspected"]
-    expect(isinstance(found, frozenset), f"self.suspected is {found}, expected a set")
+    expect(
+        isinstance(found, frozenset),
+        f"self.suspected is not a set; its contents are {found}",
+        rule=Requirement("self.suspected is a set"),
+    )
     return set(found)
 
 
-@checks(
-    "3.6",
-    "a peer is suspected exactly when its timeout has expired",
-    points=2,
-    source="Chandra & Toueg 1996",
-    look_at="the comparison with self.limit_ms",
-)
+@checks("3.6", "a peer is suspected exactly if it has been silent for more than self.limit_ms", points=2)
 def silence_is_suspected(program):
     node = watching(program)
     expect(
@@ -70,13 +69,19 @@ def silence_is_suspected(program):
     node.deliver("n2", Heartbeat())
     node.pass_ms(TIMEOUT_MS - 200)
     got = suspects(node)
-    expect(not got, f"no peer has been silent for more than {TIMEOUT_MS} ms, but n1 suspects {sorted(got)}")
+    expect(
+        not got,
+        f"n3 and n4 have been silent for exactly the timeout, {TIMEOUT_MS} ms, and n2 for {TIMEOUT_MS - 200} ms; n1 "
+        f"suspects {sorted(got)}, expected nobody",
+        look_at="how you compute a peer's silence" if "n2" in got else "the comparison with self.limit_ms",
+    )
     node.pass_ms(1)
     got = suspects(node)
     expect(
         got == {"n3", "n4"},
         f"n3 and n4 have been silent for {TIMEOUT_MS + 1} ms, n2 for 151, and self.limit_ms is {TIMEOUT_MS}; "
         f"n1 suspects {sorted(got) or 'nobody'}, expected n3 and n4",
+        look_at="" if got else "the condition for a timeout, and whether look assigns the result to self.suspected",
     )
     node.pass_ms(200)
     got = suspects(node)
@@ -92,16 +97,11 @@ def silence_is_suspected(program):
             got == wanted,
             f"self.limit_ms is {limit_ms} and all peers have been silent for {silence_ms} ms; n1 "
             f"suspects {sorted(got)}, expected {sorted(wanted)}",
+            look_at="the timeout that you compare with: it differs between detectors",
         )
 
 
-@checks(
-    "3.6",
-    "a heartbeat clears the suspicion",
-    points=2,
-    source="Chandra & Toueg 1996: eventual accuracy",
-    look_at="whether peers are ever removed from the set",
-)
+@checks("3.6", "a heartbeat clears the suspicion", points=2)
 def trust_returns(program):
     node = watching(program)
     for turn in range(1, 4):
@@ -110,10 +110,16 @@ def trust_returns(program):
             suspects(node) == {"n2", "n3", "n4"},
             f"all peers have timed out (round {turn}), but n1 suspects only "
             f"{sorted(node.observe()['suspected'])}",
+            rule=silence_is_suspected,
         )
         node.deliver("n3", Heartbeat())
         got = suspects(node)
-        expect(got == {"n2", "n4"}, f"after a new heartbeat from n3, n1 suspects {sorted(got)}, expected n2 and n4")
+        expect(
+            got == {"n2", "n4"},
+            f"after a new heartbeat from n3, n1 suspects {sorted(got)}, expected n2 and n4",
+            look_at="whether peers are ever removed from the set" if "n3" in got else "",
+            rule=None if "n3" in got else silence_is_suspected,
+        )
         for peer in ("n2", "n4"):
             node.deliver(peer, Heartbeat())
         got = suspects(node)
@@ -139,7 +145,7 @@ def trust_returns(program):
                         got == wanted,
                         f"the peers have been silent for {silent} ms and the timeout is {limit_ms} ms; n2 "
                         f"suspects {sorted(got)}, expected {sorted(wanted)}",
-                        look_at="whether the result depends only on the current silence of each peer",
+                        rule=silence_is_suspected,
                     )
             node.restart()
 
@@ -147,9 +153,12 @@ def trust_returns(program):
 # -- 3.7 Phi -----------------------------------------------------------------------------------------
 
 
-def beaten(program, intervals, peer="n2"):
-    """A detector that has heard `peer` after each of these intervals; enough of them fill the window."""
-    node = watching(program, "PhiDetector")
+def beaten(program, intervals, peer="n2", *, alone=False):
+    """A detector that has heard `peer` after each of these intervals; enough of them fill the window.
+
+    Its other peers stay silent, so their φ reaches the cap. With `alone`, it has no other peers.
+    """
+    node = by_hand(program, "PhiDetector", "n1", peers=(peer,)) if alone else watching(program, "PhiDetector")
     for interval in intervals:
         node.pass_ms(interval)
         node.deliver(peer, Heartbeat())
@@ -178,10 +187,16 @@ def mistaken(intervals, silence_ms, phi):
     mean, sigma = statistics.fmean(intervals), max(SIGMA_MIN_MS, statistics.pstdev(intervals))
     planned = "the mean: your φ assumes the nominal 100 ms, not the mean of the observed intervals"
     others = (
+        (mean, statistics.stdev(intervals), "sigma: the divisor in the variance must be that of a whole population"),
         (mean, sigma**2, f"sigma: your φ uses the variance, {sigma**2:.0f}, instead of its square root"),
         (100, sigma, planned),
         (100, statistics.pstdev(intervals, 100), planned),
     )
+    correct = expected_phi(intervals, silence_ms)
+    if abs(phi - correct * math.log(10)) < 0.001:
+        return "the base of the logarithm"
+    if abs(phi + correct) < 0.001:
+        return "the sign of the logarithm"
     found = (what for *given, what in others if abs(phi + math.log10(chance_of_later(silence_ms, *given) or 1)) < 0.001)
     return next(found, "")
 
@@ -199,13 +214,12 @@ WORSE = [90.0] * 150 + [190.0] * 50
 
 @checks(
     "3.7",
-    "phi is the negative logarithm of the probability",
+    "phi is -log10 of the probability, given the mean and the population standard deviation",
     points=3,
     source=f"{PHI}, section 4",
-    look_at="the mean, the standard deviation and the base of the logarithm",
 )
 def phi_is_the_formula(program):
-    got, wanted = level(beaten(program, []), 150), expected_phi([75, 125], 150)
+    got, wanted = level(beaten(program, [], alone=True), 150), expected_phi([75, 125], 150)
     expect(
         abs(got - wanted) < 0.02,
         f"with only the initial intervals of 75 and 125 ms and a silence of 150 ms, φ is {got:.3f}; "
@@ -213,7 +227,7 @@ def phi_is_the_formula(program):
         look_at=mistaken([75, 125], 150, got),
     )
     for intervals in (STUTTER, WORSE, [90.0, 110.0] * 100):
-        node, silence = beaten(program, intervals), 0
+        node, silence = beaten(program, intervals, alone=True), 0
         for share in (0, 0.5, 1.0, 1.3, 1.8):
             before, silence = silence, share * statistics.fmean(intervals)
             got, wanted = level(node, silence - before), expected_phi(intervals, silence)
@@ -225,25 +239,28 @@ def phi_is_the_formula(program):
             )
 
 
-@checks("3.7", "the standard deviation has a lower bound", points=1, look_at="SIGMA_MIN_MS")
+@checks("3.7", "sigma is at least SIGMA_MIN_MS", points=1)
 def sigma_has_a_floor(program):
     for intervals in (STEADY, [100.0] * 200):
-        got, wanted = level(beaten(program, intervals), 120), expected_phi(intervals, 120)
+        got, wanted = level(beaten(program, intervals, alone=True), 120), expected_phi(intervals, 120)
         expect(
             abs(got - wanted) < 0.02 + 0.03 * wanted,
-            f"heartbeats arrive every 98 to 102 ms, and after a silence of 120 ms φ is {got}; expected "
+            f"the intervals are {min(intervals):g} to {max(intervals):g} ms, and after a silence of 120 ms φ is "
+            f"{got}; expected "
             f"{wanted:.2f}, using a sigma of {SIGMA_MIN_MS} ms",
         )
 
 
-@checks("3.7", "phi is capped at PHI_MAX", points=1, look_at="the logarithm of 0")
+@checks("3.7", "phi is capped at PHI_MAX, and reaches it only if -log10(p) does or p is 0", points=1)
 def phi_has_a_limit(program):
     for silence in (250, 1_000, 1_000_000):
         got = level(beaten(program, STEADY), silence)
         expect(
             got == PHI_MAX,
             f"after a silence of {silence} ms, φ is {got}, expected PHI_MAX ({PHI_MAX})",
-            look_at="whether you also apply the cap when the probability is not 0" if got > PHI_MAX else "",
+            look_at="whether you also apply the cap when the probability is not 0"
+            if got > PHI_MAX
+            else "what you return for a probability that is tiny or 0",
         )
     expect_levels(
         program,
@@ -271,7 +288,7 @@ def expect_levels(program, steps, *, skip=0):
                 isinstance(got, float | int) and abs(got - wanted) < 0.02 + 0.002 * wanted,
                 f"{peer}'s last {len(recent)} intervals give a mean of {mean:.1f} and a sigma of "
                 f"{sigma:.1f}; after a silence of {silent[peer]:g} ms, φ is {got}, expected {abs(wanted):.3f}",
-                look_at="whether you compute φ afresh in every call, without changing any state",
+                rule=phi_has_a_limit if got >= PHI_MAX else lines_differ,
             )
 
     for number, (wait_ms, sender) in enumerate(steps):
@@ -289,10 +306,8 @@ def expect_levels(program, steps, *, skip=0):
 
 @checks(
     "3.7",
-    "each peer's phi uses that peer's own intervals",
+    "each call computes phi from that peer's own current intervals and silence, and changes neither",
     points=1,
-    source=PHI,
-    look_at="self.intervals[peer], self.heard_ms[peer]",
 )
 def lines_differ(program):
     node = beaten(program, [])
@@ -327,6 +342,9 @@ def lines_differ(program):
 
 # -- 3.8 Indirect pings ------------------------------------------------------------------------------
 
+CANDIDATES = Requirement("the helpers are HELPERS distinct peers that are neither DEAD nor the target, or all if fewer")
+PIGGYBACKED = Requirement("each request carries self.updates_for(helper)")
+
 
 def member_of(program, count=8, id="n1"):
     ids = [f"n{number}" for number in range(1, count + 1)]
@@ -347,13 +365,7 @@ def answer_it(node, target, number):
     node.deliver(target, PingReply(number, node.id))
 
 
-@checks(
-    "3.8",
-    "helpers are asked to ping the target",
-    points=2,
-    source=f"{SWIM}, section 3.1",
-    look_at="which members you ask, and the fields of the PingRequest",
-)
+@checks("3.8", "HELPERS distinct peers other than the target are asked to ping it", points=2)
 def helpers_are_asked(program):
     node = member_of(program)
     for _ in range(30):
@@ -361,7 +373,7 @@ def helpers_are_asked(program):
         others = [to for to, _ in asked]
         expect(
             len(asked) == HELPERS == len(set(others)) and target not in others and "c1" not in others,
-            f"{target} did not reply, and n1 asked {others}; expected {HELPERS} distinct peers other "
+            f"{target} did not reply, and n1 asked {others or 'nobody'}; expected {HELPERS} distinct peers other "
             "than the target",
         )
         odd = next(
@@ -376,22 +388,18 @@ def helpers_are_asked(program):
             odd is None,
             f"probe {number} of {target} timed out, and n1 sent {odd}; expected a PingRequest with that "
             "number and target",
+            rule=Requirement("each helper gets a PingRequest with the probe's number and the target"),
         )
         expect(
             number > 1 or all(m.updates == (Update("n1", ALIVE, 0),) for _, m in asked),
             "n1 has just started and should piggyback that it is alive, but its requests carry "
             f"{[m.updates for _, m in asked]}",
+            rule=PIGGYBACKED,
         )
         answer_it(node, target, number)
 
 
-@checks(
-    "3.8",
-    "helpers are chosen at random",
-    points=1,
-    source=SWIM,
-    look_at="whether you make a new random choice for each probe",
-)
+@checks("3.8", "the helpers are chosen at random, afresh for each probe", points=1)
 def helpers_are_random(program):
     node, groups, asked_ever = member_of(program), set(), set()
     choices = []
@@ -419,6 +427,7 @@ def helpers_are_random(program):
         sorted(one) == sorted(other),
         f"in two runs with the same seed, n1 asked {one} and {other}, expected the same helpers",
         look_at="whether you use self.random, which is seeded, rather than the random module",
+        rule=Requirement("random choices come from self.random, so that a run can be replayed"),
     )
 
 
@@ -447,13 +456,25 @@ def few_helpers(program):
             others, able = [to for to, _ in asked], by_number(set(peers) - {target})
             expect(
                 len(others) == len(set(others)) == min(HELPERS, len(able)) and set(others) <= set(able),
-                f"{target} did not reply, and n2 asked {others}; expected {min(HELPERS, len(able))} "
-                f"distinct helpers out of {able}",
+                f"{target} did not reply, and n2 asked {others}; expected "
+                f"{counted(min(HELPERS, len(able)), 'distinct helper')} out of {able}",
+                rule=CANDIDATES,
             )
             answer_it(node, target, number)
     with suppress(Unwritten):  # without exercise 3.10, every member stays alive
         for count in (3, 5, 7):
             expect_helpers_follow_table(member_of(program, count), count, Random(count))
+        node, asked_ever = member_of(program, 6), set()
+        hear(node, Update("n4", SUSPECT, 0))
+        for _ in range(40):
+            target, number, asked = unanswered(node)
+            asked_ever |= {to for to, _ in asked}
+            answer_it(node, target, number)
+        expect(
+            "n4" in asked_ever or "n4" not in node.observe()["suspects"],
+            "n1 suspects n4, but has not declared it dead; in 40 probes, it never asked n4 for help",
+            rule=Requirement("every peer that is not DEAD is a candidate, even a suspected one"),
+        )
 
 
 def expect_helpers_follow_table(node, count, random):
@@ -469,12 +490,13 @@ def expect_helpers_follow_table(node, count, random):
         seen, before = node.observe(), len(node.sent)
         node.fire("no reply")
         asked, able = node.sent[before:], [id for id in seen["members"] if id not in (node.id, target)]
-        others = [to for to, _ in asked]
+        others, dead = [to for to, _ in asked], [id for id in peers if id not in seen["members"]]
         expect(
             len(others) == len(set(others)) == min(HELPERS, len(able)) and set(others) <= set(able),
-            f"n1 lists {seen['members']} and suspects {seen['suspects']}; {target} did not reply, and n1 "
-            f"asked {others}; expected {min(HELPERS, len(able))} distinct helpers out of {able}",
-            look_at="the current self.table: every peer that is not DEAD is a candidate, except the target",
+            f"n1 has the DEAD peers {dead} and suspects {list(seen['suspects'])}; {target} did not reply, and n1 "
+            f"asked {others}; expected {counted(min(HELPERS, len(able)), 'distinct helper')} out of {able}",
+            look_at="how you find the candidates in the current self.table",
+            rule=CANDIDATES,
         )
         for to, request in asked:
             expect(
@@ -482,6 +504,7 @@ def expect_helpers_follow_table(node, count, random):
                 f"n1 suspects {to}, but its request to {to} carries {request.updates}; expected it to "
                 "include that suspicion",
                 look_at="the argument that you pass to self.updates_for",
+                rule=PIGGYBACKED,
             )
         answer_it(node, target, probes[0].number)
 
@@ -507,10 +530,9 @@ def incarnation(node):
 
 @checks(
     "3.9",
-    "a member refutes a suspicion with a higher incarnation",
+    "SUSPECT or DEAD at self.incarnation or higher is refuted with the update's incarnation plus one",
     points=2,
     source=f"{SWIM}, section 4.2",
-    look_at="the new incarnation number, and the call to self.spread",
 )
 def rumours_are_refuted(program):
     node = member_of(program)
@@ -529,21 +551,20 @@ def rumours_are_refuted(program):
             incarnation(node) == now,
             f"in incarnation {before}, n1 heard that it is {status.name} in incarnation {said}; its "
             f"incarnation is now {incarnation(node)}, expected {now}",
+            look_at="which updates you refute, and the value that you assign to self.incarnation"
+            if incarnation(node) == before
+            else "the number from which you compute the new incarnation",
         )
         expect(
             Update("n1", ALIVE, now) in told,
             f"n1 heard that it is {status.name} in incarnation {said}; its next message carries "
             f"{told}, expected ALIVE with incarnation {now}",
+            look_at="the call to self.spread, and its argument",
+            rule=Requirement("a refutation is announced with self.spread(self.id)"),
         )
 
 
-@checks(
-    "3.9",
-    "stale suspicions and ALIVE updates are ignored",
-    points=2,
-    source=SWIM,
-    look_at="which updates need to be refuted",
-)
+@checks("3.9", "stale suspicions and ALIVE updates are ignored", points=2)
 def old_rumours_are_ignored(program):
     node = member_of(program)
     hear(node, Update("n1", SUSPECT, 2))
@@ -562,12 +583,14 @@ def old_rumours_are_ignored(program):
             incarnation(node) == before,
             f"in incarnation {before}, n1 received {update} and moved to incarnation "
             f"{incarnation(node)}, expected no change",
+            look_at="which updates need to be refuted",
         )
         told = hear(node, source="n5")
         expect(
             not told,
             f"in incarnation {before}, n1 received {update}, which needs no refutation, but then sent "
             f"{told} to n5",
+            look_at="which updates lead to a call to self.spread",
         )
     disk = node.storage.get("incarnation", "nothing")
     node.restart()
@@ -576,7 +599,8 @@ def old_rumours_are_ignored(program):
         before > reached,
         f"n1 crashed in incarnation {reached} with {disk} on disk, and restarted in incarnation {before}, "
         "expected a higher one",
-        look_at="whether you save the incarnation after increasing it",
+        look_at="what you save when you refute, and under which name",
+        rule=incarnations_survive,
     )
     hear(node, Update("n1", DEAD, 1))
     got = incarnation(node)
@@ -587,12 +611,7 @@ def old_rumours_are_ignored(program):
     )
 
 
-@checks(
-    "3.9",
-    "the incarnation number survives a crash",
-    points=2,
-    look_at="what you save, and under which name",
-)
+@checks("3.9", "each new incarnation is saved under the name 'incarnation', so that it survives a crash", points=2)
 def incarnations_survive(program):
     for *heard, last in ((SUSPECT, DEAD), (DEAD, SUSPECT), (SUSPECT,)):
         node = member_of(program)
@@ -604,6 +623,7 @@ def incarnations_survive(program):
             incarnation(node) > reached,
             f"n1 crashed in incarnation {reached} and restarted in incarnation {incarnation(node)}, "
             "expected a higher one; otherwise its updates look stale",
+            look_at="whether every refutation saves the new incarnation",
         )
     node, current = by_hand(program, "Swim", "n10", peers=("n1", "n2", "n3"), storage={"incarnation": 7}), 8
     for status, said in (
@@ -630,9 +650,11 @@ def incarnations_survive(program):
         expect_spread(node, update, is_due, what)
         got, saved = incarnation(node), node.storage.get("incarnation")
         expect(
-            got == saved == current,
-            f"{what}; its incarnation is now {got}, with {saved} on disk, expected {current} for both",
+            got == current,
+            f"{what}; its incarnation is now {got}, expected {current}",
+            rule=rumours_are_refuted if is_due else old_rumours_are_ignored,
         )
+        expect(saved == current, f"{what}; its incarnation is now {got}, but {saved} is on disk")
 
 
 def expect_spread(node, update, is_due, what):
@@ -648,7 +670,10 @@ def expect_spread(node, update, is_due, what):
         has_started == is_due,
         f"{what} and {'called' if has_started else 'did not call'} self.spread({update.member!r}), "
         f"expected {'a' if is_due else 'no'} call",
-        look_at="when you call self.spread: an earlier update that is still spreading makes no difference",
+        look_at="when you call self.spread: an earlier update that is still spreading makes no difference"
+        if is_due and before is not None
+        else "",
+        rule=Requirement("self.spread is called for exactly the updates that are refuted or accepted"),
     )
 
 
@@ -666,41 +691,41 @@ def wins(update, known):
 EVERY = [Update("n3", status, number) for number, status in product((0, 1, 2), (ALIVE, SUSPECT, DEAD))]
 
 
-@checks(
-    "3.10",
-    "a higher incarnation wins, and a worse status breaks ties",
-    points=3,
-    source=f"{SWIM}, section 4.2",
-    look_at="which field you compare first",
-)
+@checks("3.10", "a higher incarnation wins, and a worse status breaks ties", points=3)
 def precedence_is_kept(program):
     for known, update in product(EVERY, EVERY):
         node = member_of(program)
-        hear(node, known)
-        hear(node, update)
-        got, wanted = table_of(node)["n3"], max(known, update, key=lambda u: (u.incarnation, u.status.value))
-        expect(
-            got == wanted,
-            f"n1 had {_short(known)} for n3 and received {_short(update)}; it now has {_short(got)}, "
-            f"expected {_short(wanted)}",
-        )
+        _expect_entry(node, Update("n3", ALIVE, 0), known)
+        _expect_entry(node, known, update)
         others = {
             peer: u for peer, u in table_of(node).items() if peer != "n3" and u != Update(peer, ALIVE, 0)
         }
-        expect(not others, f"updates about n3 changed n1's entries for other members: {others}")
+        expect(
+            not others,
+            f"updates about n3 changed n1's entries for other members: {others}",
+            rule=Requirement("an update changes only its own member's entry"),
+        )
+
+
+def _expect_entry(node, known, update):
+    """Deliver `update` to a node whose entry for n3 is `known`, and check which of the two it keeps."""
+    hear(node, update)
+    got, wanted = table_of(node)["n3"], update if wins(update, known) else known
+    expect(
+        got == wanted,
+        f"n1 had {_short(known)} for n3 and received {_short(update)}; it now has {_short(got)}, "
+        f"expected {_short(wanted)}",
+        look_at="how you compare two updates with the same incarnation, and what you store"
+        if update.incarnation == known.incarnation
+        else "how you compare two updates with different incarnations",
+    )
 
 
 def _short(update):
     return f"{update.status.name} (incarnation {update.incarnation})"
 
 
-@checks(
-    "3.10",
-    "the order of updates does not matter",
-    points=1,
-    source=SWIM,
-    look_at="whether a stale update can overwrite a newer one",
-)
+@checks("3.10", "the order of updates does not matter", points=1)
 def order_does_not_matter(program):
     updates = (
         Update("n3", ALIVE, 1),
@@ -721,13 +746,7 @@ def order_does_not_matter(program):
     )
 
 
-@checks(
-    "3.10",
-    "an update is disseminated only if it is accepted",
-    points=2,
-    source=f"{SWIM}, section 4.1",
-    look_at="self.spread",
-)
+@checks("3.10", "an update is disseminated exactly if it is accepted", points=2)
 def beliefs_are_spread(program):
     node = member_of(program)
     for update, is_new in (
@@ -753,19 +772,17 @@ def beliefs_are_spread(program):
             told == ([update] if is_new else []),
             f"n1 had {_short(before)} for n3 and received {_short(update)}, which is "
             f"{'a higher incarnation' if higher else 'a worse status' if is_new else 'not newer'}; its "
-            f"next message carries {told or 'nothing about n3'}",
+            f"next message carries {told or 'nothing about n3'}, expected {'that update' if is_new else 'nothing'}",
             look_at="an update with the same status but a higher incarnation, which is also new"
             if higher and update.status is before.status
-            else "",
+            else "which updates lead to a call to self.spread, and its argument",
         )
 
 
 @checks(
     "3.10",
-    "only a newly accepted suspicion starts the timer",
+    "every accepted SUSPECT update, and no other, sets the timer ('suspect', member) to SUSPECT_MS",
     points=2,
-    source=f"{SWIM}, section 4.2",
-    look_at="when you set the suspicion timer",
 )
 def suspicion_has_a_timer(program):
     node = member_of(program)
@@ -789,7 +806,7 @@ def suspicion_has_a_timer(program):
             clocks == wanted,
             f"n1 had {_short(before)} for n3, received {_short(update)}, and set {said}, expected {due}",
             look_at="whether every accepted SUSPECT update starts the timer, whatever the previous status was"
-            if sets
+            if sets and not clocks and before.status is not ALIVE
             else "",
         )
     node.fire(("suspect", "n3"))
@@ -797,6 +814,7 @@ def suspicion_has_a_timer(program):
     expect(
         got == Update("n3", DEAD, 3),
         f"n3's suspicion timer expired, and n1 has {_short(got)} for it, expected DEAD (incarnation 3)",
+        rule=precedence_is_kept,
     )
     peers = ("n1", "n10", "n3")
     node = by_hand(program, "Swim", "n2", peers=("n4", *peers), storage={"incarnation": 4})
@@ -822,15 +840,27 @@ def suspicion_has_a_timer(program):
         table[update.member] = update if is_new else known
         expect_spread(node, update, is_new, what)
         got = table_of(node)
-        expect(got == table, f"{what}; its table is now {got}, expected {table}")
+        odd = {id: got.get(id) for id in {*got, *table} if got.get(id) != table.get(id)}
+        expect(
+            not odd,
+            f"{what}; its table now has {odd}, expected { {id: table.get(id) for id in odd} }",
+            rule=precedence_is_kept,
+        )
         started = [effect[1] for effect in node.effects if effect[0] == "set_timer"]
         wanted = [("suspect", update.member)] if is_new and update.status is SUSPECT else []
         expect(started == wanted, f"{what}, and set the timers {started}, expected {wanted}")
         lost = [id for id in peers if table[id].status is SUSPECT and ("suspect", id) not in node.timers]
-        expect(not lost, f"{what}, and cancelled the suspicion timer of {lost}, which it still suspects")
+        expect(
+            not lost,
+            f"{what}, and cancelled the suspicion timer of {lost}, which it still suspects",
+            rule=Requirement("the timer of a suspected member keeps running until an update overrides the suspicion"),
+        )
 
 
 # -- Part M: the group -------------------------------------------------------------------------------
+
+
+REMOVED = Requirement("a member that has crashed or is unreachable is removed, and no other")
 
 
 def group(count):
@@ -865,14 +895,13 @@ def watch(run, ids, until_ms, *, by=None, every_ms=100):
     return missing
 
 
+@Requirement("a member that is running and reachable is not declared dead")
 def expect_none_evicted(missing, why):
     at_ms, who, whom = missing[0] if missing else (0, "", "")
     expect(not missing, f"{why}, but {who} had declared {whom} dead by {at_ms:g} ms")
 
 
-@checks(
-    "3.M", "dead members are not used as helpers", points=1, source=SWIM, look_at="self.table in ask_others"
-)
+@checks("3.M", "the helpers are chosen from the peers that are neither DEAD nor the target", points=1)
 def dead_do_not_help(program):
     node = member_of(program, 6)
     hear(node, Update("n3", DEAD, 0), Update("n5", DEAD, 0), Update("n4", SUSPECT, 0))
@@ -912,13 +941,7 @@ def dead_do_not_help(program):
                 )
 
 
-@checks(
-    "3.M",
-    "each helper gets the updates that concern it",
-    points=1,
-    source=f"{SWIM}, section 4.1",
-    look_at="the argument that you pass to self.updates_for",
-)
+@checks("3.M", "each helper gets the updates that concern it", points=1)
 def helpers_hear_of_themselves(program):
     node, suspicion = member_of(program, 6), Update("n4", SUSPECT, 0)
     hear(node, suspicion)
@@ -935,16 +958,14 @@ def helpers_hear_of_themselves(program):
                 f"{request.updates}, expected {wanted}",
             )
         answer_it(node, target, number)
-    expect("n4" in asked_ever, "a suspected member can still be a helper, but in 40 probes n1 never asked n4")
+    expect(
+        "n4" in asked_ever,
+        "a suspected member can still be a helper, but in 40 probes n1 never asked n4",
+        rule=CANDIDATES,
+    )
 
 
-@checks(
-    "3.M",
-    "every member detects a crash within 7 seconds",
-    points=3,
-    source=f"{SWIM}: completeness",
-    look_at="end_period, apply and the suspicion timer",
-)
+@checks("3.M", "every member detects a crash within 7 seconds", points=3)
 def crashes_are_found(program):
     for count, dying in ((7, 1), (5, 2), (2, 1)):
 
@@ -961,31 +982,20 @@ def crashes_are_found(program):
         scenarios(program, group(count), play, runs=6, needs=("crash",))
 
 
-@checks(
-    "3.M",
-    "a restarted member rejoins",
-    points=2,
-    source=SWIM,
-    look_at="whether ALIVE with a higher incarnation overrides DEAD",
-)
+@checks("3.M", "a restarted member rejoins", points=2)
 def restarts_are_seen(program):
     def play(run):
         id = Stream(run.seed, "who").choice(run.system.node_ids)
         run.at(1_000, run.crash, id).at(9_000, run.restart, id).run(8_900)
-        expect_lists(run, [i for i in run.system.node_ids if i != id], f"8 s after {id} crashed")
+        with REMOVED:
+            expect_lists(run, [i for i in run.system.node_ids if i != id], f"8 s after {id} crashed")
         run.run(15_000)
         expect_lists(run, run.system.node_ids, f"6 s after {id} restarted")
 
     scenarios(program, group(6), play, runs=8, needs=("crash", "restart"))
 
 
-@checks(
-    "3.M",
-    "a slow member is not declared dead",
-    points=3,
-    source=f"{SWIM}, section 4.2: suspicion",
-    look_at="refute, and the length of the suspicion timer",
-)
+@checks("3.M", "a slow member is not declared dead", points=3, source=f"{SWIM}, section 4.2: suspicion")
 def slow_members_stay(program):
     def play(run):
         id = Stream(run.seed, "who").choice(run.system.node_ids)
@@ -993,18 +1003,16 @@ def slow_members_stay(program):
         run.at(500, run.slow, id, (60, 250)).run(16_000)
         expect_none_evicted(missing, f"{id} is only slow")
         raised = run.observe(id).get("incarnation", 0)
-        expect(raised > 0, f"{id} was slow for 15 s, but never refuted a suspicion")
+        expect(
+            raised > 0,
+            f"{id} was slow for 15 s, but never refuted a suspicion",
+            rule=Requirement("a slow member is suspected, and refutes the suspicion"),
+        )
 
     scenarios(program, group(6), play, runs=4, needs=("slow",))
 
 
-@checks(
-    "3.M",
-    "no member is declared dead because of message loss",
-    points=2,
-    source=SWIM,
-    look_at="indirect probes and refute",
-)
+@checks("3.M", "no member is declared dead because of message loss", points=2)
 def losses_strike_nobody_off(program):
     def play(run):
         missing = watch(run, run.system.node_ids, 15_000)
@@ -1015,13 +1023,7 @@ def losses_strike_nobody_off(program):
     scenarios(program, group(7), play, runs=5, link=link, needs=("loss", "duplication"))
 
 
-@checks(
-    "3.M",
-    "one broken link causes no suspicion",
-    points=2,
-    source=f"{SWIM}, section 3.1",
-    look_at="the indirect probes in ask_others",
-)
+@checks("3.M", "one broken link causes no suspicion", points=2, source=f"{SWIM}, section 3.1")
 def broken_pairs_stay(program):
     def play(run):
         one, two = Stream(run.seed, "pair").choice(run.system.node_ids[:3]), "n5"
@@ -1037,20 +1039,15 @@ def broken_pairs_stay(program):
     scenarios(program, group(6), play, runs=4, link=Link(delay_ms=(1, 8)), needs=("cut",))
 
 
-@checks(
-    "3.M",
-    "the group reunites after a partition",
-    points=3,
-    source=SWIM,
-    look_at="what a member does when it learns that it was declared dead",
-)
+@checks("3.M", "the group reunites after a partition", points=3)
 def partitions_heal_lists(program):
     def play(run):
         side = Stream(run.seed, "side").some(run.system.node_ids)[:3]
         rest = [id for id in run.system.node_ids if id not in side]
         run.at(500, run.partition, side, rest).run(12_000)
-        expect_lists(run, side, "11.5 s into the partition", of=side)
-        expect_lists(run, rest, "11.5 s into the partition", of=rest)
+        with REMOVED:
+            expect_lists(run, side, "11.5 s into the partition", of=side)
+            expect_lists(run, rest, "11.5 s into the partition", of=rest)
         run.heal()
         run.run(22_000)
         expect_lists(run, run.system.node_ids, "10 s after the partition healed")
@@ -1058,6 +1055,7 @@ def partitions_heal_lists(program):
         expect(
             raised >= 1,
             "every member was declared dead by the other side, but one rejoined without a higher incarnation",
+            rule=Requirement("a member that was declared dead rejoins only with a higher incarnation"),
         )
 
     scenarios(program, group(7), play, runs=4, needs=("partition", "cut"))
@@ -1084,31 +1082,17 @@ def deafened(program, what, cut):
     scenarios(program, group(6), play, runs=5, needs=("cut", "cut link"))
 
 
-@checks(
-    "3.M",
-    "a member that cannot send is removed and later rejoins",
-    points=1,
-    source="HSE distributed systems course: cannot send",
-    look_at="refute",
-)
+@checks("3.M", "a member that cannot send is removed and later rejoins", points=1)
 def mute_members(program):
     deafened(program, "send", lambda id, other: (id, other))
 
 
-@checks(
-    "3.M",
-    "a member that cannot receive is removed and later rejoins",
-    points=1,
-    source="HSE distributed systems course: cannot receive",
-    look_at="refute",
-)
+@checks("3.M", "a member that cannot receive is removed and later rejoins", points=1)
 def deaf_members(program):
     deafened(program, "receive", lambda id, other: (other, id))
 
 
-@checks(
-    "3.M", "late joiners are added and departing members are removed", points=1, source=SWIM, look_at="apply"
-)
+@checks("3.M", "late joiners are added and departing members are removed", points=1)
 def joining_and_leaving(program):
     system = System.of(6, "Swim", client="Keeper", workload={"c1": [("leave", "n2")]})
 
@@ -1123,13 +1107,7 @@ def joining_and_leaving(program):
     scenarios(program, system, play, runs=5, needs=("crash", "restart"))
 
 
-@checks(
-    "3.M",
-    "the load per member does not grow with the group",
-    points=1,
-    source=f"{SWIM}, section 3",
-    look_at="how many messages a member sends per period",
-)
+@checks("3.M", "the load per member does not grow with the group", points=1, source=f"{SWIM}, section 3")
 def load_is_constant(program):
     for count in (8, 30):
 
@@ -1142,22 +1120,14 @@ def load_is_constant(program):
                 "expected about 10",
             )
             run.at(4_000, run.crash, "n3").run(14_000)
-            expect_lists(
-                run,
-                [id for id in run.system.node_ids if id != "n3"],
-                f"10 s after n3 crashed in a group of {count}",
-            )
+            with REMOVED:
+                rest = [id for id in run.system.node_ids if id != "n3"]
+                expect_lists(run, rest, f"10 s after n3 crashed in a group of {count}")
 
         scenarios(program, group(count), play, runs=1, needs=("crash",))
 
 
-@checks(
-    "3.M",
-    "membership lists converge after random faults",
-    points=2,
-    source=SWIM,
-    look_at="whether a wrong table entry can always be overridden later",
-)
+@checks("3.M", "membership lists converge after random faults", points=2)
 def peace_returns(program):
     def play(run):
         swarm(run, 6_000, kinds=LINKS + NODES)

@@ -6,7 +6,6 @@ Ids, numbers, orders and faults are drawn from the trial's seed, so nothing can 
 from __future__ import annotations
 
 from checks import (
-    DEMERS,
     HOSTILE,
     NINE,
     a_round,
@@ -49,7 +48,7 @@ def sightings_of(draw, most=4):
     return tuple(draw.sample(pool, draw.randint(1, most)))
 
 
-@checks("3.1", "flooding with random updates, senders and restarts", points=3)
+@checks("3.1", "exactly the new updates are flooded, with random senders and restarts", points=3)
 def flood_is_exact(program):
     draw = dice()
     for count in (2, 5, 12):
@@ -73,7 +72,7 @@ def flood_is_exact(program):
                 node.restart()
 
 
-@checks("3.2", "anti-entropy with random replicas and digests", points=3, source=DEMERS)
+@checks("3.2", "random digests get the specified responses", points=3)
 def digests_are_answered_exactly(program):
     draw = dice()
     for _ in range(40):
@@ -110,7 +109,7 @@ def _complete(sightings):
     return numbers
 
 
-@checks("3.3", "rumour mongering with random Known replies", points=3, source=DEMERS)
+@checks("3.3", "each round spreads exactly the hot rumours, with random Known replies", points=3)
 def mongering_is_exact(program):
     draw = dice()
     node, useless = tower_of(program, "Monger"), {}
@@ -142,7 +141,7 @@ def mongering_is_exact(program):
             useless = {r: c for r, c in useless.items() if r in hot}
 
 
-@checks("3.4", "batching a random stream of updates", points=3)
+@checks("3.4", "a random stream of updates is batched as specified", points=3)
 def parcels_are_exact(program):
     draw = dice()
     for id in ("n1", "n1", "n7"):
@@ -181,7 +180,7 @@ def parcels_are_exact(program):
                 waiting = {}
 
 
-@checks("3.5", "merging random counts", points=3)
+@checks("3.5", "random counts are merged and answered as specified", points=3)
 def merge_is_a_join(program):
     draw = dice()
     for _ in range(6):
@@ -210,7 +209,7 @@ def merge_is_a_join(program):
             )
 
 
-@checks("3.G", "convergence after a three-way partition that heals gradually", points=2)
+@checks("3.G", "all nodes converge after a three-way partition that heals gradually", points=2)
 def three_camps_heal(program):
     def play(run):
         chance = Stream(run.seed, "camps")
@@ -227,7 +226,7 @@ def three_camps_heal(program):
         scenarios(program, towers(role, 16, each=6), play, runs=4, needs=("partition",))
 
 
-@checks("3.G", "convergence after random combinations of faults", points=3)
+@checks("3.G", "all nodes converge after random combinations of faults", points=3)
 def swarms_are_survived(program):
     def play(run):
         swarm(run, 2_500, kinds=LINKS + NODES)
@@ -275,7 +274,7 @@ def reads_see_everything(program):
 
 @checks(
     "3.G",
-    "message counts for a mix of reads and updates, as in Maelstrom",
+    "message counts stay within the bounds for a mix of reads and updates",
     points=2,
     source="Gossip Glomers, 3d and 3e",
 )

@@ -91,7 +91,7 @@ def on_news(self, source, news):
 @answer(
     "3.1",
     misconception="one known thing makes the whole message old",
-    rejected_by="what is known is passed on no more",
+    rejected_by="news_is_passed_on",
 )
 def on_news(self, source, news):
     if not any(s in self.book for s in news.sightings):
@@ -341,7 +341,7 @@ def on_digest(self, source, digest):
 
 
 @answer(
-    "3.2", misconception="the news is for the neighbours", rejected_by="two books become one in four messages"
+    "3.2", misconception="the news is for the neighbours", rejected_by=("two_books_become_one", "lacking_is_pushed")
 )
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
@@ -777,7 +777,7 @@ def on_counts(self, source, message):
 @answer(
     "3.5",
     misconception="add what is more than before, whoever counted it",
-    rejected_by="copies and order change nothing",
+    rejected_by=("merge_is_idempotent", "merge_is_a_maximum"),
 )
 def on_counts(self, source, message):
     theirs = dict(message.counts)
@@ -960,7 +960,7 @@ def spread(self):
         self.set_timer("round", ROUND_MS)
 
 
-@answer("3.3", misconception="a round carries at most five rumours", rejected_by="rounds_end")
+@answer("3.3", misconception="a round carries at most five rumours", rejected_by="fanout_is_kept")
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] < self.tired}
     if self.hot:
@@ -1002,7 +1002,7 @@ def queue(self, source, fresh):
         self.outbox.setdefault(peer, []).extend(fresh)
 
 
-@answer("3.4", misconception="a batch holds at most 32 updates", rejected_by="flush_is_not_put_off")
+@answer("3.4", misconception="a batch holds at most 32 updates", rejected_by="parcels_hold_all")
 def queue(self, source, fresh):
     receivers = [peer for peer in self.neighbours if peer != source]
     if receivers and not self.outbox:

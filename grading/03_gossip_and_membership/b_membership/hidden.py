@@ -31,7 +31,7 @@ from labkit import Link, checks, dice, expect, scenarios
 from labkit.runs.network import Stream
 
 
-@checks("3.6", "timeouts with random heartbeats", points=3)
+@checks("3.6", "exactly the timed-out peers are suspected, with random heartbeats", points=3)
 def suspicion_follows_silence(program):
     draw, now, heard = dice(), 0, dict.fromkeys(("n2", "n3", "n4"), 0)
     node = watching(program)
@@ -53,7 +53,7 @@ def suspicion_follows_silence(program):
             )
 
 
-@checks("3.7", "phi for random intervals and silences", points=3)
+@checks("3.7", "phi has the specified value for random intervals and silences", points=3)
 def phi_fits_any_line(program):
     draw = dice()
     for _ in range(3):
@@ -77,7 +77,7 @@ def _or_limit(line, silent):
         return PHI_MAX
 
 
-@checks("3.8", "indirect probes in groups of random size", points=2)
+@checks("3.8", "the specified helpers get a PingRequest in groups of random size", points=2)
 def helpers_fit_any_group(program):
     draw = dice()
     for _ in range(12):
@@ -105,7 +105,7 @@ def helpers_fit_any_group(program):
             answer_it(node, target, number)
 
 
-@checks("3.9", "refutation with random updates and crashes", points=3)
+@checks("3.9", "the incarnation changes as specified, with random updates and crashes", points=3)
 def own_incarnation_is_right(program):
     draw = dice()
     for _ in range(8):
@@ -140,7 +140,7 @@ def own_incarnation_is_right(program):
             )
 
 
-@checks("3.10", "random updates in random order", points=3)
+@checks("3.10", "random updates change the table and the timers as specified", points=3)
 def beliefs_are_a_maximum(program):
     draw = dice()
     for _ in range(6):
@@ -189,7 +189,6 @@ def large_groups_work(program):
     "3.M",
     "no member is declared dead because of one-way link failures",
     points=1,
-    source="HSE distributed systems course: two processes cannot communicate",
 )
 def one_way_pairs_stay(program):
     def play(run):
@@ -216,7 +215,6 @@ def slow_and_crash(program):
     "3.M",
     "a crash is detected despite message loss",
     points=1,
-    source="HSE distributed systems course: message loss and a crash",
 )
 def losses_and_crash(program):
     def play(run):
@@ -251,7 +249,6 @@ def pauses_are_forgiven(program):
     "3.M",
     "members that restart quickly stay in the group",
     points=2,
-    source="HSE distributed systems course: crash and recovery",
 )
 def quick_restarts(program):
     def play(run):
@@ -268,7 +265,6 @@ def quick_restarts(program):
     "3.M",
     "the group survives the crash of its first member",
     points=1,
-    source="HSE distributed systems course: crash of the seed node",
 )
 def first_member_crashes(program):
     def play(run):
@@ -308,7 +304,6 @@ def partitions_heal_twice(program):
     "3.M",
     "an isolated member is removed and later rejoins",
     points=1,
-    source="HSE distributed systems course: disconnection and recovery",
 )
 def offline_members(program):
     def play(run):

@@ -200,7 +200,7 @@ def ask_others(self):
 
 
 @answer(
-    "3.8", misconception="the target can help", rejected_by="in a small group, those who are there are asked"
+    "3.8", misconception="the target can help", rejected_by="helpers_are_asked"
 )
 def ask_others(self):
     able = [p for p in self.peers if self.table[p].status is not Status.DEAD]
@@ -305,7 +305,11 @@ def ask_others(self):
         self.send(helper, PingRequest(self.probe, self.target, self.updates_for(helper)))
 
 
-@answer("3.8", misconception="suspects help only if nobody else can", rejected_by="who is asked for help hears what is said of it")
+@answer(
+    "3.8",
+    misconception="suspects help only if nobody else can",
+    rejected_by=("helpers_hear_of_themselves", "few_helpers"),
+)
 def ask_others(self):
     able = [p for p in self.peers if p != self.target and self.table[p].status is not Status.DEAD]
     alive = [p for p in able if self.table[p].status is Status.ALIVE]
@@ -564,7 +568,7 @@ def apply(self, update):
 @answer(
     "3.10",
     misconception="equal updates are news",
-    rejected_by="a suspect has its time, and an old suspicion starts no clock",
+    rejected_by=("suspicion_has_a_timer", "beliefs_are_spread"),
 )
 def apply(self, update):
     known = self.table[update.member]
@@ -576,7 +580,9 @@ def apply(self, update):
 
 
 @answer(
-    "3.10", misconception="the last word counts, between equals", rejected_by="in any order the same belief"
+    "3.10",
+    misconception="the last word counts, between equals",
+    rejected_by=("order_does_not_matter", "precedence_is_kept"),
 )
 def apply(self, update):
     known = self.table[update.member]
