@@ -23,19 +23,19 @@ from given import (
     members,
 )
 
-from labkit import Link, System, Walk, by_hand, checks, expect, questions, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, questions, scenarios, walks
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import differences
+from labkit.nodes.plain import counted, differences
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
-ALSBERG = "Alsberg & Day 1976"
-GFS = "Ghemawat et al. 2003"
 TAKEOVER_MS = (DEAD_TICKS + 5) * PING_MS
 """Silence until a member is dead, and some pings until the next primary knows."""
 
 
 # -- 4.1 Answer first, copy later ----------------------------------------------------------------
+
+REPLY_FIELDS = Requirement("the Reply goes to the source, with the request's session, its number and its result")
 
 
 def async_store(program):
@@ -68,74 +68,25 @@ TURNS = (
 )
 
 
-@checks(
-    "4.1",
-    "every request gets an immediate reply",
-    points=2,
-    look_at="whether the reply waits for the backup",
-)
+@checks("4.1", "every request gets exactly one reply at once, and nothing else is sent", points=2)
 def async_answers_at_once(program):
     node = async_store(program)
     for client, number, f, key, value, wanted in TURNS:
         got = ask(node, client, number, f, key, value)
-        expect(
-            got == [Reply(client, number, wanted)],
-            f"{client} sent {f} {key!r} as request {number}; the immediate replies were {got}, expected one "
-            f"Reply({client!r}, {number}, {wanted!r})",
+        what = (
+            f"{client} sent {Request(client, number, f, key, value)}; n1 replied {got or 'nothing'}, expected "
+            f"{Reply(client, number, wanted)}"
         )
+        expect(len(got) == 1, what, look_at="" if got else "whether every path through on_request sends a Reply")
+        expect(got == [Reply(client, number, wanted)], what, rule=REPLY_FIELDS)
     before = len(node.sent)
     node.deliver("c2", Request("ann", 1, "get", "b"))
     expect(
         node.sent[before:] == [("c2", Reply("ann", 1, "z"))],
         f"c2 sent a request in session 'ann', and n1 sent {node.sent[before:]}; expected one Reply to the "
         "sender, c2",
+        rule=REPLY_FIELDS if len(node.sent) == before + 1 else None,
     )
-
-
-@checks("4.1", "all writes are shipped in order", points=2, source=ALSBERG, look_at="self.log")
-def async_ships_writes(program):
-    node, writes = async_store(program), []
-    for turn, (client, number, f, key, value, _) in enumerate(TURNS):
-        ask(node, client, number, f, key, value)
-        writes += [] if f == "get" else [Request(client, number, f, key, value)]
-        if turn % 3 == 2:
-            node.fire("ship")
-            got = shipped(node)
-            expect(
-                got == writes,
-                f"n1 executed {len(writes)} writes, but the list that it shipped {differences(got, writes)}",
-                look_at="which requests you log: every put and append is a write, even if it changes nothing",
-            )
-    before = len(shipped(node))
-    for number in range(10, 40):
-        ask(node, "c1", number, "append", "busy", "x")
-    expect(
-        len(shipped(node)) == before,
-        "n1 received 30 more writes and shipped some of them before its timer fired",
-        look_at="what on_request sends: only the timer ships writes",
-    )
-    writes += [Request("c1", number, "append", "busy", "x") for number in range(10, 40)]
-    again = next(write for write in writes if write.f == "append")  # whoever executes a copy ships it
-    node.deliver("c1", again)
-    node.fire("ship")
-    got, copy = shipped(node), {}
-    for write in got:
-        apply(copy, write)
-    text = ask(node, "c2", 7, "get", again.key)[0].result
-    expect(
-        copy.get(again.key) == text,
-        f"n1 received a duplicate of {again} and then shipped {got[len(writes) :]}; now {again.key!r} is "
-        f"{text!r} on n1 but {copy.get(again.key)!r} on n2",
-    )
-
-
-def shipped(node):
-    """All writes that have gone to n2, which confirms what it gets."""
-    found = []
-    for shipment in node.all_sent_to("n2", Shipment):
-        found[shipment.after :] = shipment.requests
-    node.deliver("n2", ShipmentReply(len(found)))
-    return [request for request in found if request.f != "get"]  # shipping a get is harmless
 
 
 @checks(
@@ -156,12 +107,63 @@ def async_ships_by_timer(program):
             all(effect[0] != "set_timer" for effect in node.effects),
             f"while handling {f} {key!r}, n1 reset its timer; under a steady load, that timer would never "
             "fire",
+            rule=Requirement("on_request sets no timer"),
         )
+
+
+def shipped(node):
+    """All writes that have gone to n2, which confirms what it gets."""
+    found = []
+    for shipment in node.all_sent_to("n2", Shipment):
+        found[shipment.after :] = shipment.requests
+    node.deliver("n2", ShipmentReply(len(found)))
+    return [request for request in found if request.f != "get"]  # shipping a get is harmless
+
+
+@checks("4.1", "every executed write is appended to self.log, so that it is shipped in order", points=2)
+def async_ships_writes(program):
+    node, writes = async_store(program), []
+    for turn, (client, number, f, key, value, _) in enumerate(TURNS):
+        ask(node, client, number, f, key, value)
+        writes += [] if f == "get" else [Request(client, number, f, key, value)]
+        if turn % 3 == 2:
+            node.fire("ship")
+            got = shipped(node)
+            expect(
+                got == writes,
+                f"n1 executed {counted(len(writes), 'write')}, but the list that it shipped {differences(got, writes)}",
+                look_at="which requests you log: every put and append is a write, even if it changes nothing"
+                if any(write not in got for write in writes)
+                else "how you add a write to self.log",
+            )
+    before = len(shipped(node))
+    for number in range(10, 40):
+        ask(node, "c1", number, "append", "busy", "x")
+    expect(
+        len(shipped(node)) == before,
+        "n1 received 30 more writes and shipped some of them before its timer fired",
+        look_at="what on_request sends",
+        rule=async_ships_by_timer,
+    )
+    writes += [Request("c1", number, "append", "busy", "x") for number in range(10, 40)]
+    again = next(write for write in writes if write.f == "append")  # whoever executes a copy ships it
+    node.deliver("c1", again)
+    node.fire("ship")
+    got, copy = shipped(node), {}
+    for write in got:
+        apply(copy, write)
+    text = ask(node, "c2", 7, "get", again.key)[0].result
+    expect(
+        copy.get(again.key) == text,
+        f"n1 received a duplicate of {again} and then shipped {got[len(writes) :]}; now {again.key!r} is "
+        f"{text!r} on n1 but {copy.get(again.key)!r} on n2",
+        look_at="whether you log exactly the writes that you execute",
+    )
 
 
 # -- 4.2 Who is alive ----------------------------------------------------------------------------
 
-
+ALIVE = Requirement("a member that has pinged recently is alive, unless a later incarnation of its server has pinged")
 SERVERS = ("n1", "n2", "n3", "n10")
 
 
@@ -188,12 +190,7 @@ def alive(node):
     return list(node.sent_to("c1", Roll).alive)
 
 
-@checks(
-    "4.2",
-    "a member is dead after exactly DEAD_TICKS silent ticks",
-    points=2,
-    look_at="the comparison with DEAD_TICKS: < or <=",
-)
+@checks("4.2", "a member is dead after exactly DEAD_TICKS silent ticks", points=2)
 def silence_is_death(program):
     node = hearing(program)
     ping(node, "n1")
@@ -203,17 +200,14 @@ def silence_is_death(program):
         got = alive(node)
         expect(
             got == wanted,
-            f"n1 has been silent for {ticks} ticks (DEAD_TICKS is {DEAD_TICKS}), while n2 keeps pinging; "
+            f"n1 has been silent for {counted(ticks, 'tick')} (DEAD_TICKS is {DEAD_TICKS}), while n2 keeps pinging; "
             f"the live members are {got}, expected {wanted}",
+            look_at="how you compare the member's silence with DEAD_TICKS" if ("n2", 1) in got else "",
+            rule=None if ("n2", 1) in got else ALIVE,
         )
 
 
-@checks(
-    "4.2",
-    "a suspected member is alive again after a ping",
-    points=1,
-    look_at="whether you remember that a member was once dead",
-)
+@checks("4.2", "a suspected member is alive again after a ping", points=1)
 def pings_revive(program):
     node = hearing(program)
     for round in range(3):
@@ -221,32 +215,31 @@ def pings_revive(program):
         expect(
             alive(node) == [("n3", 2)],
             f"incarnation 2 of n3 has just pinged; the live members are {alive(node)}, expected [('n3', 2)]",
+            look_at="whether you remember that a member was once dead" if round else "",
+            rule=None if round else ALIVE,
         )
         tick(node, DEAD_TICKS + round)
         expect(
             alive(node) == [],
             f"n3 was silent for {DEAD_TICKS + round} ticks; the live members are {alive(node)}, expected "
             "none",
+            rule=silence_is_death,
         )
 
 
-@checks(
-    "4.2",
-    "a new incarnation replaces the old one immediately",
-    points=2,
-    source=GFS,
-    look_at="other incarnations of the same server",
-)
+@checks("4.2", "a new incarnation replaces the old one immediately", points=2)
 def new_life_ends_old(program):
     node = hearing(program)
     for life in (1, 2, 4, 11):
         ping(node, "n2", 3)
         ping(node, "n1", life)
-        got = alive(node)
+        got, wanted = alive(node), [("n1", life), ("n2", 3)]
         expect(
-            got == [("n1", life), ("n2", 3)],
+            got == wanted,
             f"incarnation {life} of n1 and incarnation 3 of n2 have just pinged; the live members are "
-            f"{got}, expected only these two",
+            f"{got}, expected {wanted}",
+            look_at="other incarnations of the same server in self.silent" if set(got) - set(wanted) else "",
+            rule=None if set(got) - set(wanted) else ALIVE,
         )
     tick(node, DEAD_TICKS, ("n1", 11, 0), ("n10", 12, 0), ("n2", 4, 0))
     got, wanted = alive(node), [("n1", 11), ("n10", 12), ("n2", 4)]
@@ -255,15 +248,11 @@ def new_life_ends_old(program):
         f"only {wanted} have pinged during the last {DEAD_TICKS} ticks; the live members are {got}, "
         "expected exactly these three",
         look_at="which entries of self.silent you use: other servers and older incarnations do not matter",
+        rule=None if set(wanted) <= set(got) else ALIVE,
     )
 
 
-@checks(
-    "4.2",
-    "a delayed ping does not revive an old incarnation",
-    points=2,
-    look_at="which incarnation you compare with: the highest, not the last one to ping",
-)
+@checks("4.2", "a delayed ping does not revive an old incarnation", points=2)
 def stragglers_revive_nobody(program):
     node = hearing(program)
     for id, life in (("n1", 10), ("n2", 1), ("n1", 9), ("n1", 2), ("n2", 1)):
@@ -273,6 +262,7 @@ def stragglers_revive_nobody(program):
         got == [("n1", 10), ("n2", 1)],
         "incarnation 10 of n1 pinged, followed by delayed pings from incarnations 9 and 2; the live "
         f"members are {got}, expected [('n1', 10), ('n2', 1)]",
+        look_at="which incarnation you compare with: pings can arrive in any order",
     )
     tick(node, 5 * DEAD_TICKS)
     ping(node, "n1", 9)
@@ -280,6 +270,7 @@ def stragglers_revive_nobody(program):
         alive(node) == [],
         "incarnation 10 of n1 timed out, and then a delayed ping from incarnation 9 arrived; the live "
         f"members are {alive(node)}, expected none",
+        look_at="whether a later incarnation still counts after it has timed out",
     )
 
 
@@ -292,32 +283,129 @@ def view_of(node):
     return node.sent_to("c1", ViewReply).view
 
 
-STAYS = "the choice of backup: keep a live one, and pick another only if it is missing or dead"
+NEXT_NUMBER = Requirement("a changed view has the next number, even if both roles change at once")
+FILLS_BACKUP = Requirement("the backup is a live member other than the primary, or None if there is no such member")
+NO_SIDE_EFFECTS = Requirement(
+    "next_view only returns a view, and changes no state",
+    "assignments and calls to self.install: the caller installs the result",
+)
 
 
-def expect_view(node, primary, backup, when, look_at=""):
+def broken_rule(view, living, got):
+    """Return the rule that is broken if `got`, which is not among `allowed_views`, follows `view`."""
+    allowed = allowed_views(view, living)
+    roles = got.primary, got.backup
+    if roles in [(one.primary, one.backup) for one in allowed]:
+        return views_differ if allowed == [view] else NEXT_NUMBER
+    if view == NO_VIEW:
+        return first_seats
+    if view.primary in living and got.primary != view.primary:
+        return views_differ
+    if allowed[0].primary not in living or got.primary not in (view.primary, view.backup):
+        return uninitialised_stays_out
+    if got.primary != allowed[0].primary:
+        has_restarted = any(id == view.primary[0] for id, _ in living)
+        return restarted_primary_is_dead if has_restarted else backup_takes_over
+    if got.primary != view.primary and got.backup in (None, got.primary):
+        return backup_takes_over
+    if got.primary == view.primary and view.backup is not None:
+        if view.backup in living:
+            return views_differ
+        if got.backup in (None, view.backup):
+            return dead_backup_is_removed
+    return FILLS_BACKUP if got.backup in (None, *living) else dead_idle_gets_no_seat
+
+
+def deviation(view, living, got, acknowledged=None):
+    """Return a message and the broken rule if `got` may not follow `view`, and otherwise None.
+
+    `acknowledged` is the latest acknowledged view, or None for a service that does not wait for it.
+    """
+    allowed, waits = allowed_views(view, living), acknowledged is not None
+    is_blocked = waits and allowed[0].primary != view.primary and acknowledged != view.number
+    if got in ([view] if is_blocked else allowed):
+        return None
+    if is_blocked:
+        allowed, rule = [view], acknowledges_one_view if acknowledged else waits_for_acknowledgement
+    elif waits and got == view:
+        rule = moves_when_allowed if acknowledged == view.number else backup_changes_at_any_time
+    else:
+        rule = broken_rule(view, living, got)
+    known = f", the latest acknowledged view was {acknowledged}," if waits else ""
+    what = (
+        f"the view was {view}{known} and the live members were {living or 'none'}; the view "
+        f"{'did not change' if got == view else f'became {got}'}, expected "
+        f"{'no change' if allowed == [view] else ' or '.join(map(str, allowed))}"
+    )
+    return what, rule
+
+
+class Monitored:
+    """A view service's harness that records the first wrong view, which explains any later failure."""
+
+    def __init__(self, program, role):
+        self.node, self.silent, self.view = hearing(program, role), {}, NO_VIEW
+        self.acknowledged = 0 if role == "ViewService" else None
+        self.first, self.is_latest = None, False
+
+    def __getattr__(self, name):
+        return getattr(self.node, name)
+
+    def deliver(self, source, message):
+        sent = self.node.deliver(source, message)
+        if isinstance(message, Ping):
+            self.silent[source, message.life] = 0
+            if self.acknowledged is not None and (source, message.life) == self.view.primary:
+                self.acknowledged = max(self.acknowledged, message.number)
+            self._compare()
+        return sent
+
+    def fire(self, timer):
+        self.node.fire(timer)
+        self.silent = {member: ticks + 1 for member, ticks in self.silent.items()}
+        self._compare()
+
+    def restart(self):
+        self.node.restart()
+        self.view = self.node.observe()["view"]
+        self.silent = {member: 0 for member in (self.view.primary, self.view.backup) if member}
+
+    def _compare(self):
+        self.is_latest = self.first is None
+        if self.is_latest:
+            newest = dict(sorted(self.silent))
+            living = [(id, life) for id, life in newest.items() if self.silent[id, life] < DEAD_TICKS]
+            got = self.node.observe()["view"]
+            self.first, self.view = deviation(self.view, living, got, self.acknowledged), got
+
+    def expect(self, condition, what, rule=None):
+        """Like ``expect``, but report the first wrong view if there was one."""
+        if self.first is not None:
+            cause, rule = self.first
+            what = cause if self.is_latest else f"at an earlier step, {cause}. In the end, {what}"
+        expect(condition, what, rule=rule)
+
+
+def expect_view(node, primary, backup, when):
     """Ids stand for first lives, ("n1", 2) for others."""
     seats = [(seat, 1) if isinstance(seat, str) else seat for seat in (primary, backup)]
     view = view_of(node)
-    if view == NO_VIEW:
-        look_at = "view 0: it needs no acknowledgement, so the first view can be installed at once"
-    expect(
+    node.expect(
         [view.primary, view.backup] == seats,
         f"{when}; the view is {view}, expected primary {seats[0]} and backup {seats[1]}",
-        look_at,
     )
 
 
 def seated(program, role="Seating", acknowledged=True):
     """A service whose view is (n1, n2), with n3 idle."""
-    node = hearing(program, role)
+    node = Monitored(program, role)
     ping(node, "n1")
     for _ in range(2):
         number = view_of(node).number if acknowledged else 0
         ping(node, "n1", 1, number)
         ping(node, "n2")
     ping(node, "n3")
-    expect_view(node, "n1", "n2", "n1, n2 and n3 pinged in this order", STAYS)
+    expect_view(node, "n1", "n2", "n1, n2 and n3 pinged in this order")
     return node
 
 
@@ -389,36 +477,30 @@ class ViewChanges:
         ping(self.node, *member, number)
         self._compare()
 
-    def _allowed(self, living):
-        return allowed_views(self.view, living)
-
     def _compare(self):
         living = [member for member, ticks in self.silent.items() if ticks < DEAD_TICKS]
-        got, allowed = self.node.storage.get("view", NO_VIEW), self._allowed(living)
-        expect(
-            got in allowed,
-            f"the view was {self.view}, the latest acknowledged view is {self.acknowledged}, and the live "
-            f"members are {living}; the installed view is {got}, expected {' or '.join(map(str, allowed))}",
-        )
+        got = self.node.storage.get("view", NO_VIEW)
+        acknowledged = self.acknowledged if self.role == "ViewService" else None
+        what, rule = deviation(self.view, living, got, acknowledged) or ("", None)
+        expect(rule is None, what, rule=rule)
         self.view = got
 
 
 @checks(
     "4.3",
-    "the first server to ping becomes primary, and the second becomes backup",
+    "in view 0, any live member becomes primary, with another live member as backup if there is one",
     points=2,
-    look_at="view 0",
 )
 def first_seats(program):
-    node = hearing(program, "Seating")
+    node = Monitored(program, "Seating")
     expect(view_of(node) == NO_VIEW, f"no server has pinged; the view is {view_of(node)}, expected view 0")
     ping(node, "n2")
     expect_view(node, "n2", None, "only n2 has pinged")
     ping(node, "n3", 4)
     expect_view(node, "n2", ("n3", 4), "n2 pinged, followed by incarnation 4 of n3")
     ping(node, "n1")
-    expect_view(node, "n2", ("n3", 4), "n2 pinged, followed by incarnation 4 of n3 and then n1", STAYS)
-    node = hearing(program, "Seating")
+    expect_view(node, "n2", ("n3", 4), "n2 pinged, followed by incarnation 4 of n3 and then n1")
+    node = Monitored(program, "Seating")
     ping(node, "n3", 4)
     expect_view(
         node,
@@ -428,22 +510,27 @@ def first_seats(program):
     )
 
 
-@checks("4.3", "the backup is promoted, and an idle server replaces it", points=2, source=ALSBERG)
+@checks(
+    "4.3",
+    "if the primary is dead, the live backup is promoted and, in the same view, replaced if possible",
+    points=2,
+)
 def backup_takes_over(program):
     node = seated(program)
     number = view_of(node).number
     tick(node, DEAD_TICKS, *keep(node, "n2", "n3"))
     expect_view(node, "n2", "n3", f"n1 was silent for {DEAD_TICKS} ticks")
-    expect(
+    node.expect(
         view_of(node).number == number + 1,
-        f"view {number} was followed by {view_of(node)}, expected view {number + 1}: both roles change in a "
-        "single view",
+        f"view {number} was followed by {view_of(node)}, expected view {number + 1}",
+        NEXT_NUMBER,
     )
     got = node.storage.get("view")
     expect(
         got == view_of(node),
-        f"the view is {view_of(node)}, but the persisted view is {got}; next_view must only return a view, "
-        "so that `install` can save it",
+        f"the view is {view_of(node)}, but the persisted view is {got}: `install` saves a view only if it differs "
+        "from self.view",
+        rule=NO_SIDE_EFFECTS,
     )
     with suppress(Unwritten):  # without exercise 4.4 each view comes at once
         node = seated(program, "ViewService", acknowledged=False)
@@ -456,10 +543,11 @@ def backup_takes_over(program):
             got == number + 1,
             f"next_view was called many times before view {number} was acknowledged; the next view has "
             f"number {got}, expected {number + 1}",
+            rule=NEXT_NUMBER,
         )
 
 
-@checks("4.3", "a dead backup is replaced or removed", points=2, look_at="the choice of backup")
+@checks("4.3", "a live primary's dead backup is replaced by another live member, or removed if there is none", points=2)
 def dead_backup_is_removed(program):
     node = seated(program)
     tick(node, DEAD_TICKS, *keep(node, "n1", "n3"))
@@ -479,10 +567,8 @@ def dead_backup_is_removed(program):
 
 @checks(
     "4.3",
-    "only a server that has the data becomes primary",
+    "only the backup has the data to become primary, and without a live candidate the view stays as it is",
     points=3,
-    source=GFS,
-    look_at="the case in which the primary and the backup are both dead",
 )
 def uninitialised_stays_out(program):
     node = seated(program)
@@ -495,14 +581,17 @@ def uninitialised_stays_out(program):
     tick(node, DEAD_TICKS)
     ping(node, "n1", 2)
     expect_view(node, "n2", "n3", "n2 and n3 died at the same time, and incarnation 2 of n1 has no data")
+    node = seated(program)
+    tick(node, DEAD_TICKS, *keep(node, "n1", "n2"))
+    tick(node, DEAD_TICKS, *keep(node, "n2"))
+    tick(node, DEAD_TICKS)
+    ping(node, "n3")
+    expect_view(
+        node, "n2", None, "the primary n2 died without a backup, and n3, which is pinging again, has no data"
+    )
 
 
-@checks(
-    "4.3",
-    "a restarted primary loses its role, but can become the backup",
-    points=2,
-    look_at="whether you compare whole members, including the incarnation",
-)
+@checks("4.3", "a restarted primary loses its role, but can become the backup", points=2)
 def restarted_primary_is_dead(program):
     node = seated(program)
     tick(node, DEAD_TICKS, *keep(node, "n1", "n2"))  # n3 is gone
@@ -510,24 +599,17 @@ def restarted_primary_is_dead(program):
     expect_view(node, "n2", ("n1", 2), "the primary n1 restarted and pinged as incarnation 2")
 
 
-@checks(
-    "4.3",
-    "the view changes only when necessary",
-    points=2,
-    look_at="when you return the current view unchanged",
-)
+@checks("4.3", "the view changes only when necessary: a live primary and its live backup keep their roles", points=2)
 def views_differ(program):
     node = seated(program)
     before = view_of(node)
     for _ in range(3 * DEAD_TICKS):
         tick(node, 1, *keep(node, "n3", "n2", "n1"))
         now = view_of(node)
-        expect(now == before, f"all three servers keep pinging, but the view changed from {before} to {now}")
+        node.expect(now == before, f"all three servers keep pinging, but the view changed from {before} to {now}")
     tick(node, DEAD_TICKS, *keep(node, "n1", "n3"))
     tick(node, 1, *keep(node, "n2", "n3", "n1"))
-    expect_view(
-        node, "n1", "n3", "the backup n2 timed out and was replaced by n3, and now n2 is pinging again", STAYS
-    )
+    expect_view(node, "n1", "n3", "the backup n2 timed out and was replaced by n3, and now n2 is pinging again")
     for node, view, living in proposals(program):
         before, got, after = node.observe(), view_of(node), node.observe()
         changed = [name for name in ("view", "silent", "acknowledged") if before[name] != after[name]]
@@ -535,34 +617,28 @@ def views_differ(program):
             not changed,
             f"in {view} with the live members {living}, next_view changed self.{changed and changed[0]}; "
             "expected it only to return a view",
-            look_at="assignments and calls to self.install: the caller installs the result",
+            rule=NO_SIDE_EFFECTS,
         )
         allowed = allowed_views(view, living)
         expect(
             got in allowed,
             f"in {view} with the live members {living}, next_view returned {got}; expected "
             f"{' or '.join(map(str, allowed))}",
+            rule=None if got in allowed else broken_rule(view, living, got),
         )
 
 
-@checks(
-    "4.3", "a dead idle server is not given a role", points=1, look_at="which members can become the backup"
-)
+@checks("4.3", "a dead member is not given a role", points=1)
 def dead_idle_gets_no_seat(program):
     node = seated(program)
     tick(node, DEAD_TICKS, *keep(node, "n1", "n2"))
     number = view_of(node).number
     tick(node, DEAD_TICKS, *keep(node, "n2"))
     expect_view(node, "n2", None, "the idle server n3 died, and then the primary n1 died")
-    expect(
+    node.expect(
         view_of(node).number == number + 1,
         f"the primary n1 died in view {number}, leaving only n2 alive; the view is {view_of(node)}, "
-        f"expected view {number + 1}. Did a dead server get a role in between?",
-    )
-    tick(node, DEAD_TICKS)
-    ping(node, "n3")
-    expect_view(
-        node, "n2", None, "the primary n2 died without a backup, and n3, which is pinging again, has no data"
+        f"expected view {number + 1}",
     )
 
 
@@ -574,17 +650,48 @@ class AcknowledgedViewChanges(ViewChanges):
 
     role = "ViewService"
 
-    def _allowed(self, living):
-        allowed = super()._allowed(living)
-        is_safe = allowed[0].primary == self.view.primary or self.acknowledged == self.view.number
-        return allowed if is_safe else [self.view]
+
+@checks("4.4", "the next view is installed at once if the current view is acknowledged, or is view 0", points=1)
+def moves_when_allowed(program):
+    node = Monitored(program, "ViewService")
+    ping(node, "n3", 2)
+    expect_view(node, ("n3", 2), None, "only n3 has pinged, and view 0 needs no acknowledgement")
+    node = seated(program, "ViewService")
+    ping(node, "n1", 1, view_of(node).number)
+    ping(node, "n1", 2)
+    view = view_of(node)
+    node.expect(
+        view.primary == ("n2", 1) and view.backup in (("n3", 1), ("n1", 2)),
+        f"the primary n1 acknowledged the view and then restarted; the view is {view}, expected n2 as "
+        "primary and one of the other two as backup",
+    )
+    node.restart()
+    expect(
+        view_of(node) == view,
+        f"vs switched to {view} and restarted; now the view is {view_of(node)}, expected the same view",
+        look_at="how you change self.view",
+        rule=Requirement("a view is installed with self.install, which also persists it"),
+    )
+
+
+@checks(
+    "4.4",
+    "a view that keeps the same primary is installed without waiting for an acknowledgement",
+    points=2,
+    look_at="views that keep the same primary",
+)
+def backup_changes_at_any_time(program):
+    node = seated(program, "ViewService", acknowledged=False)
+    tick(node, DEAD_TICKS, ("n1", 1, 0), ("n3", 1, 0))
+    expect_view(node, "n1", "n3", "n2 died before n1 could bring it up to date and acknowledge the view")
+    tick(node, DEAD_TICKS, ("n1", 1, 0))
+    expect_view(node, "n1", None, "n3 also died before the view was acknowledged")
 
 
 @checks(
     "4.4",
     "the primary is not replaced until the view is acknowledged",
     points=3,
-    source=GFS,
     look_at="self.acknowledged and self.view.number",
 )
 def waits_for_acknowledgement(program):
@@ -612,7 +719,7 @@ def waits_for_acknowledgement(program):
 
 @checks(
     "4.4",
-    "an acknowledgement applies only to its own view",
+    "the primary is replaced only if the current view, and not just an earlier one, is acknowledged",
     points=2,
     look_at="whether the acknowledged view is the current one",
 )
@@ -621,7 +728,7 @@ def acknowledges_one_view(program):
     tick(node, DEAD_TICKS, *keep(node, "n1", "n3"))
     view = view_of(node)
     expect_view(node, "n1", "n3", "the backup n2 is dead")
-    fresh = hearing(program, "ViewService")
+    fresh = Monitored(program, "ViewService")
     ping(fresh, "n1")
     ping(fresh, "n1", 1, 1)
     ping(fresh, "n2")
@@ -639,47 +746,6 @@ def acknowledges_one_view(program):
         node, "n1", "n3", f"n1 acknowledged view {old} with the backup n2, but died before it acknowledged n3"
     )
     questions(program, AcknowledgedViewChanges, nodes=3, longest=30)
-
-
-@checks(
-    "4.4",
-    "the backup can be replaced without an acknowledgement",
-    points=2,
-    look_at="views that keep the same primary",
-)
-def backup_changes_at_any_time(program):
-    node = seated(program, "ViewService", acknowledged=False)
-    tick(node, DEAD_TICKS, ("n1", 1, 0), ("n3", 1, 0))
-    expect_view(node, "n1", "n3", "n2 died before n1 could bring it up to date and acknowledge the view")
-    tick(node, DEAD_TICKS, ("n1", 1, 0))
-    expect_view(node, "n1", None, "n3 also died before the view was acknowledged")
-
-
-@checks(
-    "4.4",
-    "a safe view change happens immediately",
-    points=1,
-    look_at="whether you install the next view once the current one is acknowledged",
-)
-def moves_when_allowed(program):
-    node = hearing(program, "ViewService")
-    ping(node, "n3", 2)
-    expect_view(node, ("n3", 2), None, "only n3 has pinged, and view 0 needs no acknowledgement")
-    node = seated(program, "ViewService")
-    ping(node, "n1", 1, view_of(node).number)
-    ping(node, "n1", 2)
-    view = view_of(node)
-    expect(
-        view.primary == ("n2", 1) and view.backup in (("n3", 1), ("n1", 2)),
-        f"the primary n1 acknowledged the view and then restarted; the view is {view}, expected n2 as "
-        "primary and one of the other two as backup",
-    )
-    node.restart()
-    expect(
-        view_of(node) == view,
-        f"vs installed {view} and restarted; now the view is {view_of(node)}, expected the same view",
-        look_at="self.install, which also persists the view",
-    )
 
 
 # -- Part V: the view service --------------------------------------------------------------------
@@ -727,25 +793,30 @@ def misstep(view, after, acknowledged, heard):
     return None
 
 
+VIEW_RULES = {
+    name: Requirement(name)
+    for name in (
+        "each new view has the next number and changes a role",
+        "the primary and the backup are different members that have pinged",
+        "only the backup is promoted",
+        "the primary changes only after an acknowledged view",
+    )
+}
+
+
 @checks(
     "4.V",
     "view changes are safe under random message orders and crashes",
     points=3,
-    source=f"{ALSBERG}; {GFS}",
-    look_at="the invariant that the new view violates",
     not_shown="liveness: that a primary is ever chosen",
+    invariants=VIEW_RULES,
 )
 def views_in_any_order(program):
     limits = Walk(steps_max=120, restarts=3, cuts=2, duplicates=True, timers=60)
     walks(program, office(3), count=50, limits=limits, judge=views_follow_rules)
 
 
-@checks(
-    "4.V",
-    "view changes are safe under message loss, duplication and crashes",
-    points=2,
-    look_at="the invariant that the new view violates",
-)
+@checks("4.V", "view changes are safe under message loss, duplication and crashes", points=2, invariants=VIEW_RULES)
 def views_through_faults(program):
     def play(run):
         chance, nodes = Stream(run.seed, "faults"), run.system.node_ids
@@ -777,13 +848,7 @@ def mend(run, id):
     run.restart(id)
 
 
-@checks(
-    "4.V",
-    "both roles are filled again after each single crash",
-    points=3,
-    source=ALSBERG,
-    look_at="what prevents the backup from being promoted",
-)
+@checks("4.V", "both roles are filled again after each single crash", points=3)
 def always_a_primary(program):
     def play(run):
         chance, nodes = Stream(run.seed, "who"), run.system.node_ids[1:]
@@ -808,7 +873,7 @@ def always_a_primary(program):
     scenarios(program, office(3), play, runs=8, link=Link(delay_ms=(1, 15)), needs=("crash", "restart"))
 
 
-@checks("4.V", "without failures, the view is stable", points=1, look_at="when you return a new view")
+@checks("4.V", "without failures, the view is stable", points=1)
 def quiet_views(program):
     def play(run):
         run.run(3_000)

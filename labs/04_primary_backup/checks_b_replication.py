@@ -21,20 +21,20 @@ from given import (
     members,
 )
 
-from labkit import Link, System, Walk, by_hand, checks, expect, linearizable, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, linearizable, scenarios, walks
 from labkit.consistency.models import KeyValue
+from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.nemesis import Nemesis, calm
 from labkit.runs.network import Stream
 
-BIRRELL = "Birrell & Nelson 1984"
-ALSBERG = "Alsberg & Day 1976"
-BUDHIRAJA = "Budhiraja et al. 1993"
 SETTLE_MS = 600
 """From a crash or a restart until both seats are filled, and the backup is up to date."""
 
 
 # -- 4.5 Execute -----------------------------------------------------------------------------------
+
+NEW_REQUEST = Requirement("a new request is executed, and its Reply has its session, its number and its result")
 
 
 def alone(program):
@@ -44,17 +44,38 @@ def alone(program):
 def one(node, client, number, f, key, value=None):
     """The only reply that `client` gets."""
     replies = ask(node, client, number, f, key, value)
-    expect(len(replies) == 1, f"request {number} of {client} got {replies}, expected exactly one Reply")
+    expect(
+        len(replies) == 1,
+        f"request {number} of {client} got {replies or 'no Reply'}, expected exactly one Reply",
+        rule=Requirement("execute returns a Reply, and leaves it to the caller to send it"),
+    )
     return replies[0]
 
 
 @checks(
     "4.5",
-    "a new request is executed exactly once",
-    points=2,
-    source=BIRRELL,
-    look_at="the comparison of the request's number with the latest reply's",
+    "each session has its own request numbers",
+    points=1,
+    look_at="the key that you use for self.answered",
 )
+def sessions_apart(program):
+    node = alone(program)
+    one(node, "c1", 1, "append", "list", "a;")
+    for number in range(2, 6):
+        got, wanted = one(node, "c1", number, "get", "list"), Reply("c1", number, "a;")
+        expect(got == wanted, f"c1 appended 'a;', and its new get returned {got}, expected {wanted}", rule=NEW_REQUEST)
+    one(node, "c2", 1, "append", "list", "b;")
+    one(node, "c2", 2, "append", "list", "c;")
+    one(node, "c1", 6, "append", "list", "d;")
+    got = one(node, "c2", 3, "get", "list").result
+    expect(
+        got == "a;b;c;d;",
+        f"c1 appended 'a;' and 'd;' as requests 1 and 6; in between, c2 appended 'b;' and 'c;' as requests 1 and 2; "
+        f"c2's get then returned {got!r}, expected 'a;b;c;d;'",
+    )
+
+
+@checks("4.5", "a request is executed exactly once, however often it arrives", points=2)
 def executes_once(program):
     node = alone(program)
     for number in (1, 2, 5, 10):
@@ -63,6 +84,7 @@ def executes_once(program):
             expect(
                 got == Reply("c1", number, None),
                 f"append {number} of c1 (attempt {copy + 1}) got {got}, expected Reply('c1', {number}, None)",
+                rule=copies_get_the_same if copy else NEW_REQUEST,
             )
     got = one(node, "c2", 1, "get", "list").result
     expect(
@@ -83,12 +105,7 @@ def executes_once(program):
     )
 
 
-@checks(
-    "4.5",
-    "a duplicate request gets the original reply",
-    points=2,
-    look_at="what you return for a duplicate get",
-)
+@checks("4.5", "a duplicate request gets the original reply", points=2)
 def copies_get_the_same(program):
     node = alone(program)
     for number, there, then in ((5, None, ""), (6, "", "tea"), (7, "tea", "coffee")):
@@ -96,14 +113,20 @@ def copies_get_the_same(program):
         one(node, "c1", number, "put", "cup", then)
         again = one(node, "c2", number, "get", "cup")
         expect(
-            first == again == Reply("c2", number, there),
-            f"c2's get returned {first}, and its duplicate returned {again}; expected the result {there!r} "
-            "both times",
+            first == Reply("c2", number, there),
+            f"c2's new get returned {first}, expected {Reply('c2', number, there)}",
+            rule=NEW_REQUEST,
+        )
+        expect(
+            again == first,
+            f"c2's get returned {first}; after a put by c1, its duplicate returned {again}, expected the same reply",
+            look_at="what you record for a get, and what you return for its duplicate",
         )
     later = one(node, "c2", 8, "get", "cup")
     expect(
         later == Reply("c2", 8, "coffee"),
         f"c2's next get returned {later}, expected Reply('c2', 8, 'coffee')",
+        rule=NEW_REQUEST,
     )
 
 
@@ -142,31 +165,7 @@ def old_requests_change_nothing(program):
             )
 
 
-@checks(
-    "4.5",
-    "each session has its own request numbers",
-    points=1,
-    look_at="the key that you use for self.answered",
-)
-def sessions_apart(program):
-    node = alone(program)
-    one(node, "c1", 5, "append", "list", "a;")
-    one(node, "c2", 1, "append", "list", "b;")
-    one(node, "c2", 2, "append", "list", "c;")
-    one(node, "c1", 6, "append", "list", "d;")
-    got = one(node, "c2", 3, "get", "list").result
-    expect(
-        got == "a;b;c;d;",
-        f"c1 sent requests 5 and 6, and c2 sent requests 1 and 2; the list is {got!r}, expected 'a;b;c;d;'",
-    )
-
-
-@checks(
-    "4.5",
-    "the reply table holds the latest reply of each session",
-    points=1,
-    look_at="self.answered: it is the only table that a state transfer copies",
-)
+@checks("4.5", "the reply table holds the latest reply of each session", points=1)
 def table_of_replies(program):
     node = alone(program)
     turns = (("c1", 1, "append"), ("c2", 4, "append"), ("c1", 2, "get"), ("c1", 2, "get"))
@@ -175,11 +174,13 @@ def table_of_replies(program):
     expect(
         dict(seen["answered"]) == given,
         f"self.answered is {dict(seen['answered'])}, expected the latest replies, {given}",
+        look_at="where you record replies: self.answered is the only table that a state transfer copies",
     )
     expect(
         seen["executed"] == len(turns),
         f"after {len(turns)} requests, self.executed is {seen['executed']}, expected {len(turns)}",
         look_at="whether you change self.executed: self.perform already does",
+        rule=Requirement("execute does not change self.executed"),
     )
     with suppress(Unwritten):  # without exercise 4.9 nobody else writes the table
         node = brought_up_to_date(program)
@@ -189,10 +190,15 @@ def table_of_replies(program):
             found == "old;",
             "n1 installed a State that includes request 4 of c1, and then received that request again; the "
             f"list is {found!r}, expected 'old;'",
+            look_at="where you look up earlier requests: self.answered is the only table that a state transfer copies",
+            rule=Requirement("a request whose Reply is in self.answered is not executed again"),
         )
 
 
 # -- 4.6 to 4.8 A pair -----------------------------------------------------------------------------
+
+PENDING = Requirement("a request is recorded as self.waiting[index] = (source, request), with the next index")
+RETRY_ANSWERED = Requirement("a client's retry gets a reply")
 
 
 def brought_up_to_date(program):
@@ -238,93 +244,73 @@ def take(node, *requests):
     return [(to, m) for to, m in node.sent[before:] if isinstance(m, Reply)]
 
 
-@checks("4.6", "the primary waits for the backup before it executes or replies", points=2, source=ALSBERG)
-def waits_for_backup(program):
+@checks("4.6", "on_request sends nothing but a Forward to the backup or, without a backup, the Reply", points=1)
+def tells_only_backup(program):
     node = store(program)
-    tell(node, 2, "n1", "n2")
+    tell(node, 2, "n1", "n3")
+    before = len(node.sent)
     replies = take(node, request("c1", 1), request("c2", 1, "get"))
-    expect(not replies, f"the backup has acknowledged nothing, but n1 replied {replies}")
-    other = store(program)
-    tell(other, 2, "n1", "n2")
-    replies = take(other, request("c1", 1, "get"))
+    expect(not replies, f"the backup has acknowledged nothing, but n1 replied {replies}", rule=waits_for_backup)
+    others = [(to, m) for to, m in node.sent[before:] if to != "n3"]
     expect(
-        not replies and forwards(other),
-        f"after a single get, n1 replied to {replies or 'no client'} and forwarded "
-        f"{forwards(other) or 'nothing'}; a get must also wait for the backup, or a deposed primary could "
-        "serve it",
-        look_at="whether you treat a get like any other request",
+        not others,
+        f"n1 received two requests and sent {others[:1]}; expected messages only to its backup, n3",
     )
-    view = node.observe()
-    expect(
-        view["executed"] == 0 and not view["data"],
-        f"the backup has acknowledged nothing, but n1 has executed {view['executed']} requests and holds "
-        f"{view['data']}",
-    )
-    with suppress(Unwritten):  # state transfer needs exercise 4.9
-        node = store(program, "RejoiningStore")
-        tell(node, 2, "n1", "n2")
-        is_transferring = node.observe()["settled"] != 2
-        replies, waiting = take(node, request("c1", 1)), dict(node.observe()["waiting"])
-        sent = replies or (is_transferring and forwards(node))
+    for number, backup_id, recipient in ((3, "n2", "n2"), (4, None, "c3"), (5, "n3", "n3")):
+        tell(node, number, "n1", backup_id)
+        before = len(node.sent)
+        take(node, request("c3", number))
+        got = sorted({to for to, _ in node.sent[before:]})
         expect(
-            list(waiting) == [1] and not sent,
-            f"a request arrived during a state transfer; n1 sent {sent or 'nothing'} and self.waiting is "
-            f"{waiting}, expected the request to be pending at index 1 and nothing to be sent",
-            look_at="self.forward(), which itself waits for the end of the state transfer",
+            got == [recipient],
+            f"the backup of view {number} is {backup_id}; after a request from c3, n1 sent messages to "
+            f"{got or 'nobody'}, expected only to {recipient}",
+            rule=None if got else passes_on if backup_id else alone_answers,
         )
 
 
-@checks(
-    "4.6", "every request is forwarded with the next index", points=2, look_at="how you compute the index"
-)
-def passes_on(program):
+@checks("4.6", "a primary without a backup replies immediately", points=1)
+def alone_answers(program):
     node = store(program)
     tell(node, 1, "n1")
-    take(node, request("c1", 1), request("c2", 1))
-    tell(node, 2, "n1", "n2")
-    asked = [request("c1", 2), request("c2", 2, "get"), request("c3", 1, "put"), request("c1", 3)]
-    asked += [request("c3", 2, value="x;"), request("c2", 3, value="x;")]  # the same text, twice
-    for number, each in enumerate(asked, 1):
-        take(node, each)
-        got, wanted = forwards(node), {(2, 2 + i): r for i, r in enumerate(asked[:number], 1)}
-        indexes = [index for _, index in got]
+    for number in (1, 2, 3):
+        got = take(node, request("c1", number))
+        wanted = [("c1", Reply("c1", number, None))]
         expect(
             got == wanted,
-            f"n1 executed requests 1 and 2 and then received {number} more; it forwarded indexes "
-            f"{indexes or 'none'}, expected {[*range(3, 3 + number)]}",
+            f"n1 has no backup; for request {number} of c1 it replied {got or 'nothing'}, expected {wanted}",
+            look_at="the case in which self.view.backup is None",
         )
-        last = node.sent_to("n2", Forward)
-        expect(
-            last.requests == tuple(asked[:number]),
-            f"the last Forward carries {len(last.requests)} requests, expected all {number} pending ones",
-        )
+    got = take(node, request("c1", 3))
+    expect(
+        got == wanted,
+        f"n1 has no backup; for a retry of request 3 it replied {got or 'nothing'}, expected {wanted}",
+        rule=RETRY_ANSWERED,
+    )
+    got = take(node, request("c2", 1, "get"))
+    expect(
+        got == [("c2", Reply("c2", 1, "c1.1;c1.2;c1.3;"))],
+        f"after three appends, a get returned {got or 'nothing'}, expected the result 'c1.1;c1.2;c1.3;'",
+    )
     before = len(node.sent)
-    node.fire("ping")
-    got = forwards(node, since=before)
+    node.deliver("c2", Request("ann", 1, "get", "nothing"))
+    sent, wanted = node.sent[before:], ("c2", Reply("ann", 1, None))
     expect(
-        got == wanted,
-        f"nothing was acknowledged, so n1 should retransmit every pending request; it sent {got}",
+        sent == [wanted],
+        f"c2 sent a request in session 'ann', and n1 sent {sent}; expected only one Reply, to the sender, c2",
+        rule=tells_only_backup if wanted in sent else PENDING,
     )
-    node = store(program)
-    tell(node, 1, "n1")
-    take(node, *[request("c1", number) for number in (1, 2, 3)])
-    tell(node, 2, "n1", "n2")
-    node.deliver("c2", request("ann", 1))
-    got, wanted = dict(node.observe()["waiting"]), {4: ("c2", request("ann", 1))}
-    expect(
-        got == wanted,
-        f"n1 executed three requests, and then c2 sent one in session 'ann'; self.waiting is {got}, "
-        f"expected {wanted}",
-    )
-    replies = take(node, request("c1", 3))
-    expect(
-        replies == [("c1", Reply("c1", 3, None))] or (not replies and request("c1", 3) in forwards(node).values()),
-        f"c1 retried its completed request 3; n1 replied {replies or 'nothing'} and forwarded "
-        f"{forwards(node)}, expected it either to forward the retry or to repeat the reply",
-    )
-    for backup_id in ("n3", None):
-        for asked in (request("c1", 1), request("c3", 1)):
-            expect_index_after_deposal(program, backup_id, asked)
+    with suppress(Unwritten):  # without exercise 4.9 nobody else counts
+        node = brought_up_to_date(program)
+        take(node, request("c2", 2))
+        got = node.observe()["executed"]
+        expect(
+            got == 6,
+            "n1 installed a State with 5 executed requests, became primary and served one more; "
+            f"self.executed is {got}, expected 6",
+            look_at="how you compute the index, and whether you execute the request with self.settle",
+            rule=Requirement("a request is executed at the index after self.executed, even after a state transfer"),
+        )
 
 
 def expect_index_after_deposal(program, backup_id, asked):
@@ -346,64 +332,106 @@ def expect_index_after_deposal(program, backup_id, asked):
     )
 
 
-@checks("4.6", "a primary without a backup replies immediately", points=1, look_at="self.settle")
-def alone_answers(program):
+@checks("4.6", "the primary waits for the backup before it executes or replies", points=2)
+def waits_for_backup(program):
+    node = store(program)
+    tell(node, 2, "n1", "n2")
+    replies = take(node, request("c1", 1), request("c2", 1, "get"))
+    expect(not replies, f"the backup has acknowledged nothing, but n1 replied {replies}")
+    other = store(program)
+    tell(other, 2, "n1", "n2")
+    replies = take(other, request("c1", 1, "get"))
+    expect(
+        not replies and forwards(other),
+        f"after a single get, n1 replied {replies or 'nothing'} and forwarded "
+        f"{forwards(other) or 'nothing'}; a get must also wait for the backup, or a deposed primary could "
+        "serve it",
+        look_at="whether you treat a get like any other request",
+    )
+    view = node.observe()
+    expect(
+        view["executed"] == 0 and not view["data"],
+        f"the backup has acknowledged nothing, but n1's self.executed is {view['executed']} and its self.data is "
+        f"{dict(view['data'])}, expected 0 and no data",
+    )
+    with suppress(Unwritten):  # state transfer needs exercise 4.9
+        node = store(program, "RejoiningStore")
+        tell(node, 2, "n1", "n2")
+        is_transferring = node.observe()["settled"] != 2
+        replies, waiting = take(node, request("c1", 1)), dict(node.observe()["waiting"])
+        sent = replies or (is_transferring and forwards(node))
+        expect(
+            list(waiting) == [1] and not sent,
+            f"a request arrived during a state transfer; n1 sent {sent or 'nothing'} and self.waiting is "
+            f"{waiting}, expected the request to be pending at index 1 and nothing to be sent",
+            look_at="how you forward requests: self.forward() itself waits for the end of the transfer" if sent else "",
+            rule=Requirement("during a state transfer, a request becomes pending, but is not forwarded or answered"),
+        )
+
+
+@checks("4.6", "every request gets the next index after the executed and the pending ones, and is forwarded", points=2)
+def passes_on(program):
     node = store(program)
     tell(node, 1, "n1")
-    for number in (1, 2, 3):
-        got = take(node, request("c1", number))
-        wanted = [("c1", Reply("c1", number, None))]
+    take(node, request("c1", 1), request("c2", 1))
+    tell(node, 2, "n1", "n2")
+    asked = [request("c1", 2), request("c2", 2, "get"), request("c3", 1, "put"), request("c1", 3)]
+    asked += [request("c3", 2, value="x;"), request("c2", 3, value="x;")]  # the same text, twice
+    for number, each in enumerate(asked, 1):
+        take(node, each)
+        got, wanted = forwards(node), {(2, 2 + i): r for i, r in enumerate(asked[:number], 1)}
+        indexes = [index for _, index in got]
         expect(
-            got == wanted, f"n1 has no backup; for request {number} of c1 it sent {got}, expected {wanted}"
+            got == wanted,
+            f"n1 executed requests 1 and 2 and then received {number} more; it forwarded indexes "
+            f"{indexes or 'none'}, expected {[*range(3, 3 + number)]}"
+            + (f"; the requests were {got}, expected {wanted}" if got.keys() == wanted.keys() else ""),
+            look_at="how you compute the index, and whether every request becomes pending",
         )
-    got = take(node, request("c1", 3))
-    expect(got == wanted, f"n1 has no backup; for a retry of request 3 it sent {got}, expected {wanted}")
-    got = take(node, request("c2", 1, "get"))
-    expect(
-        got == [("c2", Reply("c2", 1, "c1.1;c1.2;c1.3;"))],
-        f"after three appends, a get returned {got}, expected the result 'c1.1;c1.2;c1.3;'",
-    )
+        last = node.sent_to("n2", Forward)
+        expect(
+            last.requests == tuple(asked[:number]),
+            f"the last Forward carries {counted(len(last.requests), 'request')}, expected all {number} pending ones",
+            rule=Requirement("requests are forwarded with self.forward(), which sends all pending requests"),
+        )
     before = len(node.sent)
-    node.deliver("c2", Request("ann", 1, "get", "nothing"))
+    node.fire("ping")
+    got = forwards(node, since=before)
     expect(
-        node.sent[before:] == [("c2", Reply("ann", 1, None))],
-        f"c2 sent a request in session 'ann', and n1 sent {node.sent[before:]}; expected one Reply to the "
-        "sender, c2",
+        got == wanted,
+        f"nothing was acknowledged, so n1 should retransmit every pending request; it sent {got}",
+        rule=PENDING,
     )
-    with suppress(Unwritten):  # without exercise 4.9 nobody else counts
-        node = brought_up_to_date(program)
-        take(node, request("c2", 2))
-        got = node.observe()["executed"]
-        expect(
-            got == 6,
-            "n1 installed a State with 5 executed requests, became primary and served one more; "
-            f"self.executed is {got}, expected 6",
-        )
-
-
-@checks(
-    "4.6", "requests are forwarded only to the backup", points=1, look_at="the recipients of your messages"
-)
-def tells_only_backup(program):
     node = store(program)
-    tell(node, 2, "n1", "n3")
-    before = len(node.sent)
-    take(node, request("c1", 1), request("c2", 1, "get"))
-    others = [(to, m) for to, m in node.sent[before:] if to != "n3"]
+    tell(node, 1, "n1")
+    take(node, *[request("c1", number) for number in (1, 2, 3)])
+    tell(node, 2, "n1", "n2")
+    node.deliver("c2", request("ann", 1))
+    got, wanted = dict(node.observe()["waiting"]), {4: ("c2", request("ann", 1))}
     expect(
-        not others,
-        f"n1 received two requests and sent {others[:1]}; expected messages only to its backup, n3",
+        got == wanted,
+        f"n1 executed three requests, and then c2 sent one in session 'ann'; self.waiting is {got}, "
+        f"expected {wanted}",
+        rule=PENDING,
     )
-    for number, backup_id, recipient in ((3, "n2", "n2"), (4, None, "c3"), (5, "n3", "n3")):
-        tell(node, number, "n1", backup_id)
-        before = len(node.sent)
-        take(node, request("c3", number))
-        got = sorted({to for to, _ in node.sent[before:]})
-        expect(
-            got == [recipient],
-            f"the backup of view {number} is {backup_id}; after a request from c3, n1 sent messages to "
-            f"{got or 'nobody'}, expected only to {recipient}",
-        )
+    replies = take(node, request("c1", 3))
+    expect(
+        replies == [("c1", Reply("c1", 3, None))] or (not replies and request("c1", 3) in forwards(node).values()),
+        f"c1 retried its completed request 3; n1 replied {replies or 'nothing'} and forwarded "
+        f"{forwards(node)}, expected it either to forward the retry or to repeat the reply",
+        rule=RETRY_ANSWERED,
+    )
+    for backup_id in ("n3", None):
+        for asked in (request("c1", 1), request("c3", 1)):
+            expect_index_after_deposal(program, backup_id, asked)
+
+
+ACKNOWLEDGES_VIEW = Requirement("a ForwardReply goes to the source of the Forward, and carries that Forward's view")
+AFTER_TRANSFER = Requirement(
+    "after a state transfer, the backup continues with the index after self.executed",
+    "any state other than self.executed: a state transfer can raise or lower self.executed",
+)
+EVERY_INDEX = Requirement("every new index is executed with self.perform, even for a get or a client's retry")
 
 
 def backup(program, role="Pair"):
@@ -422,6 +450,7 @@ def passed(node, index, *each, view=2):
         not wrong,
         f"the backup received request {index} and sent {wrong[:1]}; expected only a ForwardReply to the "
         "primary",
+        rule=Requirement("the backup sends only a ForwardReply, to the source, and never replies to a client"),
     )
     return [m for _, m in sent]
 
@@ -434,9 +463,7 @@ def list_of(node):
     return replies[0][1].result
 
 
-@checks(
-    "4.7", "the backup executes each request once, in order, and acknowledges it", points=2, source=ALSBERG
-)
+@checks("4.7", "the backup executes each request once, in order, and acknowledges it", points=2)
 def backup_in_order(program):
     node = backup(program)
     for index in range(1, 6):
@@ -444,8 +471,9 @@ def backup_in_order(program):
             got = passed(node, index, request("c1", index))
             expect(
                 got == [ForwardReply(2, index)],
-                f"request {index} was forwarded (attempt {copy + 1}); the backup sent {got}, expected "
-                f"ForwardReply(2, {index})",
+                f"request {index} was forwarded (attempt {copy + 1}); the backup's self.executed is "
+                f"{node.observe()['executed']}, and it sent {got or 'nothing'}, expected ForwardReply(2, {index})",
+                rule=old_confirmed_again if copy and node.observe()["executed"] == index else None,
             )
     tell(node, 3, "n1", "n2")
     got = passed(node, 5, request("c1", 5), view=2)
@@ -453,6 +481,7 @@ def backup_in_order(program):
         got == [ForwardReply(2, 5)],
         f"n2 is in view 3 and received a delayed Forward from view 2; it sent {got}, expected "
         "ForwardReply(2, 5)",
+        rule=ACKNOWLEDGES_VIEW,
     )
     found = list_of(node)
     expect(
@@ -461,12 +490,7 @@ def backup_in_order(program):
     )
 
 
-@checks(
-    "4.7",
-    "the backup executes only the new requests in a batch",
-    points=2,
-    look_at="the index of each request",
-)
+@checks("4.7", "the backup executes all the new requests in a batch, and only those", points=2)
 def backup_takes_the_new(program):
     node = store(program, "RejoiningStore", "n2")
     for executed in (2, 5):  # its primary brings it up to date, and passes on what comes next
@@ -477,6 +501,7 @@ def backup_takes_the_new(program):
             got == wanted,
             f"n2 received a State with {executed} executed requests, and then request {executed + 1}; it "
             f"sent {got}, expected {wanted}",
+            rule=AFTER_TRANSFER,
         )
     node.deliver("n1", Forward(5, 6, (request("c1", 6), request("c1", 7))))
     node.deliver("n1", State(8, 5, (), ()))
@@ -487,7 +512,7 @@ def backup_takes_the_new(program):
         "n2 executed requests up to 8 in view 5; in view 8, it received a State with 5 executed requests and "
         f"no data, and then an append of 'c2.1;' at index 6; it sent {got} and holds {data}, expected "
         "ForwardReply(8, 6) and only that append",
-        look_at="what you remember about earlier views: a state transfer can lower self.executed",
+        rule=AFTER_TRANSFER,
     )
     node, asked = backup(program), [request("c1", number) for number in range(1, 9)]
     for first, last in ((1, 3), (1, 5), (4, 6), (2, 3), (1, 8)):
@@ -497,11 +522,10 @@ def backup_takes_the_new(program):
         now = node.observe()["executed"]
         expect(
             got == [ForwardReply(2, most)],
-            f"the backup had executed {before} requests and received a Forward with requests {first} to "
-            f"{last}; self.executed is {now} and it sent {got}, expected index {most} in both",
-            look_at="the index in your ForwardReply: use self.executed after the last request"
-            if now == most
-            else "the index of each request in the Forward",
+            f"the backup's self.executed was {before}, and it received a Forward with requests {first} to "
+            f"{last}; self.executed is {now} and it sent {got}, expected index {most} there and in one ForwardReply",
+            look_at="when you send the ForwardReply, and its index" if now == most else "the index of each request",
+            rule=old_confirmed_again if now == most else None,
         )
     found = list_of(node)
     expect(
@@ -511,12 +535,7 @@ def backup_takes_the_new(program):
     )
 
 
-@checks(
-    "4.7",
-    "requests after a gap are neither executed nor acknowledged",
-    points=2,
-    look_at="which index the backup must execute next",
-)
+@checks("4.7", "requests after a gap are neither executed nor acknowledged", points=2)
 def gaps_wait(program):
     node = backup(program)
     passed(node, 1, request("c1", 1))
@@ -526,6 +545,9 @@ def gaps_wait(program):
             set(got) <= {ForwardReply(2, 1)},
             f"request {index} arrived before request 2; the backup sent {got}, expected ForwardReply(2, 1) "
             "or nothing",
+            look_at="which index the backup may execute next"
+            if node.observe()["executed"] > 1
+            else "the index in your ForwardReply",
         )
     for index in (2, 3, 4):
         got = passed(node, index, request("c1", index))
@@ -533,6 +555,7 @@ def gaps_wait(program):
             ForwardReply(2, index) in got or ForwardReply(2, 4) in got,  # 3 and 4 may have been buffered
             f"all requests up to {index} have arrived; the backup sent {got}, expected ForwardReply(2, "
             f"{index})",
+            rule=backup_in_order,
         )
     found = list_of(node)
     expect(
@@ -561,9 +584,8 @@ def gaps_wait(program):
 
 @checks(
     "4.7",
-    "a duplicate Forward is acknowledged with the latest executed index",
+    "a Forward without a gap gets one ForwardReply with self.executed, even if nothing in it is new",
     points=1,
-    look_at="Forwards with nothing new: the previous acknowledgement may have been lost",
 )
 def old_confirmed_again(program):
     node = backup(program)
@@ -582,16 +604,11 @@ def old_confirmed_again(program):
         node.sent[before:] == [("n3", ForwardReply(1, 3))],
         f"the backup received a delayed Forward from n3, the primary of view 1; it sent {node.sent[before:]}, "
         "expected ForwardReply(1, 3) to the sender, n3",
+        rule=ACKNOWLEDGES_VIEW,
     )
 
 
-@checks(
-    "4.7",
-    "the reply table is replicated with the data",
-    points=2,
-    source=BIRRELL,
-    look_at="self.perform, which also updates the backup's reply table",
-)
+@checks("4.7", "the reply table is replicated with the data", points=2)
 def backup_remembers_replies(program):
     node = backup(program)
     passed(node, 1, request("c1", 1))
@@ -601,6 +618,7 @@ def backup_remembers_replies(program):
         f"c1 retried, so the primary forwarded its request at indexes 1 and 2; the backup sent {got}, "
         f"expected {[ForwardReply(2, 2)]}",
         look_at="client retries: each one has its own index, which self.perform must record",
+        rule=EVERY_INDEX,
     )
     passed(node, 3, request("c2", 1))
     tell(node, 3, ("n2", 1))
@@ -613,6 +631,7 @@ def backup_remembers_replies(program):
     expect(
         found == "c1.1;c2.1;",
         f"c1 and c2 each appended once and retried; the list is {found!r}, expected 'c1.1;c2.1;'",
+        look_at="how you execute a request: self.perform also updates the backup's reply table",
     )
     node, append = backup(program), request("c1", 2, value="b;")
     batch = request("c2", 7, "put", "a;"), append, append, request("c3", 1, "get"), request("c2", 8, value="b;")
@@ -621,13 +640,14 @@ def backup_remembers_replies(program):
         got == [ForwardReply(2, 5)],
         f"one Forward carried five requests, of which the third is a retry of the second; the backup sent "
         f"{got}, expected ForwardReply(2, 5)",
+        rule=EVERY_INDEX,
     )
     got, wanted = dict(node.observe()["answered"]).get("c3"), Reply("c3", 1, "a;b;")
     expect(
         got == wanted,
         f"the backup received a put of 'a;', an append of 'b;', a get from c3 and another append; its reply "
         f"table has {got} for c3, expected {wanted}",
-        look_at="whether the backup executes every request in index order, including gets",
+        rule=EVERY_INDEX,
     )
 
 
@@ -656,16 +676,18 @@ ANSWERS = [
 ]
 
 
-@checks("4.8", "the primary replies to exactly the acknowledged requests", points=2, source=ALSBERG)
+@checks("4.8", "the primary replies to exactly the acknowledged requests", points=2)
 def answers_confirmed(program):
     node = busy(program)
     for index in range(1, 6):
         got = confirm(node, index)
         expect(
             got == ANSWERS[index - 1 : index],
-            f"five requests were forwarded, and the backup acknowledged index {index}; n1 sent {got}, "
-            f"expected only the reply to request {index}",
-            look_at="the comparison with reply.index, which is inclusive" if not got else "",
+            f"five requests were forwarded, and the backup acknowledged index {index}; n1 sent {got or 'nothing'}, "
+            f"expected only {ANSWERS[index - 1]}, the reply to request {index}",
+            look_at="whether a completed request leaves self.waiting, as it does with self.settle"
+            if any(reply in ANSWERS[: index - 1] for reply in got)
+            else "which pending indexes you complete, given reply.index",
         )
     got = take(node, request("c3", 2, "get"))
     got = got or confirm(node, 6)
@@ -673,7 +695,7 @@ def answers_confirmed(program):
     expect(
         got == wanted,
         f"the backup acknowledged all five requests and then a get from c3; n1 sent {got}, expected {wanted}",
-        look_at="self.waiting: a completed request must be removed",
+        look_at="whether a completed request leaves self.waiting, as it does with self.settle",
     )
     take(node, request("c1", 3))
     tell(node, 3, "n1")  # completes request 7 without an acknowledgement
@@ -687,15 +709,14 @@ def answers_confirmed(program):
     )
 
 
-@checks(
-    "4.8", "one acknowledgement can cover several requests", points=2, look_at="indexes below reply.index"
-)
+@checks("4.8", "an acknowledgement completes every pending request up to its index, in index order", points=2)
 def confirms_several(program):
     node = busy(program)
     got = confirm(node, 3)
     expect(
         got == ANSWERS[:3],
-        f"the backup acknowledged index 3; n1 sent {got}, expected the replies to requests 1 to 3",
+        f"the backup acknowledged index 3; n1 sent {got}, expected the replies to requests 1 to 3, in that order",
+        look_at="the order in which you complete them" if len(got) == 3 else "indexes lower than reply.index",
     )
     got = confirm(node, 7)
     expect(
@@ -713,8 +734,8 @@ def confirms_several(program):
         f"the backup acknowledged eleven requests of c1 at once; n1 replied to {got}, expected 1 to 11 in "
         "order",
         look_at="the order of the indexes: sort them as numbers"
-        if len(got) > 1
-        else "what you iterate over: one client can have several pending requests",
+        if len(got) == 11
+        else "what you iterate over: one client can have many pending requests",
     )
     take(node, request("c2", 1), request("c2", 1))
     last = max(dict(node.observe()["waiting"]), default=0)  # the retry may have its own index
@@ -728,12 +749,7 @@ def confirms_several(program):
     )
 
 
-@checks(
-    "4.8",
-    "duplicate and outdated acknowledgements cause no replies",
-    points=1,
-    look_at="indexes that are no longer pending",
-)
+@checks("4.8", "duplicate and outdated acknowledgements cause no replies", points=1)
 def old_confirmations(program):
     node = busy(program)
     got = confirm(node, 0)
@@ -752,6 +768,7 @@ def old_confirmations(program):
     expect(
         got == [3, 4, 5],
         f"the backup acknowledged two of five requests; n1 retransmitted {got}, expected [3, 4, 5]",
+        rule=Requirement("a request stays in self.waiting exactly until it is acknowledged"),
     )
 
 
@@ -780,6 +797,9 @@ ROLES = {
 }
 """The primary and the backup of a view, for each role of n1."""
 
+NEW_VIEW = Requirement("enter makes the given view the current one, self.view")
+SETTLES = Requirement("a server sets self.settled to the view's number, unless it is a primary with a backup")
+
 
 def expect_entered(node, number, primary, backup_id):
     """Tell n1 of a newer view, and compare its state and its messages with the three cases of `enter`."""
@@ -792,30 +812,42 @@ def expect_entered(node, number, primary, backup_id):
         wanted["executed"] = before["executed"] + (len(waiting) if completes else 0)
     if transfers:
         wanted |= {name: before[name] for name in ("data", "answered")}
-    when = f"n1 went from {before['view']} to {view} with {len(waiting)} pending requests"
+    when = f"n1 went from {before['view']} to {view} with {counted(len(waiting), 'pending request')}"
+    pending = waits_on if transfers else alone_settles if completes else nobody_waits
+    rules = {"view": NEW_VIEW, "settled": acknowledges_after_state if transfers else SETTLES}
     for name, value in wanted.items():
-        expect(after[name] == value, f"{when}; self.{name} is {after[name]}, expected {value}")
+        expect(
+            after[name] == value,
+            f"{when}; self.{name} is {after[name]}, expected {value}",
+            rule=rules.get(name, pending),
+        )
     got, kept = dict(after["waiting"]), waiting if transfers else {}
-    expect(got == kept, f"{when}; self.waiting is {got}, expected {kept}", look_at="self.waiting")
+    expect(got == kept, f"{when}; self.waiting is {got}, expected {kept}", rule=pending)
     got = {(to, type(message).__name__) for to, message in node.sent[since:] if to != VIEW_SERVICE}
     sent = {(backup_id, "State")} if transfers else {("c1", "Reply")} if completes and waiting else set()
     expect(
         got == sent,
         f"{when}; it sent {sorted(got) or 'nothing'}, expected {sorted(sent) or 'nothing'}",
-        look_at="the messages that each of the three cases sends",
+        rule=Requirement("enter sends only a State to a backup, or the replies of a primary without a backup"),
     )
 
 
-@checks("4.9", "a new backup receives the state before any request", points=3, source=BUDHIRAJA)
+@checks(
+    "4.9",
+    "on entering any view with a backup, the primary sends the State, and no request until it is confirmed",
+    points=3,
+)
 def state_first(program):
     node = store(program, "RejoiningStore")
     tell(node, 1, "n1")
     take(node, request("c1", 1), request("c2", 1))
     tell(node, 2, "n1", "n2")
+    got, view = node.observe()["view"], a_view(2, "n1", "n2")
+    expect(got == view, f"n1 entered {view}, but self.view is {got}", rule=NEW_VIEW)
     expect(
         node.all_sent_to("n2", State),
         "n1 entered view 2, which adds n2 as its backup, but sent no State to n2",
-        look_at="which view's backup you test: it must be the new view's",
+        look_at="whether, and on what conditions, you call self.send_state; self.is_primary depends on self.view",
     )
     state = node.sent_to("n2", State)
     wanted = State(2, 2, (("list", "c1.1;c2.1;"),), (Reply("c1", 1, None), Reply("c2", 1, None)))
@@ -826,10 +858,14 @@ def state_first(program):
         not replies and not forwards(node),
         f"the backup has not confirmed the state transfer, but n1 sent {replies or forwards(node)}; "
         "expected only the State",
-        look_at="self.settled: it must not change until the backup has the state",
+        look_at="self.settled: it must not change until the backup has the state" if not replies else "",
     )
     again = node.all_sent_to("n2", State)
-    expect(len(again) > 1, "the backup has not confirmed the State, but n1 did not retransmit it")
+    expect(
+        len(again) > 1,
+        "the backup has not confirmed the State, but n1 did not retransmit it",
+        look_at="self.settled: it must not change until the backup has the state",
+    )
     told_state(node)
     expect(
         forwards(node) == {(2, 3): request("c1", 2)},
@@ -863,18 +899,90 @@ def state_first(program):
 
 @checks(
     "4.9",
-    "the primary acknowledges a view only after the state transfer",
+    "a primary that loses its backup completes its pending requests",
     points=2,
-    source=BUDHIRAJA,
-    look_at="self.settled",
+    look_at="the case of a view without a backup",
 )
+def alone_settles(program):
+    node = busy(program, "RejoiningStore")
+    expect(told_state(node), "the backup confirmed the state transfer, but n1 forwarded nothing")
+    before = len(node.sent)
+    tell(node, 3, "n1")
+    got = [(to, m) for to, m in node.sent[before:] if isinstance(m, Reply)]
+    expect(
+        got == ANSWERS,
+        f"n1 entered a view without a backup with five pending requests; it sent {got}, expected five "
+        "replies in order",
+    )
+
+
+@checks(
+    "4.9",
+    "a primary with a backup keeps its pending requests pending",
+    points=2,
+    look_at="the case of a primary with a backup",
+)
+def waits_on(program):
+    node = busy(program, "RejoiningStore")
+    told_state(node)
+    confirm(node, 2)
+    before = len(node.sent)
+    tell(node, 3, "n1", "n3")
+    got = [m for _, m in node.sent[before:] if not isinstance(m, State | Ping)]
+    expect(not got, f"the new backup n3 has confirmed nothing; n1 sent {got}, expected only the State")
+    state = node.sent_to("n3", State)
+    expect(
+        state.executed == 2,
+        f"two of five requests were acknowledged; n1 sent {state} to n3, expected executed=2",
+    )
+    told_state(node, "n3", 3)
+    got = [index for _, index in forwards(node, "n3")]
+    expect(got == [3, 4, 5], f"n3 has the state up to request 2; n1 forwarded {got}, expected [3, 4, 5]")
+
+
+@checks("4.9", "a server that is not the new primary drops its pending requests without replying", points=2)
+def nobody_waits(program):
+    node = busy(program, "RejoiningStore")
+    before = len(node.sent)
+    tell(node, 3, "n2")
+    got = [(to, m) for to, m in node.sent[before:] if isinstance(m, Reply)]
+    expect(not got, f"n2 is the primary of view 3, but the deposed primary n1 replied {got[:1]}")
+    expect(
+        not node.attributes()["waiting"],
+        f"n1 is idle in view 3; self.waiting is {dict(node.attributes()['waiting'])}, expected it to be empty",
+    )
+    node = busy(program, "RejoiningStore")
+    told_state(node)
+    tell(node, 3, "n2", "n1")
+    node.deliver("n2", State(3, 7, (("list", "x;"),), (Reply("c3", 9, None),)))
+    before = len(node.sent)
+    tell(node, 4, "n1")
+    got = [(to, m) for to, m in node.sent[before:] if isinstance(m, Reply)]
+    expect(
+        not got,
+        f"n1 was deposed in view 3 and is primary again in view 4; it sent {got[:1]} for a request from "
+        "view 2, which it should have dropped",
+    )
+    tell(node, 5, "n1", "n3")
+    told_state(node, "n3", 5)
+    take(node, request("c1", 30))
+    got = forwards(node, "n3")
+    expect(
+        got == {(5, 8): request("c1", 30)},
+        f"n1 has the state up to request 7 and received one more request; it forwarded {got}, expected only "
+        "that request at index 8",
+    )
+
+
+@checks("4.9", "the primary acknowledges a view only after the state transfer", points=2)
 def acknowledges_after_state(program):
     node = store(program, "RejoiningStore")
     expect(pinged(node) == 0, "n1 has not entered any view, but its ping does not carry view 0")
     tell(node, 1, "n1")
     expect(
         pinged(node) == 1,
-        "n1 is the primary of view 1 and has no backup, but it does not acknowledge the view",
+        "n1 is the primary of view 1 and has no backup, but it does not acknowledge the view in its pings",
+        rule=SETTLES,
     )
     tell(node, 2, "n1", "n2")
     got = pinged(node)
@@ -888,9 +996,9 @@ def acknowledges_after_state(program):
     told_state(node)
     expect(pinged(node) == 2, "n2 confirmed the state transfer, but n1 does not acknowledge view 2")
     tell(node, 5, "n3", "n2")
-    expect(pinged(node) == 5, "n1 is idle in view 5, but did not set self.settled to 5")
+    expect(pinged(node) == 5, "n1 is idle in view 5, but did not set self.settled to 5", rule=SETTLES)
     tell(node, 6, "n3", "n1")
-    expect(pinged(node) == 6, "n1 is the backup in view 6, but did not set self.settled to 6")
+    expect(pinged(node) == 6, "n1 is the backup in view 6, but did not set self.settled to 6", rule=SETTLES)
     node, number = store(program, "RejoiningStore"), 0
     for before, after in product((*ROLES, "primary in a state transfer"), ROLES):
         number += 5
@@ -917,83 +1025,6 @@ def new_life_is_no_primary(program):
         )
 
 
-@checks(
-    "4.9",
-    "a primary that loses its backup completes its pending requests",
-    points=2,
-    look_at="the case of a view without a backup",
-)
-def alone_settles(program):
-    node = busy(program, "RejoiningStore")
-    expect(told_state(node), "the backup confirmed the state transfer, but n1 forwarded nothing")
-    before = len(node.sent)
-    tell(node, 3, "n1")
-    got = [(to, m) for to, m in node.sent[before:] if isinstance(m, Reply)]
-    expect(
-        got == ANSWERS,
-        f"n1 entered a view without a backup with five pending requests; it sent {got}, expected five "
-        "replies in order",
-    )
-
-
-@checks(
-    "4.9",
-    "pending requests stay pending when the backup changes",
-    points=2,
-    look_at="the case of a primary with a backup",
-)
-def waits_on(program):
-    node = busy(program, "RejoiningStore")
-    told_state(node)
-    confirm(node, 2)
-    before = len(node.sent)
-    tell(node, 3, "n1", "n3")
-    got = [m for _, m in node.sent[before:] if not isinstance(m, State | Ping)]
-    expect(not got, f"the new backup n3 has confirmed nothing; n1 sent {got}, expected only the State")
-    state = node.sent_to("n3", State)
-    expect(
-        state.executed == 2,
-        f"two of five requests were acknowledged; n1 sent {state} to n3, expected executed=2",
-    )
-    told_state(node, "n3", 3)
-    got = [index for _, index in forwards(node, "n3")]
-    expect(got == [3, 4, 5], f"n3 has the state up to request 2; n1 forwarded {got}, expected [3, 4, 5]")
-
-
-@checks("4.9", "a deposed primary drops its pending requests", points=2, look_at="self.waiting")
-def nobody_waits(program):
-    node = busy(program, "RejoiningStore")
-    before = len(node.sent)
-    tell(node, 3, "n2")
-    got = [(to, m) for to, m in node.sent[before:] if isinstance(m, Reply)]
-    expect(not got, f"n2 is the primary of view 3, but the deposed primary n1 replied {got[:1]}")
-    expect(
-        not node.attributes()["waiting"],
-        f"n1 is idle in view 3; self.waiting is {node.attributes()['waiting']}, expected it to be empty",
-    )
-    node = busy(program, "RejoiningStore")
-    told_state(node)
-    tell(node, 3, "n2", "n1")
-    node.deliver("n2", State(3, 7, (("list", "x;"),), (Reply("c3", 9, None),)))
-    before = len(node.sent)
-    tell(node, 4, "n1")
-    got = [(to, m) for to, m in node.sent[before:] if isinstance(m, Reply)]
-    expect(
-        not got,
-        f"n1 was deposed in view 3 and is primary again in view 4; it sent {got[:1]} for a request from "
-        "view 2, which it should have dropped",
-    )
-    tell(node, 5, "n1", "n3")
-    told_state(node, "n3", 5)
-    take(node, request("c1", 30))
-    got = forwards(node, "n3")
-    expect(
-        got == {(5, 8): request("c1", 30)},
-        f"n1 has the state up to request 7 and received one more request; it forwarded {got}, expected only "
-        "that request at index 8",
-    )
-
-
 def counter(clients, turns, key="list"):
     """Clients that append and read in turns, all on one key; each append has a value of its own."""
     return {
@@ -1010,8 +1041,10 @@ def shop(role, stores, clients=3, turns=8, gap_ms=5):
 
 
 is_linearizable = linearizable(KeyValue(), "the store is linearizable")
+LINEARIZABLE = {"the store is linearizable": Requirement("the store is linearizable", source="Herlihy & Wing 1990")}
 
 
+@Requirement("every operation completes once the faults are over")
 def all_ended(run, what):
     """Every operation got its answer."""
     wanted = sum(len(calls) for _, calls in run.system.workload)
@@ -1033,13 +1066,7 @@ def one_at_a_time(run, turns, nodes):
         run.run(run.now_ms + SETTLE_MS)
 
 
-@checks(
-    "4.9",
-    "a restarted server catches up and can take over",
-    points=3,
-    source=BUDHIRAJA,
-    look_at="the backup's state at the moment when the primary crashes",
-)
+@checks("4.9", "a restarted server catches up and can take over", points=3, invariants=LINEARIZABLE)
 def rejoining_catches_up(program):
     def play(run):
         one_at_a_time(run, 4, run.system.node_ids[1:])
@@ -1054,6 +1081,8 @@ def rejoining_catches_up(program):
 
 # -- 4.10 Of this view, and for me -----------------------------------------------------------------
 
+ACCEPTS = Requirement("in the current view, the backup accepts a Forward or a State, and the primary their replies")
+
 
 def fenced_backup(program):
     """n2, backup of n1 in view 4, with the state after request 2."""
@@ -1061,7 +1090,9 @@ def fenced_backup(program):
     tell(node, 4, "n1", "n2")
     node.deliver("n1", State(4, 2, (("list", "old;"),), ()))
     expect(
-        node.all_sent_to("n1", StateReply), "n2 is the backup of view 4, but did not accept that view's State"
+        node.all_sent_to("n1", StateReply),
+        "n2 is the backup of view 4, but did not accept that view's State",
+        rule=ACCEPTS,
     )
     return node
 
@@ -1070,7 +1101,6 @@ def fenced_backup(program):
     "4.10",
     "a backup accepts messages only from its own view",
     points=3,
-    source="Ghemawat et al. 2003, section 3.1",
     look_at="message.view and self.view.number",
 )
 def backup_is_fenced(program):
@@ -1083,6 +1113,7 @@ def backup_is_fenced(program):
     expect(
         got == [ForwardReply(4, 3)],
         f"n2 is in view 4 and received request 3 from that view; it sent {got}, expected ForwardReply(4, 3)",
+        rule=ACCEPTS,
     )
     tell(node, 5, "n2")
     got = node.deliver("n1", Forward(4, 3, (request("c1", 2),)))
@@ -1108,12 +1139,17 @@ def primary_is_fenced(program):
     tell(node, 4, "n1", "n2")
     for view in (3, 5):
         told_state(node, "n2", view)
-    expect(pinged(node) < 4, "n1 acknowledged view 4 after a StateReply from a different view")
+    expect(
+        pinged(node) < 4,
+        "n1, the primary of view 4, accepted a StateReply from view 3 or 5, and acknowledged its own view",
+    )
     told_state(node, "n2", 4)
     take(node, request("c1", 1), request("c2", 1))
     expect(
         len(forwards(node)) == 2,
-        f"the backup confirmed the state transfer; n1 forwarded {forwards(node)}, expected two requests",
+        f"the backup sent a StateReply in n1's own view; n1 forwarded {forwards(node) or 'nothing'}, expected two "
+        "requests",
+        rule=ACCEPTS,
     )
     for view in (3, 5):
         got = confirm(node, 2, view)
@@ -1126,37 +1162,13 @@ def primary_is_fenced(program):
     expect(
         len(got) == 2,
         f"the backup acknowledged two requests in n1's own view; n1 sent {got}, expected two replies",
+        rule=ACCEPTS,
     )
 
 
 @checks(
     "4.10",
-    "a restarted server does not resume its role as backup",
-    points=2,
-    look_at="whether you compare the role with self.me, including the incarnation",
-)
-def new_life_is_nobody(program):
-    node = store(program, "Store", "n2", storage={"life": 1})
-    tell(node, 4, "n1", "n2")
-    for message in (State(4, 2, (), ()), Forward(4, 0, (request("c1", 1),))):
-        got = node.deliver("n1", message)
-        expect(
-            not got,
-            f"the backup of view 4 is incarnation 1 of n2; incarnation 2 responded to {message} with {got}, "
-            "expected nothing",
-        )
-    tell(node, 5, "n1", ("n2", 2))
-    got = node.deliver("n1", State(5, 2, (), ()))
-    expect(
-        got == [StateReply(5)],
-        f"incarnation 2 of n2 is the backup of view 5; it responded to the State with {got}, expected "
-        "StateReply(5)",
-    )
-
-
-@checks(
-    "4.10",
-    "a server accepts only the messages for its role",
+    "only the backup accepts a Forward or a State",
     points=1,
     look_at="which messages are for the primary, and which are for the backup",
 )
@@ -1192,12 +1204,49 @@ def seats_have_messages(program):
                 view = a_view(number, primary, backup_id)
                 # Only a primary has pending requests or a state transfer, so others may accept a reply.
                 is_optional = sent_in == number and primary != me and isinstance(message, StateReply | ForwardReply)
+                if wanted:
+                    rule = ACCEPTS
+                elif sent_in != number:
+                    rule = Requirement("a message is accepted only if message.view is the number of self.view")
+                else:
+                    rule = new_life_is_nobody if recipient == "n1" else None
                 expect(
                     seen["accepted"] == wanted or is_optional,
                     f"self.me is {me} and self.view is {view}; belongs({message}) returned "
                     f"{seen['accepted']}, expected {wanted}",
+                    rule=rule,
                 )
-                expect(seen["view"] == view, f"belongs({message}) changed self.view from {view} to {seen['view']}")
+                expect(
+                    seen["view"] == view,
+                    f"belongs({message}) changed self.view from {view} to {seen['view']}",
+                    rule=Requirement("belongs does not change the view"),
+                )
+
+
+@checks(
+    "4.10",
+    "a restarted server does not resume its role as backup",
+    points=2,
+    look_at="whether you compare the role with self.me, including the incarnation",
+)
+def new_life_is_nobody(program):
+    node = store(program, "Store", "n2", storage={"life": 1})
+    tell(node, 4, "n1", "n2")
+    for message in (State(4, 2, (), ()), Forward(4, 0, (request("c1", 1),))):
+        got = node.deliver("n1", message)
+        expect(
+            not got,
+            f"the backup of view 4 is incarnation 1 of n2; incarnation 2 responded to {message} with {got}, "
+            "expected nothing",
+        )
+    tell(node, 5, "n1", ("n2", 2))
+    got = node.deliver("n1", State(5, 2, (), ()))
+    expect(
+        got == [StateReply(5)],
+        f"incarnation 2 of n2 is the backup of view 5; it responded to the State with {got}, expected "
+        "StateReply(5)",
+        rule=ACCEPTS,
+    )
 
 
 # -- Part P: one store out of many nodes -----------------------------------------------------------
@@ -1210,7 +1259,6 @@ HOSTILE = Link(delay_ms=(1, 20), loss=0.05, duplication=0.1, tail=0.05, tail_ms=
     "the store is linearizable under random message orders and crashes",
     points=3,
     source="Herlihy & Wing 1990",
-    look_at="whether the backup has every write that a client saw",
     not_shown="liveness: that any request completes",
 )
 def linear_in_any_order(program):
@@ -1224,8 +1272,7 @@ def linear_in_any_order(program):
     "4.P",
     "with one crash at a time, every request completes and no write is lost",
     points=3,
-    source=f"{ALSBERG}: tolerating one failure",
-    look_at="which requests had completed at the time of the crash, and whether the survivor had them",
+    invariants=LINEARIZABLE,
 )
 def survives_one_crash(program):
     def play(run):
@@ -1250,8 +1297,7 @@ def survives_one_crash(program):
     "4.P",
     "the primary does not reply to requests that the backup has not received",
     points=3,
-    source=ALSBERG,
-    look_at="what the primary waits for before it replies",
+    invariants=LINEARIZABLE,
 )
 def unheard_is_unanswered(program):
     def play(run):
@@ -1276,8 +1322,7 @@ def unheard_is_unanswered(program):
     "4.P",
     "a primary crash in the middle of a handler neither duplicates nor loses an append",
     points=3,
-    source=BIRRELL,
-    look_at="duplicate detection in execute, on both servers",
+    invariants=LINEARIZABLE,
 )
 def crash_between_steps(program):
     def play(run):
@@ -1307,13 +1352,7 @@ def cut_off(run, primary, reach):
         run.partition(["c1", "c2"], [id for id in others if id != VIEW_SERVICE])
 
 
-@checks(
-    "4.P",
-    "a deposed primary completes no new request, not even a read",
-    points=4,
-    source="MIT 6.824 (2015): old primary does not serve gets",
-    look_at="whether the old primary can still get an acknowledgement",
-)
+@checks("4.P", "a deposed primary completes no new request, not even a read", points=4, invariants=LINEARIZABLE)
 def old_primary_is_silent(program):
     def play(run):
         chance = Stream(run.seed, "old primary")
@@ -1327,6 +1366,7 @@ def old_primary_is_silent(program):
         expect(
             run.observe(backup)["view"].primary[0] == backup,
             f"{primary} was cut off from the view service, but {backup} did not take over within 1.5 s",
+            rule=Requirement("the backup takes over from a primary that is cut off from the view service"),
         )
         since_us = run.now_us
         run.run(run.now_ms + 700)
@@ -1351,7 +1391,6 @@ def old_primary_is_silent(program):
     "the store is linearizable under partitions, pauses and crashes",
     points=3,
     source="Herlihy & Wing 1990",
-    look_at="messages from other views",
     not_shown="availability after the primary and the backup fail together",
 )
 def linear_through_faults(program):
@@ -1368,13 +1407,7 @@ def linear_through_faults(program):
     scenarios(program, system, play, runs=60, link=HOSTILE, judge=is_linearizable, needs=needs)
 
 
-@checks(
-    "4.P",
-    "a backup that crashes during its state transfer is replaced",
-    points=2,
-    source=f"{BUDHIRAJA}; DSLabs: multiple failures to backup",
-    look_at="whether the primary or the view service is still waiting for the dead backup",
-)
+@checks("4.P", "a backup that crashes during its state transfer is replaced", points=2, invariants=LINEARIZABLE)
 def dead_newcomers_are_replaced(program):
     def play(run):
         chance = Stream(run.seed, "newcomers")
@@ -1407,13 +1440,7 @@ def newcomer(run, view):
     return run.observe(VIEW_SERVICE)["view"].backup not in (view.backup, None)
 
 
-@checks(
-    "4.P",
-    "servers send only heartbeats to the view service",
-    points=1,
-    source="MIT 6.824 (2015): count of RPCs to the view service",
-    look_at="the messages that a server sends to vs",
-)
+@checks("4.P", "servers send only heartbeats to the view service", points=1, invariants=LINEARIZABLE)
 def few_messages_to_service(program):
     def play(run):
         run.run(3_000)
@@ -1432,12 +1459,7 @@ def few_messages_to_service(program):
     scenarios(program, system, play, runs=3, link=Link((1, 10)), judge=is_linearizable)
 
 
-@checks(
-    "4.P",
-    "the store survives a restart of the view service",
-    points=2,
-    look_at="what the servers do while their pings go unanswered",
-)
+@checks("4.P", "the store survives a restart of the view service", points=2, invariants=LINEARIZABLE)
 def service_comes_back(program):
     def play(run):
         chance = Stream(run.seed, "service")

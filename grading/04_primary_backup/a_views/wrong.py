@@ -298,7 +298,11 @@ def next_view(self):
     return self.view
 
 
-@answer("4.3", misconception="without a backup, any living member will do", rejected_by="a dead idle member gets no seat")
+@answer(
+    "4.3",
+    misconception="without a backup, any living member will do",
+    rejected_by="uninitialised_stays_out",
+)
 def next_view(self):
     view, alive = self.view, self.alive
     if view.primary in alive:
@@ -403,7 +407,11 @@ def reconsider(self):
     self.install(self.next_view())
 
 
-@answer("4.4", misconception="the backup's ping will do", rejected_by="no other primary before the view is acknowledged")
+@answer(
+    "4.4",
+    misconception="the backup's ping will do",
+    rejected_by=("waits_for_acknowledgement", "moves_when_allowed"),
+)
 def reconsider(self):
     following = self.next_view()
     if following.primary == self.view.primary or self.view.backup in self.alive:

@@ -181,7 +181,7 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.6", misconception="the others have been passed on already", rejected_by="every request is passed on, under the next index")
+@answer("4.6", misconception="the others have been passed on already", rejected_by=("passes_on", "waits_for_backup"))
 def on_request(self, source, request):
     index = self.executed + len(self.waiting) + 1
     self.waiting[index] = source, request
@@ -289,7 +289,7 @@ def on_forward(self, source, forward):
     self.send(source, ForwardReply(forward.view, self.executed))
 
 
-@answer("4.7", misconception="confirm what was passed on", rejected_by="after a gap nothing is executed or confirmed")
+@answer("4.7", misconception="confirm what was passed on", rejected_by=("gaps_wait", "old_confirmed_again"))
 def on_forward(self, source, forward):
     for index, request in enumerate(forward.requests, forward.after + 1):
         if index == self.executed + 1:
@@ -367,7 +367,7 @@ def on_forward_reply(self, source, reply):
         self.settle(index)
 
 
-@answer("4.8", misconception="answer, and leave it waiting", rejected_by="copies and old confirmations answer nobody")
+@answer("4.8", misconception="answer, and leave it waiting", rejected_by=("old_confirmations", "answers_confirmed"))
 def on_forward_reply(self, source, reply):
     for index in sorted(self.waiting):
         if index <= reply.index:
@@ -481,7 +481,11 @@ def enter(self, view):
         self.settle_all()
 
 
-@answer("4.9", misconception="a backup settles when it has the state, and nobody else sends any", rejected_by="who comes back catches up, and can take over")
+@answer(
+    "4.9",
+    misconception="a backup settles when it has the state, and nobody else sends any",
+    rejected_by=("rejoining_catches_up", "state_first"),
+)
 def enter(self, view):
     had_backup = self.is_primary and self.view.backup is not None
     self.view = view
