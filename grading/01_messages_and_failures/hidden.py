@@ -94,12 +94,12 @@ def client_keeps_its_head(program):
         expect(not node.timers, f"operation {number} has completed, but a timer is still set")
 
 
-@checks("1.7", "random mixes of new, duplicate and stale requests", points=3)
+@checks("1.7", "random new, duplicate and stale requests get the specified replies", points=3)
 def mixtures_run_once(program):
     _mixture(program, "AtMostOnceServer", dice(), restarts=False)
 
 
-@checks("1.9", "random mixes of requests and crashes", points=3)
+@checks("1.9", "random requests get the specified replies, despite crashes", points=3)
 def durable_mixtures_run_once(program):
     _mixture(program, "DurableServer", dice(), restarts=True)
 
@@ -159,19 +159,19 @@ def cafe(role, clients, count):
     return System.of(1, role, client="RetryingClient", workload=work)
 
 
-@checks("1.A", "two tabs and three clients, with reordering and duplication", points=2)
+@checks("1.A", "two tabs stay correct with three clients, reordering and duplication", points=2)
 def two_tabs_in_any_order(program):
     limits = Walk(steps_max=60, duplicates=True)
     walks(program, cafe("AtMostOnceServer", 3, 2), count=150, limits=limits, judge=tabs_are_right)
 
 
-@checks("1.D", "two tabs and three clients, with crashes at any point", points=3)
+@checks("1.D", "two tabs stay correct with three clients and crashes at any point", points=3)
 def two_tabs_crashing_anywhere(program):
     limits = Walk(steps_max=70, duplicates=True, restarts=3, cuts=3)
     walks(program, cafe("DurableServer", 3, 2), count=250, limits=limits, judge=tabs_are_right)
 
 
-@checks("1.D", "a long run on an unreliable network with repeated crashes", points=2)
+@checks("1.D", "the tabs stay correct in a long run with message loss and repeated crashes", points=2)
 def long_evening(program):
     def play(run):
         for number in range(6):

@@ -234,7 +234,7 @@ def on_invoke(self, operation):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("1.4", misconception="an operation that was given up never had its number", rejected_by="a reply that nobody waits for changes nothing")
+@answer("1.4", misconception="an operation that was given up never had its number", rejected_by="requests_are_numbered")
 def on_invoke(self, operation):
     if self.tries != TRIES_MAX:
         self.number += 1
@@ -274,7 +274,9 @@ def on_timer(self, name):
 
 
 @answer(
-    "1.5", misconception="somebody must answer in the end", rejected_by="after the last try, nobody knows"
+    "1.5",
+    misconception="somebody must answer in the end",
+    rejected_by=("silence_is_unknown", "retry_repeats_the_request"),
 )
 def on_timer(self, name):
     self.send(self.server, self.request)
@@ -344,7 +346,7 @@ def on_timer(self, name):
 @answer(
     "1.5",
     misconception="its own count of tries goes on in the next operation",
-    rejected_by="after the last try, nobody knows",
+    rejected_by=("silence_is_unknown", "retry_repeats_the_request"),
 )
 def on_timer(self, name):
     self.total = getattr(self, "total", 1) + 1
@@ -380,7 +382,7 @@ def on_reply(self, reply):
 
 
 @answer(
-    "1.6", misconception="a reply comes once", rejected_by="a reply that nobody waits for changes nothing"
+    "1.6", misconception="a reply comes once", rejected_by=("idle_client_ignores_replies", "reply_completes")
 )
 def on_reply(self, reply):
     if reply.number == self.number:
@@ -424,7 +426,7 @@ def on_reply(self, reply):
     self.pending = None
 
 
-@answer("1.6", misconception="a stale reply is a sign of life, so count anew", rejected_by="a reply that nobody waits for changes nothing")
+@answer("1.6", misconception="a stale reply is a sign of life, so count anew", rejected_by="stale_replies_are_ignored")
 def on_reply(self, reply):
     if self.pending is None or reply.number != self.number:
         self.tries = 1
@@ -575,7 +577,7 @@ def on_request(self, source, request):
 @answer(
     "1.7",
     misconception="the last numbers are noted beside the replies, which come back after a crash",
-    rejected_by="an old copy never comes to life again",
+    rejected_by="duplicates_get_the_same_reply",
 )
 def on_request(self, source, request):
     self.last = getattr(self, "last", {})
@@ -688,7 +690,11 @@ def on_request(self, source, request):
         self.send(source, last)
 
 
-@answer("1.9", misconception="the same answer as before is on the disk already", rejected_by="what was acknowledged is there after a crash")
+@answer(
+    "1.9",
+    misconception="the same answer as before is on the disk already",
+    rejected_by=("acknowledged_survives", "duplicates_survive"),
+)
 def on_request(self, source, request):
     before = self.answered.get(request.session)
     last = before
@@ -803,7 +809,11 @@ def on_invoke(self, operation):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("1.4", misconception="the operation's id is its sequence number", rejected_by="every_operation_ends")
+@answer(
+    "1.4",
+    misconception="the operation's id is its sequence number",
+    rejected_by=("requests_are_numbered", "every_operation_ends"),
+)
 def on_invoke(self, operation):
     self.number = operation.id + 1
     self.pending, self.tries = operation, 1

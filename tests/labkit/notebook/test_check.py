@@ -40,7 +40,7 @@ def wrong(misconception):
     for node in ast.parse(source).body:
         if isinstance(node, ast.FunctionDef):
             call = node.decorator_list[0]
-            if any(k.value.value == misconception for k in call.keywords):
+            if any(ast.literal_eval(k.value) == misconception for k in call.keywords):
                 lines = source.splitlines()[node.lineno - 1 : node.end_lineno]
                 return call.args[0].value, "\n".join(lines)
     raise AssertionError(f"no wrong answer {misconception!r}")
