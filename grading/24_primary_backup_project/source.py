@@ -459,6 +459,16 @@ assert "Violation at step" in output
 # | `debug("24.2")`, or **Open the debugger** below the report | opens the failing run of milestone 2 |
 # | `replay("24.2")` | repeats that run on your current code, with the output of any `print` calls that you have added |
 #
+# Reports and the debugger show your servers side by side, but they do not guess what an attribute means.
+# To see the important ones first, declare them in a method of `Replica`. Adapt the names to yours:
+#
+# ```python
+# def __display__(self, show):
+#     show.field("view.number", "view", agrees=True)
+#     show.table("store.data", "store", agrees=True)  # mark the keys on which servers differ
+#     show.leads(self.is_primary)
+# ```
+#
 # ### Your own tests
 # Random faults rarely produce five unlucky events in the right order. A **directed schedule** arranges them: it uses a **driver** to invoke operations, inject faults and advance virtual time.
 # In this one, the reply to an append is lost, so the client sends its request again.

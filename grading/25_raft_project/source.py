@@ -528,6 +528,16 @@ assert "Violation at step" in output
 # | `debug("25.2")`, or **Open the debugger** below the report | opens the failing run of milestone 2 |
 # | `replay("25.2")` | repeats that run on your current code, with the output of any `print` calls that you have added |
 #
+# Reports and the debugger show your servers side by side, but they do not guess what an attribute means.
+# To see your log by index, with its terms and its commit point, declare it in a method of `Raft`. Adapt the names to yours:
+#
+# ```python
+# def __display__(self, show):
+#     show.log("log", first_index=self.snapshot.index + 1, commit_index=self.commit_index)
+#     show.field("current_term", "term")
+#     show.leads(self.role == "leader")
+# ```
+#
 # ### Your own tests
 # Random faults rarely produce five unlucky events in the right order. A **directed schedule** arranges them: it uses a **driver** to invoke operations, inject faults and advance virtual time.
 # In this one, no server can reach another, so a put has to wait until the network is repaired.
@@ -723,15 +733,7 @@ if diverged:  # the run is not recorded
     assert [op.outcome for op in diverged.history] == ["ok"] * 5
 
 # %% [markdown]
-# Reports, the debugger and the panel do not guess what your attributes mean.
-# To see your log by index, with its terms and its commit point, declare it in a method of `Raft`. Adapt the names to yours:
-#
-# ```python
-# def __display__(self, show):
-#     show.log("log", first_index=self.snapshot.index + 1, commit_index=self.commit_index)
-#     show.field("current_term", "term")
-#     show.leads(self.role == "leader")
-# ```
+# To line up the logs by index, even after a snapshot, declare them in `__display__`, as shown above.
 #
 # ### Your store in the CAP explorer
 # The **CAP theorem** says that during a network partition, a store cannot be both linearizable and available on every side.

@@ -610,6 +610,16 @@ assert "Violation at step" in output
 # | `debug("26.3")`, or **Open the debugger** below the report | opens the failing run of milestone 3 |
 # | `replay("26.3")` | repeats that run on your current code, with the output of any `print` calls that you have added |
 #
+# Reports and the debugger show your servers side by side, but they do not guess what an attribute means.
+# To see the important ones first, declare them in a method of `ShardServer`. Adapt the names to yours:
+#
+# ```python
+# def __display__(self, show):
+#     show.field("config.number", "configuration")
+#     show.table("locks")  # a dict, with one column for each key
+#     show.leads(self.log.is_leader)
+# ```
+#
 # ### Your own tests
 # Random faults rarely produce five unlucky events in the right order. A **directed schedule** arranges them: it uses a **driver** to invoke operations, inject faults and advance virtual time.
 # In this one, a whole group crashes, and only two of its three replicas come back.

@@ -86,7 +86,9 @@ def _spans(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterator
     for id, lane in lanes.items():
         statuses = _stretches(window, [timeline.state(id, index).status for index in window])
         yield from (Span(kind, lane, a, b, "") for kind, a, b in statuses if kind in ("down", "paused"))
-    for label, start, end in _stretches(window, ["links are cut" * bool(timeline.cuts(index)) for index in window]):
+    for label, start, end in _stretches(
+        window, ["links are cut" * bool(timeline.cuts(index)) for index in window]
+    ):
         if label:
             yield Span("cut", -1, start, end, label)
 

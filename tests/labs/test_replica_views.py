@@ -53,7 +53,9 @@ def test_lab_09_shows_two_entries_committed_at_one_index():
     column = [cells[log.differing[0]] for _, cells in log.rows]
     assert len({cell.tag for cell in column if cell.is_committed}) == 2
     assert len({cell.tag for cell in column if cell.is_conflict}) == 2
-    assert [one.step for one in verdict.counterexample.replicas.origins][-1] == len(verdict.counterexample.steps)
+    assert [one.step for one in verdict.counterexample.replicas.origins][-1] == len(
+        verdict.counterexample.steps
+    )
     report = Report("9.R", (verdict,))
     assert "log: first difference at index 1" in str(report)
     assert "lk-conflict" in report._repr_mimebundle_()["text/html"]

@@ -22,7 +22,22 @@ from labkit.state.values import Instance, snapshot
 
 Point = namedtuple("Point", "x y")
 MARKUP = '"><script>\x1b[2J'
-LEAVES = (None, True, 0, -1, 1 << 70, 1.5, float("inf"), b"x", "", "log", "a.b", MARKUP, "x" * 500, frozenset({1}))
+LEAVES = (
+    None,
+    True,
+    0,
+    -1,
+    1 << 70,
+    1.5,
+    float("inf"),
+    b"x",
+    "",
+    "log",
+    "a.b",
+    MARKUP,
+    "x" * 500,
+    frozenset({1}),
+)
 TAGS = ("text", "object", "dict", "list", "tuple", "set", "frozenset", "value", "table", "log")
 
 
@@ -73,7 +88,9 @@ def test_what_is_not_plain_data_arrives_as_text_or_as_an_object():
     values = encoded(declared({"by": {Point(1, 2): len, Box: Point(3, 4)}, "nan": float("nan")}))
     plain(tuple(values.items()))
     shown = readable(dict(decoded(values).attributes))
-    assert re.fullmatch(r"\{'by': \{Point\(x=1, y=2\): <len>, .*Box.*: Point\(x=3, y=4\)\}, 'nan': nan\}", shown)
+    assert re.fullmatch(
+        r"\{'by': \{Point\(x=1, y=2\): <len>, .*Box.*: Point\(x=3, y=4\)\}, 'nan': nan\}", shown
+    )
 
 
 @pytest.mark.slow
@@ -81,7 +98,9 @@ def test_a_corrupted_snapshot_is_ignored_or_displayed_safely():
     generator, accepted = random.Random(2), 0
     for _ in range(600):
         before, after = (
-            decoded({name: corrupted(generator, raw) for name, raw in encoded(random_state(generator)).items()})
+            decoded(
+                {name: corrupted(generator, raw) for name, raw in encoded(random_state(generator)).items()}
+            )
             for _ in range(2)
         )
         accepted += bool(after.attributes)

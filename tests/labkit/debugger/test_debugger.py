@@ -9,12 +9,12 @@ import pytest
 
 from labkit import Node, Simulation, System, debug, simulate
 from labkit.debugger.steps import DebuggerError
+from labkit.debugger.view import View
+from labkit.nodes.trace import Trace
 from labkit.state.declaration import Snapshot
 from labkit.state.diff import differences
 from labkit.state.text import text
 from labkit.state.values import snapshot
-from labkit.debugger.view import View
-from labkit.nodes.trace import Trace
 from tests.cluster_programs import Beat
 from tests.cluster_runs import heard, make, wait
 from tests.debugged import Ask, DurableVoter, Voter, election, faulty_run
@@ -200,7 +200,9 @@ def test_snapshots_survive_cycles_and_do_not_follow_later_changes():
     state = {"cell": cell, "loop": loop, "table": {"a": [1]}, "call": len, "flag": 1}
     first = snapshot(state)
     state["table"]["a"].append(2)
-    assert list(map(str, differences(Snapshot(first), Snapshot(snapshot(state, first))))) == ["table['a']: added 2"]
+    assert list(map(str, differences(Snapshot(first), Snapshot(snapshot(state, first))))) == [
+        "table['a']: added 2"
+    ]
     assert text(first["cell"]) == "Cell(next=…)"
 
 

@@ -6,8 +6,8 @@ import pytest
 
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
 from labkit.nodes.formatting import as_words, brief, changes, sendings
-from labkit.state.declaration import Snapshot
 from labkit.nodes.message import message
+from labkit.state.declaration import Snapshot
 
 
 @message

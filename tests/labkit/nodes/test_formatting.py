@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from labkit import message
+from labkit.nodes.formatting import brief, changes
 from labkit.state import text as value_text
 from labkit.state.declaration import Snapshot
-from labkit.nodes.formatting import brief, changes
 
 DIGEST = "0123456789abcdef" * 4
 
@@ -39,6 +39,8 @@ def test_only_the_changed_part_of_a_large_state_is_formatted(monkeypatch):
     formatted = []
     monkeypatch.setattr(value_text, "repr", lambda value: formatted.append(value) or repr(value), False)
     log, table = tuple(range(1000)), {key: key for key in range(1000)}
-    found = changes(Snapshot({"log": log, "table": table}), Snapshot({"log": (*log, -1), "table": table | {-2: -3}}))
+    found = changes(
+        Snapshot({"log": log, "table": table}), Snapshot({"log": (*log, -1), "table": table | {-2: -3}})
+    )
     assert found == (("log", "", "+ -1"), ("table[-2]", "None", "-3"))
     assert len(formatted) < 200

@@ -110,7 +110,11 @@ def test_a_short_value_is_shown_whole(before, after, text):
         (Book(), Book(role=Role.LEADER), "s.role backup→leader"),
         ([Entry(1, LONG)] * 3, [Entry(1, LONG), Entry(2, LONG), Entry(1, LONG)], "s[1].term 1→2"),
         (Shard(6, (LONG, 1)), Shard(6, (LONG, 2)), "s.items[1] 1→2"),
-        ([Entry(1, LONG)], [Entry(2, LONG), Entry(3)], f"s - Entry(1, {LONG!r}); s + Entry(2, {LONG!r}), Entry(3)"),
+        (
+            [Entry(1, LONG)],
+            [Entry(2, LONG), Entry(3)],
+            f"s - Entry(1, {LONG!r}); s + Entry(2, {LONG!r}), Entry(3)",
+        ),
         (Book([LONG]), Book([LONG, 7]), "s.locks + 7"),
         (Book(set(range(30))), Book(set(range(1, 31))), "s.locks - 0; s.locks + 30"),
         (Book(frozenset(range(30))), Book(frozenset(range(31))), "s.locks + 30"),
@@ -167,4 +171,7 @@ def test_an_object_that_raises_does_not_hide_the_other_attributes():
 
         keys = __iter__
 
-    assert snapshot({"bad": Broken(a=1), "good": [1]}) == {"bad": "<Broken that cannot be shown>", "good": [1]}
+    assert snapshot({"bad": Broken(a=1), "good": [1]}) == {
+        "bad": "<Broken that cannot be shown>",
+        "good": [1],
+    }

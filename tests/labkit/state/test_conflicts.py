@@ -104,7 +104,11 @@ def logged(*entries) -> Snapshot:
     ids=["kept", "overwritten", "equal"],
 )
 def test_an_entry_is_marked_only_while_it_holds_a_conflicting_value(stated, final, marked):
-    moments = [Moment(1, 0, "n1", logged(stated)), Moment(2, 5, "n1", logged(final)), Moment(3, 9, "n2", logged("b"))]
+    moments = [
+        Moment(1, 0, "n1", logged(stated)),
+        Moment(2, 5, "n1", logged(final)),
+        Moment(3, 9, "n2", logged("b")),
+    ]
     marks = [Mark(id, key=1, row=row, claim=id, fact="entry") for id, row in (("n1", 1), ("n2", 9))]
     replicas = {one.node: Replica.of(one.state, {}) for one in moments}
     found = comparison("", replicas, evidence=evidence_for(marks, moments))

@@ -7,7 +7,6 @@ import pytest
 from labkit import System, debug, expect, message, node_harness, scenarios
 from labkit.debugger.view import View
 from labkit.figures import spacetime
-from labkit.figures.labels import abbreviated
 from labkit.judging.verdict import Check, run_check
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
 from labkit.nodes.formatting import Sending, sendings
@@ -125,19 +124,6 @@ def test_the_debugger_shows_private_fields_when_asked(program):
     view.apply({"name": "private", "value": True})
     assert {"_ticks: 0 → 1", "log._stalls: 0 → 1"} <= set(view.look()["step"]["changes"])
     assert debugger.state("n1")["_ticks"] == 1
-
-
-@pytest.mark.parametrize(
-    ("text", "label"),
-    [
-        ("log + LogEntry(1, c1#2 append)", "log + …"),
-        ("last + Entry(1, 'put 1')", "last + Entry(…)"),
-        ("sessions['client 1'] = (16, None)", "sessions[…] = …"),
-        ("role candidate→leader", "role = leader"),
-    ],
-)
-def test_a_label_omits_whole_values(text, label):
-    assert abbreviated(text, 16) == label
 
 
 def exchange(sent, append):

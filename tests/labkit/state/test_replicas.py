@@ -8,11 +8,11 @@ from dataclasses import dataclass
 import pytest
 
 from labkit import compare_replicas, message
-from labkit.state.declaration import Show
-from labkit.state.values import snapshot
 from labkit.figures.replicas import html
+from labkit.state.declaration import Show
 from labkit.state.replicas import Replica, compare, comparison
 from labkit.state.tables import GAP, TEXT_COLUMNS, Comparison, Table
+from labkit.state.values import snapshot
 
 
 @message
@@ -54,7 +54,9 @@ def declared(state: dict, **parts) -> Replica:
 
 
 def table(name: str, *states: dict | Replica, **options) -> Table:
-    replicas = {f"n{n}": one if isinstance(one, Replica) else declared(one) for n, one in enumerate(states, 1)}
+    replicas = {
+        f"n{n}": one if isinstance(one, Replica) else declared(one) for n, one in enumerate(states, 1)
+    }
     return next(one for one in compare(replicas, **options) if one.title == name)
 
 

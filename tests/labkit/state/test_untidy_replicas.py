@@ -9,8 +9,8 @@ from typing import NamedTuple
 import pytest
 
 from labkit import Node, Simulation, System, compare_replicas, debug, message, panel
-from labkit.state.replicas import Replica, compare
 from labkit.state.declaration import Show
+from labkit.state.replicas import Replica, compare
 from labkit.state.tables import Table
 
 
