@@ -54,8 +54,8 @@ HELPERS = {
     "nodes.counterexample": "Counterexample",
     "nodes.formatting": "brief cut",
     "nodes.plain": "counted differences words",
-    "state.declaration": "Show",
-    "state.conflicts": "Mark",
+    "state.declaration": "Show Snapshot",
+    "state.conflicts": "Mark Moment evidence_for",
     "state.replicas": "Replica compare",
     "state.tables": "Table Cell",
     "nodes.instrumentation": "add_effects copy_clock effect_count elapsed_ms take_effects time_ms"
