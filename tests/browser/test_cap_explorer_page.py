@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect
 
+from tests.browser.accessibility import needs_axe, violations_in
 from tests.browser.acts import evaluate, press
 from tests.browser.harness import chromium, open_notebook
 from tests.browser.installation import install, labkit_lab
@@ -145,6 +146,19 @@ def test_the_explorer_runs_in_the_simulator(notebook, environment):
     pictures = "".join(data["text/plain"] for data in saved if "<img" in data.get("text/html", ""))
     assert "Read in Singapore: €3, stale" in pictures
     assert "R = 1, W = 1: 100% available" in pictures
+
+
+@needs_axe
+def test_axe_finds_no_accessibility_violations_in_the_explorers(notebook):
+    view = View(notebook, "cap_explorer()")
+    for name in ("Cut off Asia", "Write in Amsterdam", "Read in Singapore"):
+        view.click(name)
+    assert violations_in(view.root) == []
+
+    notebook.page.evaluate(RUN_THROUGH, ["pacelc_explorer()", "pacelc_explorer()"])
+    pacelc = notebook.page.locator(".cx", has=notebook.page.locator(".cx-pacelc"))
+    pacelc.get_by_role("slider", name="R (read quorum)").wait_for()
+    assert violations_in(pacelc) == []
 
 
 @pytest.mark.ray

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,8 +11,9 @@ import nbformat
 import pytest
 from playwright.sync_api import Browser, Locator
 
+from tests.browser.accessibility import needs_axe, violations_in
 from tests.browser.acts import output_of, press, wait_for, walk_to
-from tests.browser.harness import ROOT, Lab, Notebook, chromium, jupyterlab, open_notebook
+from tests.browser.harness import Lab, Notebook, chromium, jupyterlab, open_notebook
 
 pytestmark = pytest.mark.browser
 
@@ -46,8 +46,9 @@ CELLS = {
     "asked = Asked()\n"
     "display(predict_view(asked), raw=True)",
 }
-AXE = Path(os.environ.get("LABKIT_AXE", ROOT / "build/tools/node_modules/axe-core/axe.min.js"))
 NOTHING = "data:text/javascript,"
+FITS = """() => [...document.querySelectorAll('.lk-panel, .lk-panel :is(button, .lk-tables > div)')]
+  .every(element => element.scrollWidth <= element.clientWidth)"""
 NUMBERS = {name: number for number, name in enumerate(CELLS)}
 
 
@@ -93,7 +94,7 @@ class TestSpaceTime:
     def test_the_arrow_keys_step_through_the_events_and_show_their_details(self, notebook: Notebook) -> None:
         figure = output(notebook, "steps")
         press(figure.locator("canvas[tabindex]"), "ArrowRight", "ArrowRight")
-        assert "n2 → n1" in figure.locator(".lk-what").inner_text()
+        assert "n1 receives Put('vote', 'n2') from n2" in figure.locator(".lk-what").inner_text()
         assert "voted_for: None → n2" in figure.locator(".lk-words").inner_text()
         assert figure.locator(".lk-place").inner_text() == "2 of 3, step 2"
         press(figure.locator("canvas[tabindex]"), "Escape")
@@ -122,6 +123,12 @@ class TestSpaceTime:
             rim = figure.locator(target).evaluate("element => getComputedStyle(element).outline")
             assert "solid 2px" in rim, f"{target} has {rim}"
 
+    def test_two_events_are_compared_by_keyboard(self, notebook: Notebook) -> None:
+        figure = output(notebook, "steps")
+        press(figure.locator("canvas[tabindex]"), "Escape", "ArrowRight", "Shift+ArrowRight")
+        assert "fires” happened before “n1 receives" in figure.locator(".lk-relation").inner_text()
+        press(figure.locator("canvas[tabindex]"), "Escape")
+
     def test_clicking_an_event_selects_it(self, notebook: Notebook) -> None:
         figure = output(notebook, "steps")
         canvas = figure.locator("canvas[tabindex]")
@@ -129,7 +136,7 @@ class TestSpaceTime:
         assert box is not None
         share = 0.5 / 3  # the first of three steps, half a step from the left
         canvas.click(position={"x": 84 + share * (box["width"] - 98), "y": 54 + 76})
-        assert "n2 timer election" in figure.locator(".lk-what").inner_text()
+        assert "n2's timer 'election' fires" in figure.locator(".lk-what").inner_text()
 
     def test_a_search_shows_the_number_of_matches(self, notebook: Notebook) -> None:
         figure = output(notebook, "diagram")
@@ -138,13 +145,13 @@ class TestSpaceTime:
 
     def test_a_type_and_a_node_can_be_hidden(self, notebook: Notebook) -> None:
         figure = output(notebook, "diagram")
-        chip = figure.get_by_role("button", name="Messages of type Append", exact=True)
+        chip = figure.get_by_role("button", name="Append messages", exact=True)
         chip.click()
         assert chip.get_attribute("aria-pressed") == "false"
         lines = figure.locator(".lk-line").count()
-        node = figure.get_by_role("button", name="Node n1", exact=True)
+        node = figure.get_by_role("button", name="n1 events", exact=True)
         node.click()
-        assert figure.locator(".lk-line", has_text="n1 timer").count() == 0
+        assert figure.locator(".lk-line", has_text="n1's timer").count() == 0
         assert lines > 0
         node.click()
         chip.click()
@@ -182,14 +189,22 @@ class TestPanel:
         figure.get_by_role("button", name="Heal every link").click()
         wait_for(notebook, "len(live.cuts)", "0")
 
-    def test_the_newest_log_entry_is_visible(self, notebook: Notebook) -> None:
+    def test_the_logs_are_beside_the_cluster_and_nothing_is_clipped(self, notebook: Notebook) -> None:
         figure = output(notebook, "panel")
-        figure.locator(".lk-strip .lk-cell").first.wait_for()
-        assert figure.evaluate("""element => {
-          const edge = element.querySelector('.lk-panel').getBoundingClientRect().right;
-          const last = [...element.querySelectorAll('.lk-strip td:last-child')];
-          return last.every(entry => entry.getBoundingClientRect().right <= edge);
-        }""")
+        wait_for(notebook, "live.cluster.now_ms > 1500", "True")
+        figure.locator(".lk-strip .lk-cell:visible").first.wait_for()
+        notebook.page.set_viewport_size({"width": 1000, "height": 1400})  # as 1280 with the file browser
+        notebook.page.wait_for_function(FITS)
+        ring, side = (figure.locator(part).bounding_box() for part in (".lk-ring", ".lk-side"))
+        notebook.page.set_viewport_size({"width": 1280, "height": 1400})
+        assert ring is not None
+        assert side is not None
+        assert ring["x"] + ring["width"] <= side["x"]
+
+    def test_the_clock_is_not_announced(self, notebook: Notebook) -> None:
+        figure = output(notebook, "panel")
+        assert figure.get_by_role("timer").inner_text().endswith(" s")
+        assert figure.get_by_role("status").count() == 0
 
     def test_a_node_is_crashed_restarted_paused_and_resumed(self, notebook: Notebook) -> None:
         figure = output(notebook, "panel")
@@ -199,7 +214,7 @@ class TestPanel:
             ("pause", "paused"),
             ("resume", "up"),
         ):
-            press(figure.get_by_role("button", name=f"{act} n5", exact=True), "Enter")
+            press(figure.get_by_role("button", name=f"{act.title()} n5", exact=True), "Enter")
             wait_for(notebook, "live.look()['nodes'][4]['status']", repr(seen))
 
     def test_a_preset_isolates_the_leader(self, notebook: Notebook) -> None:
@@ -242,18 +257,10 @@ def test_figures_make_no_external_requests_and_cause_no_errors(notebook: Noteboo
     assert notebook.errors() == []
 
 
-@pytest.mark.skipif(not AXE.exists(), reason="needs axe-core, which .ci/run installs")
+@needs_axe
 @pytest.mark.parametrize("name", ["diagram", "steps", "history", "panel", "predict"])
 def test_axe_finds_no_accessibility_violations(notebook: Notebook, name: str) -> None:
-    output(notebook, name).evaluate("element => element.setAttribute('data-judged', '')")
-    notebook.page.evaluate(AXE.read_text(encoding="utf-8"))
-    found = notebook.page.evaluate("""async () => {
-      const {violations, passes} = await axe.run('[data-judged]');
-      document.querySelectorAll('[data-judged]').forEach(e => e.removeAttribute('data-judged'));
-      return [violations.map(v => [v.id, v.impact, v.nodes[0].html]), passes.length];
-    }""")
-    assert found[0] == []
-    assert found[1] > 0, "axe looked at nothing"
+    assert violations_in(output(notebook, name).locator(".lk").first) == []
 
 
 def test_a_saved_notebook_is_readable_without_a_kernel(notebook: Notebook, browser: Browser) -> None:

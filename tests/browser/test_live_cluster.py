@@ -26,7 +26,7 @@ from labkit.cluster import Cluster
 from labkit.figures import panel
 from labkit.nodes.system import System
 
-system = System.of(3, "Elected", client="Asker", workload={"c1": []})
+system = System.of(3, "Elected", client="Asker", workload={"c1": [("put", "x", "first")]})
 cluster = Cluster(Elected, system, time_scale=3)
 
 def leaders():
@@ -79,9 +79,9 @@ def test_the_panel_controls_real_processes(notebook: Notebook, use: Callable[[Lo
     push("Heal every link")
     until("not cluster.network.cuts")
 
-    push("crash n3")
+    push("Crash n3")
     until("not cluster.is_up('n3') and not cluster.observe('n3')")
-    push("restart n3")
+    push("Restart n3")
     until("cluster.observe('n3')")
 
     until("len(leaders()) == 1")
@@ -93,4 +93,4 @@ def test_the_panel_controls_real_processes(notebook: Notebook, use: Callable[[Lo
     panel.get_by_label("value", exact=True).fill(use.__name__)
     push("Send")
     until(f"[op.outcome for op in cluster.history if op.value == '{use.__name__}'] == ['ok']")
-    panel.get_by_text(f"put('x', '{use.__name__}') -> 'done'").wait_for()
+    panel.get_by_text(f"put('x', '{use.__name__}') → 'done'").wait_for()

@@ -75,6 +75,8 @@ def test_the_cap_page_says_what_the_live_explorer_says(built, width):
         page.locator(".cx-controls").get_by_text("Reset").click()
         assert "click a link" not in page.locator(".cx-text").inner_text()
         assert page.locator(".cx-map [role=button]").count() == 0
+        button(page, "Cut off Asia").press("Enter")  # this disables the button
+        assert page.evaluate("document.activeElement.matches('.cx-controls button:enabled')")
 
 
 @with_built_pages

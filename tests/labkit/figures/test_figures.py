@@ -133,7 +133,9 @@ class TestSpaceTime:
     def test_a_counterexample_is_drawn_by_steps_with_their_differences(self) -> None:
         figure = spacetime(two_leaders())
         assert figure.title == "n1 voted twice"
-        assert {"1", "2", "3", "step", "voted_for = n2"} <= set(svg_texts(figure.svg()))
+        assert {"1", "2", "3", "step", "voted_for = n2", "timer 'election' fires"} <= set(
+            svg_texts(figure.svg())
+        )
         assert [(arrow.start, arrow.end) for arrow in figure.scene.arrows] == [(0, 1)]
 
     def test_overlapping_messages_are_labelled_only_where_there_is_space(self) -> None:

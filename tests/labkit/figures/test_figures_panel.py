@@ -15,7 +15,9 @@ from labkit.figures.panel import Panel
 from labkit.figures.theme import INK
 from labkit.figures.vega import V5
 from labkit.nodes.facts import Violation
+from labkit.nodes.node import Node
 from labkit.nodes.system import System
+from labkit.notebook.simulate import simulate
 from tests import cluster_programs
 from tests.browser.elections import cluster
 from tests.cluster_runs import heard, make, wait
@@ -86,14 +88,24 @@ class TestPanel:
         assert run.trace.rows == live.cluster.trace.rows
 
     def test_the_user_can_invoke_operations_and_see_the_responses(self) -> None:
-        live = Panel(cluster(calls=1), speed=1)
-        while not all("-> 'done'" in text for text in live.step()["answers"] or ["none yet"]):
-            pass
+        live = Panel(cluster(calls=1).run(1000))
         for value in ("tea", "milk"):  # the second while the first is in flight
             live.apply({"do": "invoke", "given": ["c1", "put", "x", value]})
-        while live.step()["answers"][-1] != "c1: put('x', 'milk') -> 'done'":
-            pass
+        assert live.look()["answers"][-1] == "c1: put('x', 'milk') is queued"
+        live.cluster.run(2000)
+        assert live.look()["answers"][-2:] == [
+            "c1: put('x', 'tea') → 'done'",
+            "c1: put('x', 'milk') → 'done'",
+        ]
         assert live.actions[0].startswith("run.invoke('c1', 'put', 'x', 'tea')")
+
+    def test_only_presets_that_differ_are_offered(self) -> None:
+        assert list(Panel(cluster(nodes=3)).look()["presets"].values()) == [
+            "Isolate n1",
+            "Split into 1 and 2",
+            "Link only through n2",
+        ]
+        assert list(Panel(cluster(nodes=4)).look()["presets"]) == ["isolate", "split", "ring"]
 
     def test_an_unknown_command_is_ignored(self) -> None:
         live = Panel(cluster())
@@ -108,7 +120,7 @@ class TestPanel:
         assert {"Append", "Appended"} <= {type for _, _, type, _ in state["flights"]}
         assert live.look()["flights"] == []
         leader = state["nodes"][live.nodes.index(live._leader())]
-        assert 0 < leader["committed"] <= len(leader["log"])
+        assert 0 < leader["committed"] <= leader["entries"]
 
     def test_the_first_violation_is_cached(self) -> None:
         live = Panel(cluster())
@@ -162,6 +174,25 @@ def test_a_panel_of_real_processes_reads_only_new_events() -> None:
     assert live.look()["isOver"]
     live.apply({"do": "node", "given": ["crash", "n2"]})
     assert live.actions == []
+
+
+class Tally(Node):
+    """Declares that n2 leads, whatever the roles say."""
+
+    def on_start(self) -> None:
+        self.role, self.votes, self.acks = "leader", ("n2",), (("n1", 3), ("n2", 4))
+
+    def __display__(self, show: Any) -> None:
+        show.field("votes")
+        show.field("acks")
+        show.leads(self.id == "n2")
+
+
+def test_the_panel_follows_the_declaration_and_lists_node_ids_plainly() -> None:
+    state = Panel(simulate(Tally, nodes=2, until_ms=1)).look()
+    assert [node["leads"] for node in state["nodes"]] == [False, True]
+    assert "n1: 3, n2: 4" in str(state["replicas"])
+    assert "votes: n2" in str(state["replicas"])
 
 
 def test_a_client_in_a_real_process_executes_invoked_operations() -> None:

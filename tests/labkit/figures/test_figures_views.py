@@ -15,9 +15,19 @@ import pytest
 
 from labkit.figures import charts, history_figure, spacetime
 from labkit.figures.bars import STRIPES
-from labkit.figures.display import Figure, module
+from labkit.figures.display import Figure, module, stylesheet
 from labkit.figures.panel import Snapshot
-from labkit.figures.theme import CLIENT_COLOUR, DASHES, NODE_COLOURS, VIOLATION, node_colours
+from labkit.figures.theme import (
+    CLIENT_COLOUR,
+    DASHES,
+    NODE_COLOURS,
+    PAPER,
+    VIOLATION,
+    WASH,
+    message_lines,
+    node_colours,
+    on_dark,
+)
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
 from labkit.nodes.formatting import sendings
 from tests.browser.elections import Put, cluster
@@ -110,11 +120,43 @@ def test_colours_are_distinguishable_with_colour_blindness() -> None:
             assert far > 10, f"{colours[one]} and {colours[other]} look alike to {name} eyes"
 
 
-def test_all_nodes_share_one_colour_if_there_are_more_nodes_than_colours() -> None:
-    """Two nodes with similar colours would be mistaken for each other."""
-    nodes = [f"n{number}" for number in range(1, len(NODE_COLOURS) + 2)]
-    assert len(set(node_colours(nodes[:-1]))) == len(NODE_COLOURS)
-    assert len(set(node_colours([*nodes, "c1"]))) == 2
+def contrast(one: str, other: str) -> float:
+    """Return WCAG's contrast ratio of two colours."""
+    low, high = sorted(_times([(0.2126, 0.7152, 0.0722)], _linear(colour))[0] for colour in (one, other))
+    return (high + 0.05) / (low + 0.05)
+
+
+@pytest.mark.parametrize("background", [PAPER, WASH])
+def test_every_line_has_a_contrast_of_3_in_both_themes(background: str) -> None:
+    for colour in {*node_colours([f"n{number}" for number in range(30)]), CLIENT_COLOUR, VIOLATION}:
+        assert contrast(colour, background) >= 3, colour
+        assert contrast(on_dark(colour), on_dark(background)) >= 3, colour
+
+
+@pytest.mark.parametrize("theme", [0, 1], ids=["light", "dark"])
+def test_the_stylesheets_text_has_a_contrast_of_4_5_on_every_fill(theme: int) -> None:
+    block = stylesheet("base").split("color-scheme")[theme]
+    colours = dict(re.findall(r"--lk-([\w-]+): (#\w+);", block))
+    fills = [colour for name, colour in colours.items() if name == "paper" or name.endswith("-fill")]
+    texts = [colours[name] for name in ("ink", "soft", "accent", "good", "warn", "bad")]
+    assert min(contrast(text, fill) for text in texts for fill in fills) >= 4.5
+    assert contrast(colours["wire"], colours["paper"]) >= 3
+    assert colours["paper"].upper() == [PAPER, on_dark(PAPER)][theme]
+
+
+def test_a_node_has_the_same_colour_in_any_company() -> None:
+    servers = [f"n{number}" for number in range(1, 8)]
+    assert node_colours(["n2"]) == node_colours(servers)[1:2] == node_colours(["vs", "n2"])[1:]
+    for clients in (["c1"], ["tea", "jam"], ["vs", "ann", "bob"]):
+        assert len(set(node_colours(servers + clients))) == len(servers + clients)
+
+
+def test_a_message_type_keeps_its_line_and_no_two_types_share_one() -> None:
+    requests = ["RequestVote", "AppendEntries", "Submit"]
+    raft = message_lines([*requests, *(f"{name}Reply" for name in requests)])
+    assert all(message_lines([name])[name] == line for name, line in raft.items())
+    assert raft["SubmitReply"] == (raft["Submit"].dashes, True)
+    assert len(set(message_lines("ABCDEFGH").values())) == len(DASHES)
 
 
 def test_dash_patterns_distinguish_series_in_greyscale() -> None:
@@ -162,7 +204,7 @@ def _cielab(colour: list[float]) -> tuple[float, float, float]:
 def test_message_labels_do_not_overlap_state_changes() -> None:
     """The label along an arrow keeps its distance from the text beside a step."""
     ask = Put(4, "one espresso")
-    changes = tuple((name, "None", "espresso; espresso") for name in ("answered", "tabs", "log"))
+    changes = tuple((name, "None", "espresso") for name in ("answered", "tabs", "log"))
     asked = FormattedStep(Step("timer", "n2", None, "retry"), (), sendings([("n1", ask)]))
     meanwhile = FormattedStep(Step("timer", "n1", None, "beat"), changes)
     steps = asked, meanwhile, FormattedStep(Step("deliver", "n1", "n2", ask))
@@ -181,5 +223,5 @@ def test_message_labels_do_not_overlap_state_changes() -> None:
 
 
 def test_a_snapshot_needs_no_cluster() -> None:
-    node = {"name": "n1", "status": "up", "role": "", "era": "", "log": None, "committed": None}
+    node = {"name": "n1", "status": "up", "role": "", "era": "", "entries": None, "committed": None}
     assert "n1" in Snapshot({"nodes": [node], "cuts": [], "violation": ""}).svg()
