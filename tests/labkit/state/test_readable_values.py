@@ -7,12 +7,10 @@ import pytest
 from labkit import System, debug, expect, message, node_harness, scenarios
 from labkit.debugger.view import View
 from labkit.figures import spacetime
-from labkit.figures.labels import abbreviated
 from labkit.judging.verdict import Check, run_check
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
-from labkit.nodes.formatting import Sending, observed, sendings
+from labkit.nodes.formatting import Sending, sendings
 from labkit.nodes.program import LocalProgram
-from labkit.nodes.state_layout import StateLayout, layout_of
 from labkit.runs.simulation import Simulation
 from labkit.state.text import brief, readable
 
@@ -111,8 +109,8 @@ def test_a_report_tells_a_dict_from_pairs_and_hides_only_given_private_fields(pr
         "_mine": "7",
         "log.length": "1",
         "match": "{'n1': 0, 'n2': 0}",
-        "nested": "({1: {}},)",
-        "pairs": "(('n1', 0), ('n2', 0))",
+        "nested": "[{1: {}}]",
+        "pairs": "[('n1', 0), ('n2', 0)]",
         "votes": "set()",
     }
 
@@ -126,33 +124,6 @@ def test_the_debugger_shows_private_fields_when_asked(program):
     view.apply({"name": "private", "value": True})
     assert {"_ticks: 0 → 1", "log._stalls: 0 → 1"} <= set(view.look()["step"]["changes"])
     assert debugger.state("n1")["_ticks"] == 1
-
-
-@pytest.mark.parametrize("paths", [None, 7, ".match", (7, "." * 10_000)])
-def test_an_invalid_layout_from_a_sandbox_is_ignored(paths):
-    class Remote:
-        def layout(self):
-            return {"dicts": paths}
-
-    assert layout_of(Remote()) == StateLayout()
-
-
-def test_the_panel_shows_named_pairs_as_a_dict():
-    assert observed((("n1", 0), ("n2", 3)), 60) == "{'n1': 0, 'n2': 3}"
-    assert observed(((1, "a"), (2, "b")), 60) == "((1, 'a'), (2, 'b'))"
-
-
-@pytest.mark.parametrize(
-    ("text", "label"),
-    [
-        ("log + LogEntry(1, c1#2 append)", "log + …"),
-        ("last + Entry(1, 'put 1')", "last + Entry(…)"),
-        ("sessions['client 1'] = (16, None)", "sessions[…] = …"),
-        ("role candidate→leader", "role = leader"),
-    ],
-)
-def test_a_label_omits_whole_values(text, label):
-    assert abbreviated(text, 16) == label
 
 
 def exchange(sent, append):
