@@ -116,7 +116,11 @@ class Panel:
 
     def _replicas(self) -> dict[str, Replica]:
         seen = self._seen()
-        return {id: replica_of(self.cluster, id, seen.get(id) or {}, self.status[id]) for id in self.nodes}
+        return {id: self._replica(id, seen.get(id) or {}) for id in self.nodes}
+
+    def _replica(self, id: str, seen: dict[str, Any]) -> Replica:
+        has_not_booted = self.is_simulation and self.status[id] == "up" and not self.cluster.is_up(id)
+        return Replica({}) if has_not_booted else replica_of(self.cluster, id, seen, self.status[id])
 
     def _read_trace(self) -> None:
         for event in self._new_events():

@@ -44,7 +44,7 @@ LABELS_MAX, SIGNS_MAX = 44, 150
 Above LABELS_MAX messages, labels are omitted. Above SIGNS_MAX messages, routine markers such as timers are
 also omitted.
 """
-LANES_MAX = 190
+LANES_MAX = 174
 """In a compact picture, the distance in pixels from the first line to the last, unless there are many."""
 STUB = 22.0
 """The horizontal length, in pixels, of the arrow for a message that never arrives."""

@@ -34,6 +34,7 @@ CELLS = {
     "widget": "linked = spacetime(two_leaders()).widget()\nlinked",
     "history": "history = stale_read()\nhistory_figure(history, check_linearizable(history, Register()))",
     "panel": "live = panel(cluster(), speed=0.3)\nlive",
+    "debugger": "from labkit import debug\ndebug(cluster(nodes=3).run(400))",
     "chart": "charts.availability(run, sides={'c1': 'minority', 'c2': 'majority'}, within_ms=200)",
     "grid": "charts.quorum_grid([{'r': r, 'w': w, 'stale': max(0, 4 - r - w) / 10}\n"
     "    for r in (1, 2, 3) for w in (1, 2, 3)], 'stale', title='How often is a read stale?')",
@@ -258,7 +259,7 @@ def test_figures_make_no_external_requests_and_cause_no_errors(notebook: Noteboo
 
 
 @needs_axe
-@pytest.mark.parametrize("name", ["diagram", "steps", "history", "panel", "predict"])
+@pytest.mark.parametrize("name", ["diagram", "steps", "history", "panel", "debugger", "predict"])
 def test_axe_finds_no_accessibility_violations(notebook: Notebook, name: str) -> None:
     assert violations_in(output(notebook, name).locator(".lk").first) == []
 
