@@ -32,7 +32,7 @@ from grading.content.course import CourseLab
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
 from labkit.command.update.cells import cell_digest
-from labkit.judging.explanation import broken_rule, fix_first, look_at, reference
+from labkit.judging.explanation import fix_first, look_at, problem, reference
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
@@ -196,8 +196,10 @@ class Grading:
             made["rank"] = rank
         if verdict.status == "failed" and not isinstance(verdict, WithheldVerdict):
             made["source"] = reference(verdict)
-            if broken_rule(verdict) != check.title:
-                made["rule"] = broken_rule(verdict)
+            if problem(verdict):
+                made["problem"] = problem(verdict)
+            elif verdict.check.title != check.title:
+                made["rule"] = verdict.check.title
             if look_at(verdict):
                 made["look_at"] = look_at(verdict)
         if verdict.counterexample is not None:

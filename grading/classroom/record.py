@@ -15,8 +15,9 @@ class CheckResult(TypedDict):
     """The verdict of one check.
 
     `what` is the verdict's message, `look_at` is advice for the student, and `column` is the check's heading
-    in ``grades.csv``. A failure has a `rule` if `title` does not state the rule that was broken. Failures are
-    shown in the order of their `rank`, which puts the most specific one first.
+    in ``grades.csv``. A failure has a `rule` if `title` does not state the rule that was broken, and a
+    `problem` if something else, such as an exception, stopped the check. Failures are shown in the order of
+    their `rank`, which puts the most specific one first.
     """
 
     name: str
@@ -30,6 +31,7 @@ class CheckResult(TypedDict):
     column: NotRequired[str]
     rank: NotRequired[int]
     rule: NotRequired[str]
+    problem: NotRequired[str]
     look_at: NotRequired[str]
     counterexample: NotRequired[dict[str, Any]]
     messages: NotRequired[list[str]]

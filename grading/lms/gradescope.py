@@ -42,9 +42,9 @@ def write_results(record: Record, path: Path) -> None:
 
 def _explanation(check: CheckResult) -> Iterator[str]:
     if "rule" in check:
-        yield f"Failed: {check['rule']}"
+        yield f"Broken rule: {check['rule']}"
     yield check["what"]
-    if example := counterexample_of(check):
-        yield example.text()
     if check.get("look_at"):
         yield f"Look at: {check['look_at']}"
+    if example := counterexample_of(check):
+        yield example.text()

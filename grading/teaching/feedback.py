@@ -19,7 +19,6 @@ from grading.lms.roster import Roster
 from grading.teaching.pages import data_url, render
 from labkit.figures.assets import stylesheet
 from labkit.figures.failure import failure_html
-from labkit.judging.explanation import STOPPED
 from labkit.nodes.atomic_file import open_atomic
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.plain import counted
@@ -88,7 +87,7 @@ def page(records: Sequence[Record], name: str = "") -> str:
     labs = [_lab(for_student(record)) for record in records]
     style = "".join(map(stylesheet, ("base", "report", "replicas")))
     name = name or _own_name(records[0])
-    return render("feedback.html", name=name, labs=labs, report_style=style, stopped=STOPPED)
+    return render("feedback.html", name=name, labs=labs, report_style=style)
 
 
 def display_names(records: Sequence[Record], roster: Roster | None) -> dict[str, str]:

@@ -6,10 +6,13 @@ stopped for another reason, such as an exception, because the code may well obey
 
 from __future__ import annotations
 
+import re
+
 from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Verdict, main_cause
 from labkit.loading.sections import REFERENCE
 from labkit.nodes.facts import STORM
+from labkit.nodes.formatting import cut
 from labkit.nodes.legacy_text import read_exception
 
 STOPPED_BY = {
@@ -17,19 +20,17 @@ STOPPED_BY = {
     Cause.MISSING_FUNCTION: "a function that the check calls is missing",
     Cause.MALFORMED_RESULT: "the check could not use a result of your code",
 }
-RAISED, TOO_MANY_MESSAGES = "an exception was raised", "the nodes send too many messages"
-STOPPED = (*STOPPED_BY.values(), RAISED, TOO_MANY_MESSAGES)
-"""The titles of the failures that stopped a check before it could judge its rule."""
+HEADLINE_MAX = 160
 
 
 def broken_rule(verdict: Verdict) -> str:
     """Return the title of a verdict: the rule that was tested, or the reason why the check stopped."""
-    return _why_stopped(verdict) or verdict.check.title
+    return problem(verdict) or verdict.check.title
 
 
 def reference(verdict: Verdict) -> str:
     """Return the source of the broken rule, or "" if the failure is not about that rule."""
-    return "" if main_cause(verdict) or _why_stopped(verdict) else verdict.check.source
+    return "" if problem(verdict) else verdict.check.source
 
 
 def look_at(verdict: Verdict) -> str:
@@ -38,7 +39,7 @@ def look_at(verdict: Verdict) -> str:
         return ""
     if verdict.blame:
         return verdict.blame
-    if not _why_stopped(verdict):
+    if not problem(verdict):
         return verdict.check.look_at
     exercise, frames = verdict.check.exercise, _frames(verdict)
     # A frame is in a file, or in a section such as "exercise 1.2, cell 7".
@@ -57,17 +58,24 @@ def fix_first(exercise: str) -> str:
     return f"exercise {exercise}, which fails its own checks: fix that first"
 
 
-def _why_stopped(verdict: Verdict) -> str:
-    """Return the reason why a failed check stopped before it could judge its rule, or ""."""
-    if verdict.status != "failed" or main_cause(verdict):
+def problem(verdict: Verdict) -> str:
+    """Return the reason why a check could not judge its rule, or "" if nothing prevented that."""
+    if cause := main_cause(verdict):
+        return headline(verdict.causes[cause])
+    if verdict.status != "failed":
         return ""
     if reasons := [reason for cause, reason in STOPPED_BY.items() if cause in verdict.causes]:
         return reasons[0]
     if _frames(verdict):
-        return RAISED
+        return "an exception was raised"
     if verdict.counterexample and verdict.counterexample.rule == STORM:
-        return TOO_MANY_MESSAGES
+        return "the nodes send too many messages"
     return ""
+
+
+def headline(message: str) -> str:
+    """Return the first sentence of the message about a cause, as a title."""
+    return cut(re.split(r"\. |; |\n", message)[0].removesuffix("."), HEADLINE_MAX)
 
 
 def _frames(verdict: Verdict) -> tuple[tuple[str, int], ...]:

@@ -14,6 +14,7 @@ from typing import Any
 
 from labkit.judging import parallel
 from labkit.judging.evidence import Cause
+from labkit.judging.explanation import headline
 from labkit.judging.inspector import EXPLAIN, ONLY_WARN
 from labkit.judging.load_errors import with_load_error
 from labkit.judging.verdict import Check, Verdict, main_cause
@@ -27,7 +28,7 @@ from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.changes import changed_requirements
 from labkit.notebook.course.given_edits import given_warnings
 from labkit.notebook.course.lab import Lab
-from labkit.notebook.display.report import Report, headline
+from labkit.notebook.display.report import Report
 from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program.project import project_of
 from labkit.notebook.program.warnings import data_file_warnings, unused_return_value

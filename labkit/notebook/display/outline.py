@@ -13,7 +13,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from labkit.judging.evidence import Cause, Outcome
-from labkit.judging.explanation import STOPPED, broken_rule, look_at, reference
+from labkit.judging.explanation import broken_rule, look_at, problem, reference
 from labkit.judging.goals import MISSED
 from labkit.judging.verdict import Verdict, main_cause
 from labkit.loading.cell_loading import Omission
@@ -144,7 +144,7 @@ class Outline:
         if self.is_unwritten:
             return self.verdicts[0].what
         if self.first and main_cause(self.first):  # the failures with this cause were merged into one
-            return self.first.check.title
+            return problem(self.first)
         if self.passed:
             count = "the check" if total == 1 else f"all {total} checks"
             return " · ".join([f"{count} passed", *self._coverage()])
@@ -229,7 +229,7 @@ class Outline:
 def _label_of_title(verdict: Verdict) -> str:
     if verdict.status != "failed":
         return NOT_TESTED
-    return PROBLEM if broken_rule(verdict) in STOPPED else BROKEN_RULE
+    return PROBLEM if problem(verdict) else BROKEN_RULE
 
 
 def command(function: str, verdict: Verdict) -> str:

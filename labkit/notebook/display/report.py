@@ -2,20 +2,16 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from labkit.judging.explanation import broken_rule
 from labkit.judging.verdict import Verdict
-from labkit.nodes.formatting import cut
 from labkit.notebook.display.layout import as_text
 from labkit.notebook.display.outline import NOT_STARTED, Outline, name_of
 
-__all__ = ["NOT_STARTED", "Report", "headline", "name_of", "say", "skipped_milestones"]
-
-HEADLINE_MAX = 160
+__all__ = ["NOT_STARTED", "Report", "name_of", "say", "skipped_milestones"]
 
 
 @dataclass(frozen=True)
@@ -46,11 +42,6 @@ class Report(Outline):
     def _button(self) -> str:
         """Return the HTML of the button that opens the debugger, if there is one."""
         return ""
-
-
-def headline(message: str) -> str:
-    """Return the first sentence of the message about a cause, as the title of a report."""
-    return cut(re.split(r"\. |; |\n", message)[0].removesuffix("."), HEADLINE_MAX)
 
 
 def skipped_milestones(milestones: Sequence[str], stuck: Report) -> str:
