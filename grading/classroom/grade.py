@@ -31,6 +31,7 @@ from grading.classroom.work import Work
 from grading.content.course import CourseLab
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
+from grading.untrusted.limits import NOT_LOADED
 from labkit.command.update.cells import cell_digest
 from labkit.judging.explanation import fix_first, look_at, problem, reference
 from labkit.judging.verdict import Check, Verdict
@@ -117,6 +118,9 @@ class Grading:
             if earns and any(verdict.passed for verdict in verdicts[question]):
                 credited.add(question)
         questions = {question: questions[question] for question in verdicts}
+        if work.code and work.code.problem:
+            for result in (result for one in questions.values() for result in one["checks"]):
+                result["problem"] = NOT_LOADED
         flags = [submission.doubt] if submission.doubt else []
         local = {one.number: read_local_results(one.path) for one in submission.notebooks}
         flags += _failure_flags(work, verdicts, local) + work.flags

@@ -27,7 +27,8 @@ def failure_html(example: Counterexample, last: int | None, *, show_steps: bool 
 
 def folded(summary: str, html: str, *, is_open: bool = False) -> str:
     """Return `html` folded under the text `summary`."""
-    return f"<details{' open' if is_open else ''}><summary>{escape(summary)}</summary>{html}</details>"
+    state = " open" if is_open else ""
+    return f'<details class="lk-fold"{state}><summary>{escape(summary)}</summary>{html}</details>'
 
 
 def _of_one_node(example: Counterexample, show_steps: bool) -> Iterator[str]:
@@ -91,7 +92,7 @@ def _fact(label: str, text: str) -> str:
 def _step_rows(example: Counterexample) -> list[str]:
     rows = []
     for (number, step), head in zip(example.numbered(), example.heads(), strict=True):
-        effects = [*step.details, *(f"printed: {line}" for line in step.printed)] or ["nothing"]
+        effects = ["; ".join(step.details) or "nothing", *(f"printed: {line}" for line in step.printed)]
         cells = f"<td>{escape(head)}</td><td>{'<br>'.join(map(escape, effects))}</td>"
         rows.append(f'<tr><th scope="row">{number}</th>{cells}</tr>')
     return rows

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import re
+from collections.abc import Iterable, Iterator
 from html import escape
 
 from labkit.figures.assets import stylesheet
@@ -32,6 +33,7 @@ FIELD_CLASSES = {
     LOOK_AT: "lk-advice",
     REFERENCE: "lk-hint",
 }
+TEST_NAME = re.compile(r"\([A-Z]\w+\)$")
 CLASSES = "lk lk-report mathjax_ignore tex2jax_ignore"
 """A dollar sign in a learner's value must not start a formula."""
 
@@ -60,7 +62,8 @@ def _failed(report: Outline, button: str) -> Iterator[str]:
     yield from map(_warning, report.first_warnings)
     yield f'<div class="lk-result">{_mark(report.mark)} <b>{escape(report.result)}</b></div>'
     for label, text in report.explanation:
-        html = f"<b>{label.capitalize()} </b><div>{_message(text, is_whole=report.whole)}</div>"
+        value = _rule(text) if label == BROKEN_RULE else _message(text, is_whole=report.whole)
+        html = f"<b>{label.capitalize()} </b><div>{value}</div>"
         yield f'<div class="lk-field {FIELD_CLASSES.get(label, "")}">{html}</div>'
     if report.commands:
         calls = " or ".join(f"<code>{escape(call)}</code>" for _, call in report.commands)
@@ -70,10 +73,15 @@ def _failed(report: Outline, button: str) -> Iterator[str]:
         yield failure_html(report.example, report.last, show_steps=report.whole or report.steps_have_output)
     yield _printed(report)
     if report.further:
-        yield folded(_further_heading(report), f"<ul>{''.join(map(_further, report.further))}</ul>")
+        yield folded(_further_heading(report), _list(map(_further, report.further)))
     if report.passes:
         yield folded(f"{counted(len(report.passes), 'check')} passed", _passes(report))
     yield from map(_note, report.notes)
+
+
+def _rule(title: str) -> str:
+    """Format a title. The name of a similar test in another course, such as "(BasicAgree)", is set small."""
+    return TEST_NAME.sub(r'<span class="lk-caption">\g<0></span>', escape(title))
 
 
 def _message(text: str, *, is_whole: bool = False) -> str:
@@ -102,7 +110,11 @@ def _passes(report: Outline) -> str:
             f"<li>{_mark('✓')} {escape(verdict.check.title)}{''.join(map(_note, evidence_of(verdict)))}</li>"
         )
 
-    return f"<ul>{''.join(map(item, report.passes))}</ul>"
+    return _list(map(item, report.passes))
+
+
+def _list(items: Iterable[str]) -> str:
+    return f'<ul class="lk-checks">{"".join(items)}</ul>'
 
 
 def _printed(report: Outline) -> str:

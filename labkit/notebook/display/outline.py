@@ -144,7 +144,7 @@ class Outline:
         if self.is_unwritten:
             return self.verdicts[0].what
         if self.first and main_cause(self.first):  # the failures with this cause were merged into one
-            return problem(self.first)
+            return self.first.check.title
         if self.passed:
             count = "the check" if total == 1 else f"all {total} checks"
             return " · ".join([f"{count} passed", *self._coverage()])

@@ -17,6 +17,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from labkit.judging.evidence import Cause
+from labkit.judging.explanation import headline
 from labkit.judging.verdict import Check, Verdict
 from labkit.loading.bundle import Bundle, Section
 from labkit.loading.mutations import effects_of
@@ -26,7 +27,7 @@ from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.course.cells import Cell, is_in_program, is_stub, kind_of, program_cells
 from labkit.notebook.course.lab import PROJECT_FILE as PROJECT_FILE
 from labkit.notebook.course.lab import CourseError, Lab
-from labkit.notebook.display.report import Report, headline
+from labkit.notebook.display.report import Report
 from labkit.notebook.program.cell_imports import modules_of_cells
 from labkit.notebook.program.imports import (
     ReadModule,
