@@ -313,7 +313,7 @@ def _readable(replica: Replica, members: Sequence[str]) -> Replica:
         if all(item in members for item in value):
             return Text(", ".join(sorted(value) if isinstance(value, frozenset) else value))
         if all(type(item) is tuple and len(item) == 2 and item[0] in members for item in value):
-            return Text(", ".join(f"{id}: {brief(item)}" for id, item in value))
+            return Text(", ".join(f"{id}:\N{NO-BREAK SPACE}{brief(item)}" for id, item in value))
         return value
 
     spread = {name for name, field in replica.display.fields.items() if field.kind != VALUE} | {"log"}

@@ -32,7 +32,7 @@ DASHES = ("", "7 3", "2 3", "9 3 2 3", "14 4", "2 2 2 2 8 2", "4 4", "5 2 5 6")
 
 _UNPRINTABLE = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f\ud800-\udfff\ufffe\uffff]")
 _PALETTE = (*NODE_COLOURS, "#007C89", "#C2569B", "#50688C", "#7A4A21")
-_UNNUMBERED = _PALETTE[7:]
+_UNNUMBERED = ("#8A8A00", *_PALETTE[8:])
 # With these salts, few of the names that occur together in a lab have the same hash.
 _NODE_SALT, _MESSAGE_SALT = 182, 3634
 _ON_DARK = {

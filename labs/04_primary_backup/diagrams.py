@@ -37,6 +37,10 @@ class Server(Obedient):
         self.life, self.settled = 1, 0
         self.set_timer("ping", 1 if self.id == "n1" else 26)
 
+    def __display__(self, show: Any) -> None:
+        latest = [view for view in VIEWS.values() if view.number == self.settled]
+        show.leads(any(view.primary == (self.id, self.life) for view in latest))
+
 
 class Relay(Node):
     """A node that plays its part in WRITE."""

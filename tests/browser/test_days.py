@@ -73,7 +73,7 @@ def test_reopened_widgets_are_live_while_the_kernel_runs_and_static_afterwards(
     first.page.close()  # the kernel keeps running
 
     again = open_notebook(browser, lab, "days.ipynb")
-    output_of(again, 1).get_by_role("button", name="Split 2-3").click()
+    output_of(again, 1).get_by_role("button", name="Split into 2 and 3").click()
     wait_for(again, "len(run.network.cuts)", "12")
     output_of(again, 2).get_by_role("button", name="n1").click()
     wait_for(again, "asked.before", "'n1'")

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.browser
 FIGURES = {"diagram": lambda: spacetime(lost_reply()), "history": lambda: history_figure(stale_read())}
 DETACH, ATTACH = "output.remove()", "document.body.append(output)"
 HIDE, SHOW = "output.hidden = true", "output.hidden = false"
-DARK, LIGHT = (f"document.body.style.setProperty('--jp-layout-color0', '{c}')" for c in ("black", "white"))
+DARK, LIGHT = (f"document.body.dataset.jpThemeLight = '{is_light}'" for is_light in ("false", "true"))
 CORNER_BRIGHTNESS = "output.querySelector('canvas').getContext('2d').getImageData(0, 0, 1, 1).data[0]"
 
 
@@ -59,6 +59,6 @@ def test_a_closed_figure_is_garbage_collected(page: Page, closing: list[str]) ->
 )
 def test_a_figure_that_is_shown_again_follows_the_theme(page: Page, scripts: list[str]) -> None:
     run(page, *scripts)
-    assert page.evaluate(CORNER_BRIGHTNESS) == 0
+    assert page.evaluate(CORNER_BRIGHTNESS) == 0x14  # the dark --lk-paper
     run(page, LIGHT)
     assert page.evaluate(CORNER_BRIGHTNESS) == 255

@@ -229,6 +229,7 @@ spacetime(scripted, title="A view change (scripted run)")
 
 # %% [markdown]
 # Each flag on the line of `vs` marks a view, starting with the empty view 0.
+# A server's line is tinted while it considers itself the primary.
 # n1 pings first and becomes the primary of view 1.
 # n2 becomes its backup in view 2.
 # Then n1 crashes.

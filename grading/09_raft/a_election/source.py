@@ -50,7 +50,7 @@ reveal("naive_leaders", str(len(leaders)),
        f"The leaders are {', '.join(leaders)}.")
 
 # %% [markdown]
-# The grey band is the partition.
+# The grey band is the partition, and a node's line is tinted while it considers itself the leader.
 # n2 and n3 time out within 2 ms of each other, so each declares itself leader before it hears from the other.
 # When the partition heals, nothing tells n1 that it has been replaced.
 # All three would now accept commands, a failure known as **split brain**.

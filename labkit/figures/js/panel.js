@@ -183,6 +183,10 @@ class PanelView {
 
   /** Hide columns of a log or a table until it fits: the oldest first, and those that differ last. */
   fitStrips() {
+    for (const table of this.replicas.querySelectorAll(".lk-values")) { // these break their words instead
+      table.classList.remove("lk-tight");
+      table.classList.toggle("lk-tight", table.scrollWidth > table.clientWidth);
+    }
     for (const strip of this.replicas.querySelectorAll(".lk-strip")) {
       const rows = [...strip.querySelectorAll("tr")];
       const heads = [...rows[0].cells].slice(1, -1);

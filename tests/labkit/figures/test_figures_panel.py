@@ -191,7 +191,7 @@ class Tally(Node):
 def test_the_panel_follows_the_declaration_and_lists_node_ids_plainly() -> None:
     state = Panel(simulate(Tally, nodes=2, until_ms=1)).look()
     assert [node["leads"] for node in state["nodes"]] == [False, True]
-    assert "n1: 3, n2: 4" in str(state["replicas"])
+    assert "n1: 3, n2: 4" in str(state["replicas"]).replace(r"\xa0", " ")
     assert "votes: n2" in str(state["replicas"])
 
 
