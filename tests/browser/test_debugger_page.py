@@ -41,6 +41,10 @@ def test_the_debugger_works_in_a_narrow_dark_notebook(tmp_path):
         report = output_of(notebook, 1)
         report.get_by_role("button", name="Open the debugger").click()
         expect(report.locator(".lk-verdict")).to_contain_text("both claim to be the leader")
+        expect(report.locator(".lk-debugger .lk-conflict")).to_have_count(2)
+        report.get_by_role("button", name="n1 set role = captain").click()
+        expect(report.locator(".lk-current")).to_contain_text("n1 boots")
+        expect(report.locator(".lk-debugger .lk-conflict")).to_have_count(0)
 
         view = output_of(notebook, 2).locator(".lk-debugger")
         current = view.locator(".lk-current")

@@ -179,14 +179,14 @@ function drawStep({ parts, send }, step) {
   const head = element("div", {}, parts.step);
   element("b", {}, head, `${step.heading}: `);
   element("span", { class: "lk-value" }, head, step.title);
-  if (step.sentAt) keyed(head, "send", `sent at step ${step.sentAt}`, `sent at step ${step.sentAt}: go there`, () => send("to_send"), "lk-jump");
+  if (step.sentAt) keyed(head, "send", `sent at step ${step.sentAt}`, "Go to the send", () => send("to_send"), "lk-jump");
   const columns = element("div", { class: "lk-below" }, parts.step);
   for (const [heading, lines] of [["Changes", step.changes.map((line) => [line, null])], ["Effects", step.effects]]) {
     const column = element("div", {}, columns);
     element("div", { class: "lk-hint" }, column, lines.length ? heading : `${heading}: none`);
     lines.forEach(([line, link], place) => {
       const row = element("div", { class: "lk-value lk-item" }, column, line);
-      if (link !== null) keyed(row, `effect ${place}`, "follow", "follow this message", () => send("link", link), "lk-jump");
+      if (link !== null) keyed(row, `effect ${place}`, "follow", "Follow this message", () => send("link", link), "lk-jump");
     });
   }
   element("div", { class: "lk-hint" }, parts.step, step.more);
@@ -215,7 +215,7 @@ function drawField(card, row, send) {
       .setAttribute("aria-expanded", row.isOpen);
   }
   const rest = element("span", {}, line);
-  keyed(rest, row.key, row.name, `${row.name}: go to its last change`, () => send("link", row.history), "lk-name");
+  keyed(rest, row.key, row.name, `Go to the last change of ${row.name}`, () => send("link", row.history), "lk-name");
   element("span", {}, rest, ` ${row.value}`);
 }
 

@@ -187,7 +187,7 @@ class Sender(Node):
         pass
 
 
-def test_the_panel_omits_a_messages_defaults_and_keeps_a_long_value():
+def test_the_panel_omits_a_messages_defaults_and_spreads_out_a_long_value():
     shown = panel(Simulation(Sender, System.of(2, "Sender")).run(100)).look()
     assert any(line.endswith("n1 → n2 Append(term=1, leader='n1')") for line in shown["lines"])
-    assert shown["nodes"][0]["values"]["numbers"] == str(tuple(range(40)))
+    assert "n1, numbers 0: 0" in str(shown["replicas"])
