@@ -40,13 +40,13 @@ class Writer(Node):
         self.put(30, "15x6", "new")
 """
 STORES = {
-    "24": ("self.store = KeyValueStore()", "apply(Command('put', key, value))", "store"),
+    "24": ("self.store = KeyValueStore()", "apply(Command('put', key, value))", "store.data"),
     "25": (
         "self.store = StateMachine(self)",
         "apply(index, Command('c1', index, 'put', key, value))",
-        "store.data",
+        "store._data",
     ),
-    "26": ("self.store = ShardStore(Log()); self.store.create(6)", "write(key, value)", "store[6]"),
+    "26": ("self.store = ShardStore(Log()); self.store.create(6)", "write(key, value)", "store._data[6]"),
 }
 
 
@@ -66,7 +66,7 @@ def test_a_write_to_the_given_store_is_shown_by_its_path_on_every_host_and_when_
         remote = run_check(check, there).counterexample
     saved = Counterexample.from_encoded(json.loads(json.dumps(remote.encoded())), here.classes)
     for example in (local, remote, saved):
-        assert f"{path}['15x6'] 'old'→'new'" in example.steps[-1].details
+        assert f"{path}['15x6'] old→new" in example.steps[-1].details
 
 
 @pytest.mark.lab("26")

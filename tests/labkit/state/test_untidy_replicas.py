@@ -190,4 +190,4 @@ class Sender(Node):
 def test_the_panel_omits_a_messages_defaults_and_spreads_out_a_long_value():
     shown = panel(Simulation(Sender, System.of(2, "Sender")).run(100)).look()
     assert any(line.endswith("n1 → n2 Append(term=1, leader='n1')") for line in shown["lines"])
-    assert "n1, numbers 0: 0" in str(shown["replicas"])
+    assert "n1, numbers 39: 39" in str(shown["replicas"])
