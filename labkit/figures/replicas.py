@@ -120,17 +120,26 @@ def elements(comparison: Comparison) -> Element:
     """Return the comparison as a tree of elements. A widget builds these, and never parses markup.
 
     The declared fields are open, even if they are empty, so that they keep their place. Other state is
-    folded, unless nothing is declared.
+    folded, unless the replicas declare nothing.
     """
     declared = [table for table in comparison.tables if table.is_essential]
     others = [table for table in comparison.tables if not table.is_essential and table.cells]
+    has_undeclared_replicas = _most_rows(declared) <= 1 < _most_rows(others)
+    is_folded = bool(declared and others) and not has_undeclared_replicas
     title, colon, step = comparison.title.partition(":")
-    parts = [_element("p", _element("b", title), colon + step), *_tables(declared or others)]
-    if declared and others:
+    parts = [
+        _element("p", _element("b", title), colon + step),
+        *_tables(declared if is_folded else declared + others),
+    ]
+    if is_folded:
         names = Comparison("", others).field_names
         listed = ", ".join(names[:NAMES_MAX]) + (", …" if names[NAMES_MAX:] else "")
         parts.append(_element("details", _element("summary", f"Other state: {listed}"), *_tables(others)))
     return _root(*parts)
+
+
+def _most_rows(tables: Sequence[Table]) -> int:
+    return max((len(table.rows) for table in tables), default=0)
 
 
 def _tables(tables: Sequence[Table]) -> list[Element]:

@@ -157,18 +157,23 @@ class Comparison(NamedTuple):
         ]
 
     def text(self, *, brief: bool = False) -> str:
-        """Format the tables for a terminal. If `brief`, a table with few differences lists only those."""
-        cells = [cell for table in self.tables for cell in table.cells]
+        """Format the tables for a terminal.
+
+        If `brief`, a table with few differences lists only those, and a table that compares nothing is left
+        out. The text may then be empty.
+        """
+        tables = [table for table in self.tables if table.cells and not (brief and _compares_nothing(table))]
+        cells = [cell for table in tables for cell in table.cells]
         signs = {
             "!violates the rule": any(cell.is_conflict for cell in cells),
             "[committed]": any(cell.is_committed for cell in cells),
             "changed in this step*": any(cell.is_changed for cell in cells),
         }
         legend = ", ".join(sign for sign, is_used in signs.items() if is_used)
-        parts = [(brief and table.summary()) or table.lines() for table in self.tables if table.cells]
+        parts = [(brief and table.summary()) or table.lines() for table in tables]
         lines = [f"{self.title} ({legend})" if legend else self.title]
         lines += [f"  {line}" for part in parts for line in part]
-        return "\n".join(map(printable, lines))
+        return "\n".join(map(printable, lines)) if tables or not brief else ""
 
     def encoded(self) -> list[Any]:
         """Serialize the comparison to JSON values."""
@@ -179,6 +184,10 @@ class Comparison(NamedTuple):
         """Rebuild a comparison. Raise TypeError or ValueError if `raw` is malformed."""
         title, tables, origins = raw if len(raw) > 2 else (*raw, ())  # a stored one may have no origins
         return cls(str(title), tuple(_table(*one) for one in tables), tuple(_origin(*one) for one in origins))
+
+
+def _compares_nothing(table: Table) -> bool:
+    return len(table.rows) < 2 and not any(cell.is_conflict for cell in table.cells)
 
 
 def _as_lists(value: Any) -> Any:

@@ -23,3 +23,11 @@ def test_the_brief_form_has_one_line_for_each_difference():
 )
 def test_a_log_or_a_table_with_many_or_no_differences_stays_whole(kept):
     assert kept.text(brief=True) == kept.text()
+
+
+def test_the_brief_form_leaves_out_a_table_of_one_node_unless_it_has_a_conflict():
+    def one_node(cell):
+        return Comparison("Replicas", [Table("", ["node", "view"], [("vs", [cell])])])
+
+    assert one_node(Cell("3")).text(brief=True) == ""
+    assert "!3" in one_node(Cell("3", is_conflict=True)).text(brief=True)
