@@ -32,7 +32,7 @@ ERAS = ("current_term", "term", "view", "ballot")
 LEADERS = ("leader", "primary", "captain")
 """The roles that count as leading, for a node without a ``__display__``."""
 LINES_MAX, FLIGHTS_MAX, NEWS_MAX = 30, 12, 100
-TEXT_MAX, ROLE_MAX, OPEN_MAX = 240, 10, 2
+TEXT_MAX, ROLE_MAX = 240, 10
 STATUS = {"start": "up", "crash": "down", "pause": "paused", "resume": "up"}
 SILENCE_MAX, BUSY_TICKS = 40, 5
 """Refreshing stops after SILENCE_MAX ticks without a heartbeat from a visible panel widget.
@@ -295,12 +295,12 @@ def _node(name: str, replica: Replica) -> dict[str, Any]:
 
 
 def _tables(replicas: dict[str, Replica], members: Sequence[str]) -> Element | None:
-    """Compare the replicas. If they declare nothing, only their log and one more table are unfolded."""
+    """Compare the replicas. If they declare nothing, only their log, or else one table, is unfolded."""
     found = comparison("Replicas", {id: _readable(replica, members) for id, replica in replicas.items()})
     if found is None or any(table.is_essential for table in found.tables):
         return found and elements(found)
     ordered = sorted(found.tables, key=lambda table: "log" not in table.title.split("."))
-    tables = [table._replace(is_essential=place < OPEN_MAX) for place, table in enumerate(ordered)]
+    tables = [table._replace(is_essential=place == 0) for place, table in enumerate(ordered)]
     return elements(found._replace(tables=tables))
 
 
