@@ -187,7 +187,9 @@ class Comparison(NamedTuple):
 
 
 def _compares_nothing(table: Table) -> bool:
-    return len(table.rows) < 2 and not any(cell.is_conflict for cell in table.cells)
+    """Whether a table without conflicts has one row, or only single values that have no difference."""
+    is_plain = len(table.rows) < 2 or not (table.title or table.differing)
+    return is_plain and not any(cell.is_conflict for cell in table.cells)
 
 
 def _as_lists(value: Any) -> Any:

@@ -97,6 +97,9 @@ class Twins(Replica):
     def facts(self) -> Iterable[tuple[Any, Any]]:
         return ()  # what a liar claims binds nobody
 
+    def __display__(self, show: Any) -> None:
+        """Declare nothing, because each twin has its own state."""
+
 
 class Usurper(Node):
     """A faulty primary of view 1.  It is silent in view 0, and then sends invalid NewViews.

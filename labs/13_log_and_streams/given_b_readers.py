@@ -407,6 +407,9 @@ class Several(Node):
     def cancel_timer(self, name: Any) -> None:
         super().cancel_timer((self.town, name))
 
+    def __display__(self, show: Any) -> None:
+        show.table("towns", "state of each partition")
+
 
 class Machine(Several, LastingBroker):
     """A broker for every partition."""

@@ -47,7 +47,6 @@ class FencedStore(Node):
     on_message = unwritten("27.3")
 
     def __display__(self, show: Any) -> None:
-        show.field("highest_token", "highest token")
         show.table("files")
 
 

@@ -67,7 +67,3 @@ class WriteFencedStore(UnfencedStore):
                 return
             self.highest_token = message.token
         super().on_message(source, message)
-
-    def __display__(self, show: Any) -> None:
-        super().__display__(show)
-        show.field("highest_token", "highest token")
