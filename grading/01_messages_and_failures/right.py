@@ -162,3 +162,13 @@ def new_id(self):
         self.block = self.storage.get("block", 0) + 1
         self.storage.save(block=self.block)
     return f"{self.id}-{100 * self.block + (self.made - 1) % 100}"
+
+
+@answer("1.4", variant="the sequence number is persisted")
+def on_invoke(self, operation):
+    self.number = self.storage.get("number", 0) + 1
+    self.storage.save(number=self.number)
+    self.pending, self.tries = operation, 1
+    self.request = Request(self.id, self.number, operation.f, operation.key, operation.value)
+    self.send(self.server, self.request)
+    self.set_timer("retry", RETRY_MS)

@@ -48,7 +48,8 @@ def echo_returns_the_text(program):
 
 
 def _excerpt(text):
-    return repr(text) if len(text) <= 40 else f"{text[:20]!r}... ({len(text)} characters)"
+    is_long = isinstance(text, str) and len(text) > 40
+    return f"{text[:20]!r}... ({len(text)} characters)" if is_long else repr(text)
 
 
 @checks("1.1", "exactly one reply goes to the sender", points=1)
@@ -561,11 +562,15 @@ def requests_are_numbered(program):
         "c1 started two equal appends, two equal gets and another append; its requests had the sequence numbers "
         f"{numbers}, expected {wanted}",
     )
-    node.restart()  # operation ids continue across a restart, so they now differ from self.number
-    last = node.attributes()["number"]
-    node.invoke("get", "table 5")
-    got = requests_of(node)[-1].number
-    expect(got == last + 1, f"self.number was {last}, and the next request has the number {got}, expected {last + 1}")
+    if not node.storage:  # a client that persists its number may continue from it
+        node.restart()  # operation ids continue across a restart, so they now differ from self.number
+        last = node.attributes()["number"]
+        node.invoke("get", "table 5")
+        got = requests_of(node)[-1].number
+        expect(
+            got == last + 1,
+            f"c1 restarted with self.number = {last}; its next request has the number {got}, expected {last + 1}",
+        )
     with suppress(Unwritten):  # operations end only with exercises 1.5 and 1.6
         expect_client_follows_model(program, "1.4")
 
