@@ -224,7 +224,7 @@ FIGURE_5 = f"{KULKARNI}, figure 5"
 NEW_L = Requirement("the new l is the maximum of the old l, the received l and the physical time", source=FIGURE_5)
 C_RESETS = Requirement("c is 0 if the physical time is greater than the old l and the received l", source=FIGURE_5)
 C_COUNTS = Requirement(
-    "if the new l equals the old or the received l, c is one more than the highest c that came with that l",
+    "if the new l equals the old l or the received l, the new c is the highest c seen with that l, plus one",
     source=FIGURE_5,
 )
 
@@ -459,10 +459,20 @@ def hybrid_clock_condition(program):
     )
 
 
+HYBRID_BOUNDS = {
+    name: Requirement(name, source=f"{KULKARNI}, section 3")
+    for name in (
+        "l is the highest physical time in the event's causal past",
+        "c is at most the number of earlier events with the same l",
+    )
+}
+
+
 @checks(
     "2.C",
-    "l is the highest physical time in an event's causal past, and c is at most the number of its events with that l",
+    "a hybrid clock stays close to physical time, and its counter stays bounded",
     points=2,
+    invariants=HYBRID_BOUNDS,
     source=f"{KULKARNI}, section 3",
     not_shown="that the physical clocks themselves are accurate",
 )
