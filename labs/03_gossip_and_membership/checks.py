@@ -596,7 +596,7 @@ def tired_of_a_rumour(program):
         )
 
 
-@checks("3.3", "a round sets the timer 'round' to ROUND_MS exactly if a rumour is still hot", points=1)
+@checks("3.3", "a round sets the timer 'round' to ROUND_MS exactly when a rumour is still hot", points=1)
 def rounds_end(program):
     node = monger_of(program, *seen("n3", 1))
     for _ in range(12):
@@ -927,7 +927,7 @@ def counts_sent(node, since):
     return [(to, {tower: n for tower, n in getattr(m, "counts", ()) if n}) for to, m in messages]
 
 
-@checks("3.5", "the sender gets one response, with the merged counts, exactly if it is behind in some entry", points=1)
+@checks("3.5", "the sender gets the merged counts, once, exactly when it is behind in some entry", points=1)
 def counts_are_answered(program):
     for counts, lacks in (
         ((("n1", 5), ("n2", 3)), False),
@@ -946,8 +946,8 @@ def counts_are_answered(program):
             got = counts_sent(node, before)
             expect(
                 got == wanted,
-                f"n1 had (n1: 5, n2: 3) and received {dict(counts)} from n2{time}; it sent {got or 'nothing'}, "
-                f"expected {wanted or 'nothing'}",
+                f"n1 had {{'n1': 5, 'n2': 3}} and received {dict(counts)} from n2{time}; it sent "
+                f"{got or 'nothing'}, expected {wanted or 'nothing'}",
                 look_at=RETRIED if time and lacks else "",
             )
     node = counter_of(program, own=1)

@@ -58,7 +58,7 @@ def suspects(node):
     return set(found)
 
 
-@checks("3.6", "a peer is suspected exactly if it has been silent for more than self.limit_ms", points=2)
+@checks("3.6", "a peer is suspected exactly when it has been silent for more than self.limit_ms", points=2)
 def silence_is_suspected(program):
     node = watching(program)
     expect(
@@ -288,7 +288,7 @@ def expect_levels(program, steps, *, skip=0):
                 isinstance(got, float | int) and abs(got - wanted) < 0.02 + 0.002 * wanted,
                 f"{peer}'s last {len(recent)} intervals give a mean of {mean:.1f} and a sigma of "
                 f"{sigma:.1f}; after a silence of {silent[peer]:g} ms, φ is {got}, expected {abs(wanted):.3f}",
-                rule=phi_has_a_limit if got >= PHI_MAX else lines_differ,
+                rule=phi_has_a_limit if isinstance(got, float | int) and got >= PHI_MAX else lines_differ,
             )
 
     for number, (wait_ms, sender) in enumerate(steps):
@@ -342,7 +342,10 @@ def lines_differ(program):
 
 # -- 3.8 Indirect pings ------------------------------------------------------------------------------
 
-CANDIDATES = Requirement("the helpers are HELPERS distinct peers that are neither DEAD nor the target, or all if fewer")
+CANDIDATES = Requirement(
+    "of the peers that are neither DEAD nor the target, as many as possible are asked, up to HELPERS"
+)
+SUSPECTS_HELP = Requirement("every peer that is not DEAD is a candidate, even a suspected one")
 PIGGYBACKED = Requirement("each request carries self.updates_for(helper)")
 
 
@@ -473,7 +476,7 @@ def few_helpers(program):
         expect(
             "n4" in asked_ever or "n4" not in node.observe()["suspects"],
             "n1 suspects n4, but has not declared it dead; in 40 probes, it never asked n4 for help",
-            rule=Requirement("every peer that is not DEAD is a candidate, even a suspected one"),
+            rule=SUSPECTS_HELP,
         )
 
 
@@ -493,8 +496,9 @@ def expect_helpers_follow_table(node, count, random):
         others, dead = [to for to, _ in asked], [id for id in peers if id not in seen["members"]]
         expect(
             len(others) == len(set(others)) == min(HELPERS, len(able)) and set(others) <= set(able),
-            f"n1 has the DEAD peers {dead} and suspects {list(seen['suspects'])}; {target} did not reply, and n1 "
-            f"asked {others}; expected {counted(min(HELPERS, len(able)), 'distinct helper')} out of {able}",
+            f"n1 considers {dead or 'nobody'} DEAD and suspects {list(seen['suspects']) or 'nobody'}; {target} did not "
+            f"reply, and n1 asked {others or 'nobody'}; "
+            f"expected {counted(min(HELPERS, len(able)), 'distinct helper')} out of {able}",
             look_at="how you find the candidates in the current self.table",
             rule=CANDIDATES,
         )
@@ -530,7 +534,7 @@ def incarnation(node):
 
 @checks(
     "3.9",
-    "SUSPECT or DEAD at self.incarnation or higher is refuted with the update's incarnation plus one",
+    "a member refutes an accusation that is not stale by moving to that update's incarnation plus one",
     points=2,
     source=f"{SWIM}, section 4.2",
 )
@@ -746,7 +750,7 @@ def order_does_not_matter(program):
     )
 
 
-@checks("3.10", "an update is disseminated exactly if it is accepted", points=2)
+@checks("3.10", "an update is disseminated exactly when it is accepted", points=2)
 def beliefs_are_spread(program):
     node = member_of(program)
     for update, is_new in (
@@ -961,7 +965,7 @@ def helpers_hear_of_themselves(program):
     expect(
         "n4" in asked_ever,
         "a suspected member can still be a helper, but in 40 probes n1 never asked n4",
-        rule=CANDIDATES,
+        rule=SUSPECTS_HELP,
     )
 
 

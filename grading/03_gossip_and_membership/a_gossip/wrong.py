@@ -341,7 +341,7 @@ def on_digest(self, source, digest):
 
 
 @answer(
-    "3.2", misconception="the news is for the neighbours", rejected_by=("two_books_become_one", "lacking_is_pushed")
+    "3.2", misconception="the news is for the neighbours", rejected_by="lacking_is_pushed"
 )
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
