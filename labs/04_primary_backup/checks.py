@@ -382,7 +382,7 @@ class Monitored:
         """Like ``expect``, but report the first wrong view if there was one."""
         if self.first is not None:
             cause, rule = self.first
-            what = cause if self.is_latest else f"at an earlier step, {cause}. In the end, {what}"
+            what = cause if self.is_latest else f"at an earlier step, {cause}"
         expect(condition, what, rule=rule)
 
 

@@ -834,7 +834,7 @@ def expect_entered(node, number, primary, backup_id):
 
 @checks(
     "4.9",
-    "on entering any view with a backup, the primary sends the State, and no request until it is confirmed",
+    "in every view with a backup, the primary transfers its State before it forwards any request",
     points=3,
 )
 def state_first(program):
@@ -876,16 +876,16 @@ def state_first(program):
     state = node.sent_to("n2", State)
     expect(
         state.view == 3,
-        "a new, empty incarnation of n2 is the backup of view 3; the last State that n1 sent it is "
-        f"{state}, expected one for view 3",
+        "a new, empty incarnation of n2 is the backup of view 3; the last State that n1 sent it is for view "
+        f"{state.view}, expected one for view 3",
     )
     told_state(node, "n2", 3)
     tell(node, 5, "n1", ("n2", 2))
     state = node.sent_to("n2", State)
     expect(
         state.view == 5,
-        f"n2 is the backup in views 3 and 5, and n1 missed view 4; the last State that n1 sent is {state}, "
-        "expected one for view 5",
+        "n2 is the backup in views 3 and 5, and n1 missed view 4; the last State that n1 sent is for view "
+        f"{state.view}, expected one for view 5",
     )
     node = store(program, "RejoiningStore", "n2")
     tell(node, 2, "n1", "n2")
