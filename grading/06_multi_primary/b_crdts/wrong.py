@@ -129,7 +129,7 @@ def merge(self, other):
     return ObservedRemoveSet(self.tags, both)
 
 
-@answer("6.6", misconception="what is known to both is settled", rejected_by=("unseen_adds_survive", "sets_converge"))
+@answer("6.6", misconception="what is known to both is settled", rejected_by="unseen_adds_survive")
 def merge(self, other):
     new_there = {tag for tag in self.tags if not tag.is_known_to(other.known)}
     new_here = {tag for tag in other.tags if not tag.is_known_to(self.known)}

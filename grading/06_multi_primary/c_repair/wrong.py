@@ -116,7 +116,7 @@ def transform(self, other):
     return self.moved(1 if other.kind is Kind.INSERT else -1)
 
 
-@answer("6.9", misconception="after a delete an insert in its place moves left", rejected_by=("insert_beside_delete", "tp1_of_sequences"))
+@answer("6.9", misconception="after a delete an insert in its place moves left", rejected_by="insert_beside_delete")
 def transform(self, other):
     if other.kind is Kind.DELETE:
         if self.position == other.position and self.kind is Kind.DELETE:
@@ -302,7 +302,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="sending is enough, nothing need come back", rejected_by=("leaves_send_items", "one_repair_is_enough"))
+@answer("6.11", misconception="sending is enough, nothing need come back", rejected_by="leaves_send_items")
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -315,7 +315,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="an empty bucket has nothing to say", rejected_by=("leaves_send_items", "one_repair_is_enough"))
+@answer("6.11", misconception="an empty bucket has nothing to say", rejected_by="leaves_send_items")
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
