@@ -399,8 +399,7 @@ def store(west, east, cut_level, peace_level, latency_ms=2, trip_ms=185):
 
 @checks(
     "7.3",
-    "during a partition: A if every side is at least 90% available, else C if cut_level is linearizable, else"
-    " -",
+    'P is followed by "A" if every side is at least 90% available, else "C" if cut_level is linearizable, else "-"',
     points=2,
 )
 def places_under_a_partition(program):
@@ -415,7 +414,7 @@ def places_under_a_partition(program):
 
 @checks(
     "7.3",
-    "without a partition: C if peace_level is linearizable, else L if latency_ms is below trip_ms, else -",
+    'E is followed by "C" if peace_level is linearizable, else "L" if latency_ms is below trip_ms, else "-"',
     points=2,
 )
 def places_in_peace(program):

@@ -48,7 +48,7 @@ NEW_TAG = Requirement(
     "a write's tag exceeds every tag that its query found or that the client has used for the key",
 )
 GOES_ON = Requirement(
-    "unless a read's query found only stale replies, the operation continues as in exercise 7.5",
+    "an operation continues at once, unless it is a read whose query has found only stale replies",
     look_at="the conditions under which you call self.go_on()",
 )
 
@@ -1053,7 +1053,12 @@ def linearizable_is_linearizable(program):
         )
 
 
-@checks("7.T", "overlapping read and write quorums never return stale values", points=2, source="Gifford 1979")
+@checks(
+    "7.T",
+    "with overlapping quorums, a read returns neither a stale value nor the value of a failed write",
+    points=2,
+    source="Gifford 1979",
+)
 def quorums_are_fresh(program):
     for read, write in (("QUORUM", "QUORUM"), ("ONE", "ALL"), ("ALL", "ONE"), ("LINEARIZABLE", "QUORUM")):
         for count in (3, 4):
