@@ -459,7 +459,7 @@ def taken_in_once(program):
         node.deliver(source, full(0, plan=number))
         text = served(node, 0)
         expect(text == "abcd",
-               "shard 0 reached s2 under configuration 10, before the configuration itself, and a client appended d; "
+               "s2 has installed shard 0 from configuration 10's handoff, and a client has appended 'd'; "
                f"after a late copy from configuration {number}, the value is {text!r}, expected 'abcd'")  # fmt: skip
     node.deliver("r1", Plan(11, owned("s1")))
     node.deliver("s3", full(0, plan=10))

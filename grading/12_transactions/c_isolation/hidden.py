@@ -21,7 +21,7 @@ from given import Decision
 
 from labkit import Requirement, checks, dice, expect, walks
 
-VOTES = Requirement("a shard votes yes exactly if the written keys are free and the transaction has no conflict")
+VOTES = Requirement("a shard votes yes exactly when the written keys are free and the transaction has no conflict")
 
 
 def any_life(program, role, judge):

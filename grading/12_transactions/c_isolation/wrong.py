@@ -287,7 +287,7 @@ def commit_time(self):
     return self.last
 
 
-@answer("12.9", misconception="a value has one writer", rejected_by=("finds_known_circles", "finds_any_circle"))
+@answer("12.9", misconception="a value has one writer", rejected_by="finds_known_circles")
 def edges(transactions):
     writer, longest, found = {}, {}, []
     for n, steps in enumerate(transactions):
@@ -307,7 +307,7 @@ def edges(transactions):
 
 
 @answer("12.9", misconception="the last read is the whole list",
-        rejected_by=("finds_known_circles", "finds_any_circle"))
+        rejected_by="finds_known_circles")
 def edges(transactions):
     writer, final, found = {}, {}, []
     for n, steps in enumerate(transactions):
@@ -337,7 +337,7 @@ def wait(self, transaction):
 
 
 @answer("12.9", misconception="I have read what I wrote, so I come after myself",
-        rejected_by=("finds_known_circles", "finds_any_circle"))
+        rejected_by="finds_known_circles")
 def edges(transactions):
     author = {(key, value): n for n, steps in enumerate(transactions) for f, key, value in steps if f == "append"}
     became = {}
