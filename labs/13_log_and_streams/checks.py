@@ -33,7 +33,7 @@ FIVE = frozenset({"b1", "b2", "b3", "b4", "b10"})
 MANY = 5
 """So many fetch intervals without a fetch are a reason to leave the set."""
 
-PREFIX = Requirement("parting returns None exactly if the follower's log is a prefix of the leader's", source=EPOCHS)
+PREFIX = Requirement("parting returns None exactly when the follower's log is a prefix of the leader's", source=EPOCHS)
 APPLIES = Requirement("a follower truncates and appends as its leader says (exercise 13.3)")
 STABLE = Requirement("a member that keeps fetching stays in the ISR, and nothing is sent if no change is needed")
 WITH_LEADER = Requirement("the proposed ISR includes the leader")
@@ -473,7 +473,7 @@ def brief(fetched):
         if fetched.parting is not None
         else f"records of epochs {terms(fetched.records)}"
     )
-    return f"Fetched({fetched.epoch}, {fetched.offset}, {fetched.last}) with {news}"
+    return f"Fetched(epoch={fetched.epoch}, offset={fetched.offset}, last={fetched.last}) with {news}"
 
 
 def follower(program, log=(), **disk):

@@ -86,7 +86,10 @@ def short(commands):
 def says(node, wanted, story, rule=None):
     """Expect these records in the log."""
     got = log(node)
-    expect(got == wanted, f"{story}; b1's log contains {short(got)}, expected {short(wanted)}", rule=rule)
+    expect(got == wanted,
+           f"{story}; b1's log contains {short(got)}, expected {short(wanted)} "
+           "(each record is shown as 'producer epoch.sequence')",
+           rule=rule)  # fmt: skip
 
 
 def expect_true_acks(node, since, committed, story):

@@ -312,7 +312,7 @@ def corrects_for_the_late(program):
     )
 
 
-@checks("13.9", "too_late counts an event exactly if the watermark is more than self.lateness past the window's end",
+@checks("13.9", "too_late counts an event exactly when the watermark is more than self.lateness past the window's end",
         points=3)  # fmt: skip
 def counts_the_too_late(program):
     hours = Hours(program)

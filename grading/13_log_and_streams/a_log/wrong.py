@@ -300,7 +300,7 @@ def on_fetched(self, fetched):
     self.keep()
 
 
-@answer("13.3", misconception="only cuts are dangerous", rejected_by=("ignores_old_answers", "copies_for_long"))
+@answer("13.3", misconception="only cuts are dangerous", rejected_by="ignores_old_answers")
 def on_fetched(self, fetched):
     if fetched.parting is None:
         if fetched.epoch == self.epoch:
