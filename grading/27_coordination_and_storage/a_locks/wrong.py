@@ -67,7 +67,7 @@ edit(
 edit(
     "27.1",
     misconception="the session identifies the call",
-    rejected_by=("counter_is_atomic", "counter_in_random_schedules"),
+    rejected_by="counter_is_atomic",
     replace=[("== self.call_id", "== self.session"), ("(self.call_id,", "(self.session,")],
 )
 edit(
@@ -168,7 +168,7 @@ edit(
 edit(
     "27.2",
     misconception="the token is the position in the queue",
-    rejected_by=("lock_is_exclusive_and_fair", "lock_in_random_schedules"),
+    rejected_by="lock_is_exclusive_and_fair",
     replace=[("return sequence_number(own)", "return queue.index(own)")],
 )
 edit(
@@ -272,7 +272,7 @@ edit(
 edit(
     "27.3",
     misconception="stale reads are allowed",
-    rejected_by=("store_fences_earlier_holders", "store_fences_random_requests"),
+    rejected_by="store_fences_earlier_holders",
     replace=[("message.token < token", "message.token < token and isinstance(message, FencedWrite)")],
 )
 edit(

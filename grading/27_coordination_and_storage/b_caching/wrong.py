@@ -82,7 +82,7 @@ edit(
 edit(
     "27.4",
     misconception="a set is accepted if no lease exists",
-    rejected_by=("cache_rejects_stale_sets", "cache_handles_random_requests"),
+    rejected_by="cache_rejects_stale_sets",
     replace=[
         ("lease is not None and lease[0] == request.token", "lease is None or lease[0] == request.token"),
         ("del self.leases[request.key]", "self.leases.pop(request.key, None)"),

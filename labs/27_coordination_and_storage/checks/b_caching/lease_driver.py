@@ -23,7 +23,7 @@ MANY_KEYS = "xyzuvw"
 MAX_DRIFT_PPM = round((MAX_CLOCK_RATIO - 1) * 1_000_000)
 SAFETY = Requirement("gets and puts are linearizable")
 CACHING = Requirement(
-    "for 0.75 terms after a miss, that client's gets of the key are hits, unless it is written"
+    "after a miss, the client caches the key for at least 0.75 terms, unless the key is written"
 )
 FAST_WRITES = Requirement("a write is fast if every client with an unexpired lease on its key is reachable")
 NO_STARVATION = Requirement("a write waits for at most 1.5 terms, however often its key is read")

@@ -19,9 +19,7 @@ USEFULNESS = Requirement(
     "a clone copies a chunk below its goal from a live server that has it to one that does not"
 )
 PLACEMENT = Requirement("a target shares a rack with a replica only if every rack has one", source=SOURCE)
-PRIORITY = Requirement(
-    "a chunk below its goal gets a clone, unless those of equally or more endangered chunks leave no room"
-)
+PRIORITY = Requirement("chunks with fewer live replicas go first, and no possible clone is left out")
 
 
 class CloneTest:

@@ -30,14 +30,14 @@ EVENTS = ("restart", "new lease", "shorter copy", "other primary")
 Writes = list[tuple[str, WriteChunk]]
 SOURCE = "Ghemawat et al. 2003, sections 3.1 and 3.3"
 AUTHORITY = Requirement(
-    "a request gets 'not primary', and changes no replica, exactly if there is no valid lease",
+    "a request gets 'not primary', and changes no replica, exactly when there is no valid lease",
     "the ways in which a chunkserver can lack a valid lease",
 )
 DURABILITY = Requirement(
     "an acknowledged record is at its offset on every replica, and is never overwritten", source=SOURCE
 )
 PADDING = Requirement(
-    "a record gets 'full', and every replica is padded, exactly if it does not fit", source=SOURCE
+    "a record gets 'full', and every replica is padded, exactly when it does not fit", source=SOURCE
 )
 CONSECUTIVE = Requirement("records take consecutive ranges of a chunk, in order of arrival")
 ANSWERED = Requirement(
