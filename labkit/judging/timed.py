@@ -224,7 +224,7 @@ def _record_and_fail(scenario: _Scenario, found: Counterexample, outcome: Outcom
     violation = again.violation
     # If the failure does not recur, the program is nondeterministic.
     if violation is None or again.cause != outcome.cause or not watched.calls:
-        raise failure_of(outcome.violation, found)
+        raise failure_of(outcome.violation or Violation(found.rule, found.what), found)
     if current.replaying:
         _keep_replayed(scenario, outcome)  # not `again`, whose program records every state
     with suppress(Exception):  # a value that cannot be formatted must not change the verdict
