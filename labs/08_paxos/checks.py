@@ -380,7 +380,8 @@ def accepting_is_promising(program):
         if crash:
             node.restart()
             why += ", and then crashed and restarted"
-        look_at, rule = ("what you save under the name 'promised'", acceptances_are_saved) if crash else ("", None)
+        survives = Requirement("accepting a ballot also promises it, and that promise survives a crash", source=STABLE)
+        look_at, rule = ("what you save under the name 'promised'", survives) if crash else ("", None)
         expect_answer(node, "p1", Accept((4, "p1"), "Ana"), Nack((4, "p1"), (5, "p2")), why, look_at, rule)
         expect_answer(node, "p1", Prepare((4, "p1")), Nack((4, "p1"), (5, "p2")), why, look_at, rule)
         wanted = Promise((6, "p1"), (5, "p2"), "Ben")
@@ -829,7 +830,7 @@ def promises_after_the_end(program):
 
 @checks(
     "8.3",
-    "a proposal preserves any value that may have been chosen, and otherwise has the proposer's own",
+    "a proposer preserves any value that may have been chosen, and otherwise proposes its own value",
     points=3,
     look_at="which promise determines the value, and how you tell that a promise reports none",
     source=SAFE_VALUE,

@@ -159,7 +159,11 @@ def on_accept(self, source, request):
     self.send(source, Accepted(request.ballot, request.value))
 
 
-@answer("8.2", misconception="the promise was saved in phase 1 anyway", rejected_by="a crash never takes back an acceptance, or half of it")
+@answer(
+    "8.2",
+    misconception="the promise was saved in phase 1 anyway",
+    rejected_by=("accepting_is_promising", "acceptances_are_saved"),
+)
 def on_accept(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
