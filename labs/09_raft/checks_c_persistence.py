@@ -33,6 +33,7 @@ from checks_b_log import (
     leader_with,
     log_of,
     play_all,
+    request_with,
     search_story,
     shop,
     sold,
@@ -203,11 +204,12 @@ def on_disk_when_sent(node, effects, before, what):
         elif effect[0] == "send":
             missing = [name for name in PROMISED if disk.get(name) != seen[name]]
             is_saved_later = all(node.storage.get(name) == seen[name] for name in missing)
+            advice = "the condition under which you save, and what you save"
             expect(
                 not missing,
-                f"{what}; it sent {effect[2]} to {effect[1]} before persisting {', '.join(missing)}, so a "
-                "crash would lose state that others rely on",
-                look_at="the order of saving and sending" if is_saved_later else "when you save, and what you save",
+                f"{what}; when it sent its {type(effect[2]).__name__} to {effect[1]}, the disk had an outdated "
+                f"{' and '.join(missing)}, so a crash would lose state that others rely on",
+                look_at="the order of saving and sending" if is_saved_later else advice,
                 rule=DURABLE,
             )
 
@@ -258,7 +260,7 @@ def follower_saves_first(program):
         (6, 1, 1, (6, 6)),
     ):
         message = AppendEntries(term, "n3", prev, prev_term, entries_of(*terms, first=prev + 1), 0)
-        what = f"n1 received {entry_count(len(terms))} after index {prev}, in term {term}"
+        what = f"n1's log had terms {log_of(node)}, and in term {term} it got {request_with(prev, prev_term, terms)}"
         watched(node, what, lambda message=message: tell(node, "n3", message))
     saves_through_leader_changes(program, ROLE)
 

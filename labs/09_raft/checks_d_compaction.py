@@ -8,6 +8,8 @@ which commands were applied, and how often.
 from __future__ import annotations
 
 import re
+from contextlib import suppress
+from functools import wraps
 from itertools import product
 
 from checks import (
@@ -59,8 +61,9 @@ from given import (
 )
 
 from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
-from labkit.judging.verdict import Broken
+from labkit.judging.verdict import Broken, trial
 from labkit.nodes.facts import Violation
+from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
 ROLE = "CompactingRaft"
@@ -171,6 +174,13 @@ INSTALLING = {
 }
 """The same after a newer snapshot is installed. The rule for the log is that of the check."""
 
+OWN_FIELDS = {"log": "self.log", "book": "self.book"}
+
+
+def snapshot_to(index):
+    """Describe a node's snapshot by its last index, which is 0 if it has none."""
+    return f"a snapshot up to {index}" if index else "no snapshot"
+
 
 def expect_has(node, story, *, gone, terms, applied, rules=None):
     """The node's snapshot is after `gone`, its log has `terms`, and `applied` entries are in its book."""
@@ -180,7 +190,7 @@ def expect_has(node, story, *, gone, terms, applied, rules=None):
     for name, value in wanted.items():
         expect(
             got[name] == value,
-            f"{story}; {name} is {shown(got[name])}, expected {shown(value)}",
+            f"{story}; {OWN_FIELDS.get(name, name)} is {shown(got[name])}, expected {shown(value)}",
             rule=(rules or {}).get(name),
         )
 
@@ -188,10 +198,12 @@ def expect_has(node, story, *, gone, terms, applied, rules=None):
 def shown(value):
     """Entries and books by the names of their sales, short enough for a message."""
     if isinstance(value, dict):
-        value = [name if pieces == 1 else f"{name} × {pieces}" for name, pieces in sorted(value.items())]
+        value = [repr(name) if pieces == 1 else f"{name!r} × {pieces}" for name, pieces in sorted(value.items())]
     elif isinstance(value, tuple):
-        value = [entry.command[0] for entry in value]
-    return value if isinstance(value, int) else ", ".join(value) or "empty"
+        value = [f"entry {entry.command[0]}" for entry in value]
+    if not isinstance(value, list):
+        return value
+    return f"[{', '.join(value)}]" if value else "empty"
 
 
 def disks(node, before):
@@ -216,7 +228,7 @@ def expect_whole_disks(node, before, what):
         ]
         expect(
             not wrong,
-            f"{what}; a crash in this handler can leave a snapshot up to {first - 1} on disk, followed by a "
+            f"{what}; a crash in this handler can leave {snapshot_to(first - 1)} on disk, with a "
             f"log in which {wrong and wrong[0]}",
             rule=CRASH_SAFE,
         )
@@ -240,8 +252,8 @@ def expect_on_disk(node, what):
     there = got[0].last_included_index if got[0] else 0
     expect(
         got == kept,
-        f"{what}; it has a snapshot up to {kept[0].last_included_index} and {entry_count(len(kept[1]))} in "
-        f"memory, but a snapshot up to {there} and {entry_count(len(got[1] or ()))} on disk",
+        f"{what}; it has {snapshot_to(kept[0].last_included_index)} and {entry_count(len(kept[1]))} in "
+        f"memory, but {snapshot_to(there)} and {entry_count(len(got[1] or ()))} on disk",
         rule=ON_DISK,
     )
 
@@ -260,6 +272,27 @@ def full_node(program, *terms, gone=(), term=9, commits=None):
     return node, before
 
 
+def blames_earlier_answers(function):
+    """Decorate a check so that its failure names an answer of part a or b that fails on a compacted log.
+
+    Such an answer passes its own checks, but makes a correct answer of this part look wrong.
+    """
+
+    @wraps(function)
+    def check(program):
+        try:
+            function(program)
+        except Broken:
+            if trial().explains:
+                steps = len(trial().taken)
+                with suppress(Unwritten):
+                    earlier_answers_survive_compaction(program)
+                del trial().taken[steps:]  # the counterexample shows the case that failed
+            raise
+
+    return check
+
+
 def snapshot_of_repeated_commands(program):
     """n1 applies all but three entries of a log with equal commands. Return its state, that log and the story."""
     node = node_in(program, 9)
@@ -276,11 +309,12 @@ def snapshot_of_repeated_commands(program):
     source='section 7: "Once a server completes writing a snapshot, it may delete all log entries up through the '
     'last included index"',
 )
+@blames_earlier_answers
 def cuts_the_log(program):
     for gone, terms in (((), OLD), ((), (*OLD[:-1], 2)), (OLD, (1, *[3] * (FULL - 1))), (OLD, (2,) * (FULL + 3))):
         node, _ = full_node(program, *terms, gone=gone)
         total = len(gone) + len(terms)
-        story = f"n1 had a snapshot up to {len(gone)}, and has just applied all its entries up to {total}"
+        story = f"n1 had {snapshot_to(len(gone))}, and has just applied all its entries up to {total}"
         expect_has(node, story, gone=(*gone, *terms), terms=(), applied=total, rules=TAKING)
     node, pair = node_in(program, 9), (LogEntry(9, ("tea", 2)), LogEntry(9, ("jam", 1)))
     for turn in (1, 2):  # real sales now: the same two articles again and again
@@ -303,12 +337,13 @@ def cuts_the_log(program):
     "unapplied entries stay in the log",
     points=2,
 )
+@blames_earlier_answers
 def keeps_what_is_not_applied(program):
     for gone, extra in (((), (5,)), ((), (1, 5, 5)), (OLD, (5,)), (OLD, (5, 6, 7, 7))):
         done = len(gone) + FULL
         total = done + len(extra)
         node, _ = full_node(program, *OLD, *extra, gone=gone, commits=done)
-        story = f"n1 had a snapshot up to {len(gone)} and entries up to {total}, and has applied {done}"
+        story = f"n1 had {snapshot_to(len(gone))} and entries up to {total}, and has applied {done}"
         expect_has(node, story, gone=(*gone, *OLD), terms=extra, applied=done, rules=TAKING)
         commit(node, total)
         book = node.observe()["last_applied"], len(dict(node.observe()["book"]))
@@ -349,11 +384,12 @@ def keeps_what_is_not_applied(program):
     "the snapshot and the log are written atomically",
     points=3,
 )
+@blames_earlier_answers
 def saves_both_at_once(program):
     for gone in ((), OLD):
         terms = (*[2] * FULL, 5, 5)
         node, before = full_node(program, *terms, gone=gone, commits=len(gone) + FULL)
-        what = f"n1 had a snapshot up to {len(gone)}, and took one up to {len(gone) + FULL}"
+        what = f"n1 had {snapshot_to(len(gone))}, and took one up to {len(gone) + FULL}"
         expect_whole_disks(node, before, what)
         expect_on_disk(node, what)
         node.restart()
@@ -364,7 +400,7 @@ def saves_both_at_once(program):
         done = (*gone, *[2] * (FULL + 1))
         node, before = full_node(program, *done[len(gone) :], *rest, gone=gone, commits=len(done))
         what = (
-            f"n1 had a snapshot up to {len(gone)}, and took one up to {len(done)} that leaves {entry_count(len(rest))}"
+            f"n1 had {snapshot_to(len(gone))}, and took one up to {len(done)} that leaves {entry_count(len(rest))}"
         )
         expect_has(node, what, gone=done, terms=rest, applied=len(done), rules=TAKING)
         expect_whole_disks(node, before, what)
@@ -376,6 +412,7 @@ def saves_both_at_once(program):
     "replication and elections continue after a snapshot (SnapshotInit)",
     points=1,
 )
+@blames_earlier_answers
 def goes_on_after_a_cut(program):
     node, _ = full_node(program, *OLD[:-1], 4, term=4)
     for crashed in ("", ", restarted"):
@@ -413,6 +450,7 @@ def goes_on_after_a_cut(program):
     points=1,
     look_at="what else take_snapshot changes",
 )
+@blames_earlier_answers
 def forgets_nobody(program):
     node = leader_with(program, 9, terms=OLD[:-1])
     for client, index in (("c1", FULL), ("c2", FULL + 1)):
@@ -486,6 +524,7 @@ def expect_news(got, wanted, story):
     source='section 7: the leader sends a snapshot "when the leader has already discarded the next log entry that '
     'it needs to send to a follower"',
 )
+@blames_earlier_answers
 def sends_the_snapshot(program):
     for index in (1, 4, len(GONE)):
         node = leader_with(program, 6, gone=GONE, terms=(5, 5))
@@ -501,6 +540,7 @@ def sends_the_snapshot(program):
     points=1,
     look_at="any state that you change when you return the snapshot",
 )
+@blames_earlier_answers
 def sends_it_again(program):
     node = leader_with(program, 6, gone=GONE, terms=(5, 5))
     next_is(node, "n3", 2)
@@ -531,6 +571,7 @@ def sends_it_again(program):
     source='section 7: the leader sends a snapshot "when the leader has already discarded the next log entry that '
     'it needs to send to a follower"',
 )
+@blames_earlier_answers
 def sends_entries_if_it_can(program):
     node = leader_with(program, 6, gone=GONE, terms=(5, 5))
     for peer in ("n2", "n3"):
@@ -566,7 +607,7 @@ def sends_entries_if_it_can(program):
             wanted = AppendEntries(6, "n1", prev, (0, *every)[prev], entries, start)
             if index <= start:
                 wanted = InstallSnapshot(6, "n1", seen["snapshot"])
-            story = f"n1 has a snapshot up to {start} and entries up to {len(every)}, and n3 needs entry {index}"
+            story = f"n1 has {snapshot_to(start)} and entries up to {len(every)}, and n3 needs entry {index}"
             expect(len(got) == 1, f"{story}; n1 sent it {len(got)} requests, expected 1", rule=RETURNS_ONLY)
             expect_news(got[0], wanted, story)
             expect_state(node, seen, f"{story}; n1 sent a heartbeat", rule=NEWS_ONLY)
@@ -596,6 +637,7 @@ def outline(request):
     "an InstallSnapshot carries the leader's current term, its id and self.snapshot",
     points=1,
 )
+@blames_earlier_answers
 def sends_the_newest(program):
     node = leader_with(program, 6, gone=GONE)
     next_is(node, "n3", 2)
@@ -650,8 +692,8 @@ def expect_no_loss(node, before, what, old, new):
         last = disk["snapshot"].last_included_index + len(disk["log"])
         expect(
             last >= common,
-            f"{what}; a crash in this handler can leave only the entries up to {last} on disk, but the "
-            f"leader may rely on those up to {common}",
+            f"{what}; a crash in this handler can leave the disk without entry {last + 1}, but the "
+            f"leader may rely on the entries up to {common}",
             rule=CRASH_SAFE,
         )
 
@@ -680,10 +722,11 @@ def installs(program, story, *, mine, snapshot, wanted, term=9):
 
 @checks(
     "9.14",
-    "a snapshot beyond the end of the log atomically replaces the log and the state (RestoreSnapshot)",
+    "a snapshot beyond the end of the log replaces the log and the state (RestoreSnapshot)",
     points=2,
     source='Figure 13, steps 7 and 8: "Discard the entire log", and "Reset state machine using snapshot contents"',
 )
+@blames_earlier_answers
 def takes_it_over(program):
     new = (1, 1, 2, 2, 3)
     for story, mine in (
@@ -717,7 +760,7 @@ def installs_in_a_row(program, indexes):
     for index in indexes:
         before = dict(node.storage)
         tell(node, "n3", InstallSnapshot(9, "n3", snapshot_of(*every[:index])))
-        story = f"n1 had a snapshot up to {have}, and received one up to {index}; all entries have term 2"
+        story = f"n1 had {snapshot_to(have)}, and received one up to {index}; all entries have term 2"
         rules = INSTALLING if index > have else None
         have = max(have, index)
         expect_has(node, story, gone=every[:have], terms=(), applied=have, rules=rules)
@@ -737,6 +780,7 @@ def installs_in_a_row(program, indexes):
     points=2,
     look_at="the condition under which you ignore a snapshot",
 )
+@blames_earlier_answers
 def ignores_old_ones(program):
     for story, mine, old in (
         ("n1 had a snapshot up to 5", ((1, 1, 2, 2, 3), (), 5), (1, 1, 2)),
@@ -773,6 +817,7 @@ def ignores_old_ones(program):
     source="Figure 13, 6: \"If existing log entry has same index and term as snapshot's last included "
     'entry, retain log entries following it"',
 )
+@blames_earlier_answers
 def keeps_what_fits(program):
     for mine, new in (
         (((), (1, 1, 2, 2, 3, 3), 1), (1, 1, 2)),
@@ -784,9 +829,7 @@ def keeps_what_fits(program):
     ):
         gone, terms, applied = mine
         rest = (*gone, *terms)[len(new) :]
-        story = (
-            f"n1 had a snapshot up to {len(gone)} followed by log terms {terms}, had applied up to {applied}"
-        )
+        story = f"n1 had {snapshot_to(len(gone))} and a log with terms {terms}, had applied up to {applied}"
         node = installs(program, story, mine=mine, snapshot=new, wanted=(new, rest, len(new)))
         commit(node, len(new) + len(rest))
         seen = node.observe()["last_applied"]
@@ -813,9 +856,10 @@ def keeps_what_fits(program):
     "a log that conflicts with the snapshot is discarded",
     points=2,
     look_at="how you decide whether the log matches the snapshot",
-    source="Figure 13, steps 6 and 7: unless an \"existing log entry has same index and term as snapshot's last "
-    "included entry\", \"Discard the entire log\"",
+    source="Figure 13, steps 6 and 7: the follower discards its entire log, unless one of its entries has the index "
+    "and term of the snapshot's last included entry",
 )
+@blames_earlier_answers
 def drops_what_does_not_fit(program):
     for mine, new in (
         (((), (1, 1, 2, 2, 2, 2), 1), (1, 1, 3)),
@@ -827,9 +871,7 @@ def drops_what_does_not_fit(program):
         (((1,), (2, 2, 2), 1), (1, 1, 1)),
     ):
         gone, terms, applied = mine
-        story = (
-            f"n1 had a snapshot up to {len(gone)} followed by log terms {terms}, had applied up to {applied}"
-        )
+        story = f"n1 had {snapshot_to(len(gone))} and a log with terms {terms}, had applied up to {applied}"
         installs(program, story, mine=mine, snapshot=new, wanted=(new, (), len(new)))
     node = leader_with(program, 8)
     tell(node, "c1", Submit(1, ("1 of term 8", 1)))
@@ -863,6 +905,7 @@ def converse(leader, follower, rounds=12):
     "a follower catches up however far behind it is (SlowNodeRestore)",
     points=2,
 )
+@blames_earlier_answers
 def slow_node_restore(program):
     for gone, terms, follower in (
         (GONE, (5, 5), ((), ())),
@@ -881,8 +924,8 @@ def slow_node_restore(program):
         wanted = entries_of(*gone, *terms)[seen["snapshot"].last_included_index :]
         expect(
             mine == wanted,
-            f"the leader had a snapshot up to {len(gone)} and log terms {terms}, and n3 had a snapshot up "
-            f"to {len(follower[0])} and log terms {follower[1]}; after replication, n3's log is "
+            f"the leader had {snapshot_to(len(gone))} and log terms {terms}, and n3 had "
+            f"{snapshot_to(len(follower[0]))} and log terms {follower[1]}; after replication, n3's log is "
             f"{shown(mine)}, expected {shown(wanted)}",
         )
 

@@ -259,7 +259,7 @@ def asks_again(program):
         asked = node.all_sent_to("n2", PreVote)
         expect(
             len(asked) == turn,
-            f"n1's election timer fired {turn} times, but it sent n2 {counted(len(asked), 'PreVote message')}",
+            f"n1's election timer fired {turn} times, but it sent {counted(len(asked), 'PreVote message')} to n2",
             rule=asks_everybody,
         )
         expect(
@@ -294,7 +294,7 @@ def counts_anew(program):
     asked = node.all_sent_to("n2", PreVote)
     expect(
         len(asked) == 2,
-        f"n1 ran two Pre-Vote rounds and sent n2 {counted(len(asked), 'PreVote message')}, expected 2",
+        f"n1 ran two Pre-Vote rounds and sent {counted(len(asked), 'PreVote message')} to n2, expected 2",
         rule=asks_everybody,
     )
     willing(node, "n3", next_term=7)

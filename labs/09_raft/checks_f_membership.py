@@ -654,8 +654,8 @@ def first_an_entry_of_its_own(program):
     for log in ((), (sale(1),), (sale(4), sale(4))):
         node = leader(program, *log, settled=False)
         story = (
-            f"n1 has just been elected in term 5 with {entry_count(len(log))} of older terms, and has committed "
-            "nothing in term 5"
+            f"n1 has just been elected in term 5 with log terms {tuple(entry.term for entry in log)}, and has not yet "
+            "committed an entry of term 5"
         )
         expect_refused(node, *THREE, "s1", story=story)
         agree(node, "n2")

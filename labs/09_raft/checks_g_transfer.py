@@ -340,7 +340,7 @@ def expect_told(node, peer, count, story, *, if_fewer=ONE_ATTEMPT):
     other = next((id for id in node.system[1:] if id != peer and told(node, id)), None)
     expect(other is None, f"{story}; n1 sent TimeoutNow to {other}, but the target is {peer}", rule=TARGET_ONLY)
     got = len(told(node, peer))
-    what = f"{story}; n1 has sent {peer} {counted(got, 'TimeoutNow message')}, expected {count}"
+    what = f"{story}; n1 has sent {counted(got, 'TimeoutNow message')} to {peer}, expected {count}"
     expect(got >= count, what, rule=if_fewer)
     expect(got <= count, what, rule=ONE_ATTEMPT if count else slow_is_brought_up_first)
 

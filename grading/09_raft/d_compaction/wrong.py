@@ -361,11 +361,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer(
-    "9.14",
-    misconception="the log is saved anyway, before the answer",
-    rejected_by=("takes_it_over", "keeps_what_fits"),
-)
+@answer("9.14", misconception="the log is saved anyway, before the answer", rejected_by="takes_it_over")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -377,7 +373,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="log first, snapshot second", rejected_by=("takes_it_over", "keeps_what_fits"))
+@answer("9.14", misconception="log first, snapshot second", rejected_by="takes_it_over")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -656,11 +652,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer(
-    "9.14",
-    misconception="an empty log fits any snapshot, so it is saved first",
-    rejected_by=("takes_it_over", "keeps_what_fits"),
-)
+@answer("9.14", misconception="an empty log fits any snapshot, so it is saved first", rejected_by="takes_it_over")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:

@@ -1,0 +1,49 @@
+"""The checks of lab 09d name an answer to 09a or 09b that breaks them by indexing ``self.log``."""
+
+from __future__ import annotations
+
+import pytest
+
+from grading.authoring.answers import read_answers
+from grading.content.course import open_lab
+from labkit.judging.explanation import look_at
+from labkit.judging.verdict import Verdict, run_check
+from labkit.nodes.program import LocalProgram
+
+
+def verdict_of(misconception: str, name: str) -> Verdict:
+    """Run the check `name` on the stored wrong answer with this misconception."""
+    lab = open_lab("09")
+    answers = (answer for path in lab.files("wrong") for answer in read_answers(lab, path))
+    loaded = next(answer for answer in answers if answer.name == misconception).bundle(lab).load()
+    check = next(check for check in lab.checks_over(loaded.given) if check.name == name)
+    return run_check(check, LocalProgram(loaded.namespace), budget="small")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("misconception", "name", "exercise"),
+    [
+        ("commit_index cannot exceed the length of self.log", "cuts_the_log", "9.9"),
+        ("prev_log_term can be read from self.log", "sends_entries_if_it_can", "9.6"),
+        ("the log can be cut by position in self.log", "slow_node_restore", "9.5"),
+    ],
+)
+def test_the_failure_names_the_earlier_exercise(misconception: str, name: str, exercise: str) -> None:
+    verdict = verdict_of(misconception, name)
+    assert verdict.what.startswith(f"your answer to exercise {exercise} ")
+    assert look_at(verdict).startswith(f"exercise {exercise} ")
+
+
+@pytest.mark.slow
+def test_an_exception_names_the_earlier_exercise() -> None:
+    verdict = verdict_of("match_index cannot exceed the length of self.log", "sends_entries_if_it_can")
+    assert verdict.what.startswith("your answer to exercise 9.7 ")
+
+
+@pytest.mark.slow
+def test_a_mistake_in_compaction_keeps_its_own_counterexample() -> None:
+    verdict = verdict_of("a log that does not fit stays", "takes_it_over")
+    assert "your answer to exercise" not in verdict.what
+    assert verdict.counterexample is not None
+    assert "InstallSnapshot" in str(verdict.counterexample.steps[-1])
