@@ -131,13 +131,25 @@ def expect_results(node, *steps):
     for count, (command, result, data) in enumerate(steps, 1):
         (got,) = commit(node, command)
         story = f"the log contains {told(step[0] for step in steps[:count])}"
+        last = describe_last(command, latest)
         data_rule, result_rule = rules_for(command, latest)
         holds(node, data, story, rule=data_rule)
         expect(
             got == result,
-            f"{story}; for the last command, execute returned {got!r}, expected {result!r}",
+            f"{story}; for {last}, execute returned {got!r}, expected {result!r}",
             rule=result_rule,
         )
+
+
+def describe_last(command, latest):
+    """Say whether the log's last command is new, given `latest`, the highest earlier number by client."""
+    client, number = command[:2]
+    last = latest.get(client, 0)
+    if number > last:
+        return "the last command, which is new"
+    if number == last:
+        return f"the last command, a duplicate of {client} #{number}"
+    return f"the last command, which is older than {client} #{last}"
 
 
 def rules_for(command, latest):
@@ -231,10 +243,11 @@ def repeats_are_answered(program):
     ):
         (got,) = commit(node, command)
         log.append(command)
+        last = describe_last(command, latest)
         _, rule = rules_for(command, latest)
         expect(
             got == result,
-            f"the log contains {told(log)}; for the last command, execute returned {got!r}, expected {result!r}",
+            f"the log contains {told(log)}; for {last}, execute returned {got!r}, expected {result!r}",
             rule=rule,
         )
 
@@ -291,8 +304,7 @@ def older_copies_change_nothing(program):
     with suppress(Unwritten):  # without exercise 10.10 nobody else writes the table
         node = replica(program, "CountingStore")
         commit(node, first)
-        table = {client: tuple(pair) for client, pair in dict(node.observe()["sessions"]).items()}
-        wanted = {"c1": (1, None)}
+        table, wanted = dict(node.observe()["sessions"]), {"c1": (1, None)}
         expect(
             table == wanted,
             f"the log contains {told([first])}; self.sessions is {table}, expected {wanted}",
@@ -336,7 +348,6 @@ def keeps_the_table(program):
     node = replica(program)
     commit(node, ("c1", 1, "put", "x", "a"), ("c2", 4, "cas", "x", ("a", "b")), ("c1", 2, "get", "x", None), ("c1", 1, "put", "x", "q"))
     got, wanted = dict(node.observe()["sessions"]), {"c1": (2, "b"), "c2": (4, True)}
-    got = {client: tuple(pair) for client, pair in got.items()}
     expect(
         got == wanted,
         "c1's latest command is #2, a get that returned b, and c2's is #4, a successful cas; "
