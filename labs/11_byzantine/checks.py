@@ -106,7 +106,9 @@ def quorums_meet(program):
             rule=Requirement("quorum returns an int"),
         )
         common = 2 * size - replicas
-        shared = f"only {common} in common, and that many may be faulty" if common > 0 else "no replica in common"
+        shared = "no replica in common"
+        if common > 0:
+            shared = f"only {counted(common, 'replica')} in common, which may be faulty"
         expect(common > liars,
                f"with n = {replicas} and f = {liars}, two quorums of {size} may have {shared}")  # fmt: skip
 

@@ -348,8 +348,10 @@ CASES = (
 
 def text_of(orders, number):
     """What is ordered there, in short."""
-    request = orders.get(number)
-    return "no request" if request is None else "NOTHING" if request == NOTHING else request.text
+    if number not in orders:
+        return "no pre-prepare"
+    request = orders[number]
+    return "the null request NOTHING" if request == NOTHING else request.text
 
 
 def first_orders(program, calls):
@@ -362,10 +364,10 @@ def first_orders(program, calls):
 
 def expect_orders(got, wanted, story, has_checkpoint=False):
     """Compare the requests of a new view with `wanted`, and name the rule for the first difference."""
-    differing = [number for number in sorted({*got, *wanted}) if got.get(number) != wanted.get(number)]
-    if not differing:
+    if got == wanted:
         return
-    number = differing[0]
+    shared = got.keys() & wanted.keys()
+    number = min(one for one in {*got, *wanted} if one not in shared or got[one] != wanted[one])
     if number not in wanted:
         is_covered = number < min(wanted, default=1) or (has_checkpoint and number <= CHECKPOINT and not wanted)
         rule = leaves_out_the_past if is_covered else NOTHING_NEEDLESS
@@ -377,8 +379,8 @@ def expect_orders(got, wanted, story, has_checkpoint=False):
         rule = EVIDENCE if number in got else NO_GAPS
     else:
         rule = orders_what_is_proved
-    proposal = f"proposed {text_of(got, number)}, expected {text_of(wanted, number)}"
-    expect(False, f"{story}; at sequence number {number} the new primary {proposal}", rule=rule)
+    proposal = f"{text_of(got, number)}, expected {text_of(wanted, number)}"
+    expect(False, f"{story}; at sequence number {number}, the new view has {proposal}", rule=rule)
 
 
 @checks(
