@@ -86,13 +86,13 @@ def test_the_raft_page_shows_a_committed_entry_being_overwritten(built, width):
         number = page.locator(".lk-number")
 
         def logs():
-            rows = page.locator(".lk-strip", has_text="term 1").locator("tr:has(td)").all_inner_texts()
+            rows = page.locator(".lk-strip", has_text="index").first.locator("tr:has(td)").all_inner_texts()
             return [" ".join(row.split()) for row in rows]
 
         assert "tea according to n1, but jam according to n3" in page.locator(".lk-verdict").inner_text()
-        assert logs() == ["n1 term 1 tea", "n2 term 2 jam", "n3 term 2 jam"]
+        assert logs() == ["n1 ✗ t1 tea", "n2 t2 jam", "n3 ✗ t2 jam"]
         button(page, "n1 commits tea").click()
-        assert logs() == ["n1 term 1 tea", "n2 term 1 tea", "n3"]
+        assert logs() == ["n1 t1 tea", "n2 t1 tea", "n3"]
         committed = int(number.input_value())
         page.keyboard.press("ArrowRight")
         button(page, "Forward").click()
