@@ -97,7 +97,7 @@ def test_the_raft_page_shows_a_committed_entry_being_overwritten(built, width):
         page.keyboard.press("ArrowRight")
         button(page, "Forward").click()
         assert int(number.input_value()) == committed + 2
-        button(page, "Go to the violation").click()
+        button(page, "Violation: Go to the violation").click()
         page.locator(".lk-card[aria-label=n2]").get_by_label("Go to the last change of log").click()
         overwritten = number.input_value()
         assert "n2 receives AppendEntries(term=4" in page.locator(".lk-current").inner_text()
