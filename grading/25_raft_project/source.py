@@ -37,6 +37,7 @@ timeline(recording)
 from checks.limits import KeyValueModel
 from labkit import check_linearizable
 from support.under_load import RECORDING
+
 (crash,) = recording.trace.of_kind("crash")
 first, second = leaders(recording).values()
 assert first == crash.node != second
@@ -73,7 +74,7 @@ spacetime(election_and_put(), title="An election, then one put")
 # %% claim
 sends = election_and_put().of_kind("send")
 kinds = [type(send.data).__name__ for send in sends]
-after = sends[kinds.index("ClientRequest"):kinds.index("ClientReply")]
+after = sends[kinds.index("ClientRequest") : kinds.index("ClientReply")]
 assert sum(isinstance(send.data, AppendEntriesReply) for send in after) == 1
 assert [send.data.leader_commit for send in sends[-2:]] == [1, 1]
 
@@ -222,6 +223,7 @@ class Raft(Node):
 
     def on_start(self):
         raise NotImplementedError("Exercise 25.1: write your Raft node")
+
 
 # %% [markdown]
 # ## Milestones
@@ -442,6 +444,7 @@ check("25.5")
 #
 # The class below is not Raft, but a broken election for three servers. Its `facts` method states that a term has only one leader.
 
+
 # %% run
 class GenerousVoter(Node):
     def on_start(self):
@@ -463,18 +466,24 @@ class GenerousVoter(Node):
         if self.is_leader:
             yield f"leader of term {self.term}", self.id
 
+
 # %% predict
-predict("25.1", "GenerousVoter grants every request for a vote. In how many "
-        "of 100 runs without faults are two leaders elected?",
-        key="generous_voter",
-        options={"none": "none", "few": "1 to 20", "many": "more than 20"})
+predict(
+    "25.1",
+    "GenerousVoter grants every request for a vote. In how many "
+    "of 100 runs without faults are two leaders elected?",
+    key="generous_voter",
+    options={"none": "none", "few": "1 to 20", "many": "more than 20"},
+)
 
 # %% run
 runs = [simulate(GenerousVoter, 3, seed=seed) for seed in range(100)]
 failed = [run for run in runs if run.violation]
-reveal("generous_voter",
-       "none" if not failed else "few" if len(failed) <= 20 else "many",
-       f"{len(failed)} of 100 runs had two leaders in one term.")
+reveal(
+    "generous_voter",
+    "none" if not failed else "few" if len(failed) <= 20 else "many",
+    f"{len(failed)} of 100 runs had two leaders in one term.",
+)
 
 # %% claim
 assert 0 < len(failed) <= 20
@@ -487,10 +496,12 @@ assert all(len(run.trace.of_kind("timer")) >= 2 for run in failed)
 # ### Reading a failure
 # `verify` runs a test of your own, and reports a failure in the same form as `check`. The cell leaves out the last line, which says where the run was saved.
 
+
 # %% run
 def one_second(program):
     system = System.of(3, "GenerousVoter")
     scenarios(program, system, lambda run: run.run(1_000), runs=100)
+
 
 try:
     verify(one_second, GenerousVoter)
@@ -499,8 +510,9 @@ except AssertionError as failure:
 
 # %% claim
 import re
+
 assert output.startswith("there is one leader of term 1: failed")
-assert re.search(r"\b1  n2  timer election", output)
+assert re.search(r"\b1  n2's timer 'election' fires", output)
 assert re.search(r"\b4  n1 → n2  RequestVote\(term=1", output)
 assert "sends n1 RequestVoteReply(1, True)" in output
 
@@ -575,16 +587,17 @@ assert "Violation at step" in output
 # A test can also be a cell, and can control the simulation directly, without a driver.
 # In this one, a put is confirmed while only the leader and one follower hold it. Both crash, and only the follower comes back.
 
+
 # %% run
 def results(run):
     return [op.result for op in run.history if op.outcome == "ok"]
+
 
 def put_crash_get(run, disk="kept"):
     reach(run, "a leader", lambda: latest_leader(run), within_ms=5_000)
     leader = latest_leader(run)
     holder, other = [id for id in run.system.node_ids if id != leader]
-    rule = run.drop(lambda _source, destination, _message:
-                    destination == other, f"messages to {other}")
+    rule = run.drop(lambda _source, destination, _message: destination == other, f"messages to {other}")
     run.invoke("c1", "put", "x", "1")
     reach(run, "the put is confirmed", lambda: results(run), within_ms=5_000)
     run.crash(leader)
@@ -594,17 +607,20 @@ def put_crash_get(run, disk="kept"):
     run.invoke("c1", "get", "x")
     run.run_until(lambda: len(results(run)) == 2, run.now_ms + 5_000)
 
+
 # %% run
 from labkit.notebook.demonstrations import your_code
 
+
 def schedule(run):
     put_crash_get(run)
-    expect(results(run) == [None, "1"],
-           f"the put and the get returned {results(run)}, not [None, '1']")
+    expect(results(run) == [None, "1"], f"the put and the get returned {results(run)}, not [None, '1']")
+
 
 def put_survives(program):
     system = System.of(3, "Raft", client="KVClient", workload={"c1": []})
     scenarios(program, system, schedule, runs=5)
+
 
 try:
     with your_code():
@@ -623,24 +639,28 @@ assert "10 of 10 goals reached" in output
 # Now we break the fault model on purpose: the follower comes back with an empty disk, as if it had been replaced by a new machine.
 
 # %% predict
-predict("25.3", "The follower loses its disk while the leader is down. "
-        "What happens to the get?", key="wiped_disk",
-        options={"fresh": 'it returns "1"', "lost": "it returns None",
-                 "blocked": "it waits until the old leader is back"})
+predict(
+    "25.3",
+    "The follower loses its disk while the leader is down. What happens to the get?",
+    key="wiped_disk",
+    options={
+        "fresh": 'it returns "1"',
+        "lost": "it returns None",
+        "blocked": "it waits until the old leader is back",
+    },
+)
 
 # %% run
 from labkit.judging.goals import GoalMissed
 
-wiped = simulate(load_project().Raft, 3, client=KVClient,
-                 workload={"c1": []}, until_ms=0)
+wiped = simulate(load_project().Raft, 3, client=KVClient, workload={"c1": []}, until_ms=0)
 try:
     put_crash_get(wiped, disk="wiped")
 except GoalMissed as missed:
     print(missed)
 if len(results(wiped)) == 2:
     value = results(wiped)[1]
-    display(reveal("wiped_disk", "fresh" if value == "1" else "lost",
-                   f"The get returned {value!r}."))
+    display(reveal("wiped_disk", "fresh" if value == "1" else "lost", f"The get returned {value!r}."))
 elif wiped.violation:
     print(f"The run stopped: {wiped.violation.what}")
 else:

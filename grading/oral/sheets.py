@@ -62,7 +62,7 @@ def write_sheets(
         failures=[_failure(one["check"]) for one in prepared["changes"]],
         consequences=[consequences.get(one["property"]) for one in prepared["changes"]],
         answers=[one.answer for one in questions],
-        replica_style=stylesheet("replicas"),
+        replica_style=stylesheet("base") + stylesheet("replicas"),
     )
     for path, text in zip(paths, (student, examiner), strict=True):
         with replacing(path) as file:

@@ -78,7 +78,7 @@ class Step:
             f, *given = self.data
             arguments = ", ".join(cut(short_form_of(v) or repr(v), LINE_MAX) for v in given if v is not None)
             return f"{self.node} {f}({arguments}){crash}"
-        return f"{self.node}  timer {self.data}{crash}"
+        return f"{self.node}'s timer {self.data!r} fires{crash}"
 
 
 @dataclass(frozen=True, slots=True)

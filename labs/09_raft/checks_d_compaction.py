@@ -1089,9 +1089,9 @@ def follows_section_7(run):
 def leaders_are_complete(run):
     known = Completeness()
     for at, event in enumerate(run.trace):
-        what = event.kind == "send" and known.hear(event.node, event.data)
+        what = event.kind == "send" and known.hear(event.node, event.data, at)
         if what:
-            return Violation("Leader Completeness", what, at)
+            return Violation("Leader Completeness", what, at, about=known.marks)
     return None
 
 

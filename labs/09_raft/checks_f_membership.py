@@ -729,9 +729,9 @@ def follows_chapter_4(run):
     """The judge of a run: leader completeness; books that agree; answers that are true."""
     known = Completeness()
     for at, (_, kind, node, _, message, _) in enumerate(run.trace.rows):
-        what = known.hear(node, message) if kind == "send" else None
+        what = known.hear(node, message, at) if kind == "send" else None
         if what:
-            return Violation("Leader Completeness", what, at)
+            return Violation("Leader Completeness", what, at, about=known.marks)
     return books_agree(run) or answers_are_true(SalesOnly(run))
 
 

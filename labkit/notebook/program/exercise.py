@@ -119,6 +119,8 @@ def _owner(thing: Any) -> str:
 def _listing(owner: str, things: Iterable[Any]) -> str:
     """Join the source of `things`. Methods get a ``class`` header, to show which class they belong to."""
     sources = [inspect.getsource(getattr(thing, "fget", thing)) for thing in things]
+    if not owner:  # a class's declaration for reports is not part of its protocol
+        sources = [re.sub(r"\n    def __display__\(.*\n(?: {8}.*\n)+", "", source) for source in sources]
     return f"class {owner}:  # excerpt\n" + "\n".join(sources) if owner else "\n\n".join(sources)
 
 

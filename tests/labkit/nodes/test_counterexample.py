@@ -58,7 +58,7 @@ def test_malformed_data_is_rejected_with_a_clear_error(raw):
 def test_the_text_shows_one_step_per_line():
     lines = EXAMPLE.text().splitlines()
     assert lines[0].strip() == "counterexample: 4 steps (shrunk from 90)"
-    assert "n1  timer election" in lines[1]
+    assert "n1's timer 'election' fires" in lines[1]
     assert "term 0→1; sends n2, n3 Vote(1, 'n1')" in lines[1]
     assert any("n1 → n2  Vote(1, 'n1'), crashes after 1 effect and restarts" in line for line in lines)
     assert any("n2 crashes and restarts" in line for line in lines)

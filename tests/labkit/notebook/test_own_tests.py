@@ -237,7 +237,9 @@ def test_assert_works_in_scenarios_and_with_a_node_harness(failure):
         assert node is None
 
     for check in single_node, lambda program: scenarios(program, System.of(1, "Ticker"), play):
-        with pytest.raises(AssertionError, match=r"(?s)test_own_tests.py, line.*counterexample:.*timer tick"):
+        with pytest.raises(
+            AssertionError, match=r"(?s)test_own_tests.py, line.*counterexample:.*timer 'tick'"
+        ):
             verify(check, Ticker)
 
 

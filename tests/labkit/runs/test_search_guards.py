@@ -66,7 +66,7 @@ def search_one(role, **bounds):
 def test_a_handler_that_uses_hidden_state_is_caught_by_running_it_twice():
     found = search_one(Leaks)
     assert found.violation.rule == REPEATABLE
-    assert "n1 is not deterministic: from the same state, the step `n1  timer t`" in found.violation.what
+    assert "not deterministic: from the same state, the step `n1's timer 't' fires`" in found.violation.what
     assert "seen" in found.violation.what
 
 

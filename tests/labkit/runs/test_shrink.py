@@ -72,7 +72,7 @@ def test_a_counterexample_shows_changes_and_the_invariant_and_round_trips_throug
     found = counterexample(one, schedule, violation, check="9.E", seed=one.seed)
     text = found.text()
     assert f"counterexample: {len(found.steps)} steps (shrunk from {len(schedule):,})" in text
-    assert "timer election" in text
+    assert "timer 'election' fires" in text
     assert "role follower→candidate" in text
     assert found.rule == "there is one leader of term"
     path = found.save(tmp_path)
