@@ -25,7 +25,8 @@ from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking.debugging import debug_failure
 from labkit.notebook.checking.failures import checks_of
-from labkit.notebook.display.report import LINES_MAX, Report
+from labkit.notebook.display.layout import LINES_MAX
+from labkit.notebook.display.report import Report
 from labkit.notebook.start_cluster import Recorded
 
 FIGURE_8 = "25", "(figure 8)", "leader_completeness"
@@ -113,9 +114,9 @@ def test_a_feedback_page_compares_replicas_that_ran_in_the_sandbox():
     (shown,) = failures_of(
         [{"what": verdict.what, "counterexample": json.loads(json.dumps(verdict.counterexample.encoded()))}]
     )
-    assert "logs as last seen in messages" in shown.replicas
-    assert "commit_index" in shown.replicas
-    diagram = base64.b64decode(shown.diagram.partition(",")[2]).decode()
+    assert "logs as last seen in messages" in shown.views
+    assert "commit_index" in shown.views
+    diagram = base64.b64decode(re.search(r'base64,([^"]+)', shown.views)[1]).decode()
     assert "RequestVote" in diagram
     assert "field0" not in diagram  # the page decodes messages into classes with made-up field names
 

@@ -65,7 +65,14 @@ def test_a_page_shows_the_failure_and_its_file_replays(instructor):
     ):
         assert text in page.text
     assert "bob" not in page.text
-    order = ["check failed", "Broken rule", "What happened", "Look at", "To replay it", "What the node did"]
+    order = [
+        "checks failed",
+        "Broken rule",
+        "What happened",
+        "Look at",
+        "To replay it",
+        "What the node did",
+    ]
     places = [page.text.index(text) for text in order]
     assert places == sorted(places)
     link = next(link for link in page.all("a") if "download" in link)

@@ -16,9 +16,10 @@ from grading.authoring.programs import open_project
 from grading.content.course import CourseLab
 from grading.untrusted.judge import LabJudge, judging
 from grading.untrusted.leftover_state import LeftoverState
+from labkit.judging.explanation import look_at
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.display.report import Report, look_at
+from labkit.notebook.display.report import Report
 from labkit.notebook.program.project import program_bundle
 from tests.counter_project import COURSE
 

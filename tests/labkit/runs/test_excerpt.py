@@ -12,7 +12,8 @@ from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import run_check
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram
-from labkit.notebook.display.report import LINES_MAX, Report
+from labkit.notebook.display.layout import LINES_MAX
+from labkit.notebook.display.report import Report
 
 
 @message
