@@ -151,7 +151,8 @@ def attack(self, source: NodeId | None, message: Any) -> None:
     `self.peers` lists the other replicas, and `self.send(peer, message)` sends
     to one.
     `self.seal(...)` signs as n1. Keep any state that you need in attributes of
-    `self`.
+    `self`, but leave `self.seen` alone: the given code records the received
+    signatures there.
     """
     # STUB: what does each victim need?
     # BEGIN SOLUTION
