@@ -188,7 +188,7 @@ def less(left, right):
     return left != right and all(a <= b for a, b in zip(left, right, strict=True))
 
 
-@checks("2.3", "of two different vectors, one that is not larger in any entry is BEFORE the other", points=1)
+@checks("2.3", "of two different vectors, one that is not larger in any entry is BEFORE, and the other AFTER", points=1)
 def compare_before(program):
     for left, right in pairs():
         if less(left, right):

@@ -617,11 +617,13 @@ def rounds_end(program):
     for _ in range(TIRED + 1):  # more than enough, within one round
         node.deliver("n7", Known(both))
     news = a_round(node)
+    has_rumours = any(batch for batches in news.values() for batch in batches)
     expect(
         not news,
-        f"both rumours had {TIRED + 1} Known replies within one round (self.tired is {TIRED}), but n5 sent {news}",
+        f"both rumours had {TIRED + 1} Known replies within one round (self.tired is {TIRED}), but n5 sent "
+        f"{'rumours' if has_rumours else 'an empty News'} to {', '.join(sorted(news))}",
         look_at="the case where self.useless has already passed self.tired"
-        if any(batch for batches in news.values() for batch in batches)
+        if has_rumours
         else "the case in which no rumour remains",
         rule=Requirement("once every rumour has had self.tired or more Known replies, a round sends nothing"),
     )

@@ -332,7 +332,8 @@ def hints_are_apart(program):
     wanted = {"n1": ((9, "c1"), "for n1"), "n2": ((3, "c1"), "for n2")}
     expect(
         got == wanted,
-        f"n4 received hints for n1 and n2; when its timer fired, it handed off {got}, expected {wanted}",
+        "n4, whose own tag is (5, 'c1'), received hints for n1 and n2; when its timer fired, it handed off "
+        f"{got}, expected {wanted}",
         rule=HINT_PER_OWNER,
     )
     node, write = stand_in(program), ((5, "c1"), "one write")

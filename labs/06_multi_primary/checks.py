@@ -222,7 +222,7 @@ OLD_AND_NEW = (
 )
 def copies_change_nothing(program):
     for some in (siblings(), siblings(version(n1=2)), siblings(version(n1=2), version(n1=1, n2=1))):
-        expect_merge(program, some, siblings(), some, "one of the two states is empty")
+        expect_merge(program, some, siblings(), some, "no version dominates another")
         expect_merge(program, some, some, some, "the two states are equal")
 
 

@@ -245,19 +245,20 @@ def tree(program, shelf):
 
 @checks(
     "6.10",
-    "each leaf is the hash of its bucket",
+    "each leaf is the digest of its bucket's key=version strings, in key order",
     points=2,
-    look_at="the strings that you pass to digest, and which items they come from",
+    look_at="the strings that you pass to digest, their order, and which items they come from",
 )
 def leaves_hash_buckets(program):
     for shelf in (Shelf(), shelf_of(1), shelf_of(40), shelf_of(700), shelf_of(0, k=120, k472=9, **{"É": 10})):
         leaves = tree(program, shelf)[DEPTH]
         for place, items in enumerate(shelf.buckets()):
-            wanted = digest(*(f"{key}={version}" for key, version in items))
+            strings = [f"{key}={version}" for key, version in items]
+            wanted = digest(*strings)
             expect(
                 leaves[place] == wanted,
-                f"bucket {place} holds {list(items)}; its leaf is {leaves[place]}, expected {wanted}, "
-                "the digest of its key=version strings",
+                f"the leaf of bucket {place} is {leaves[place]}, expected {wanted}, which is "
+                f"digest({', '.join(map(repr, strings))})",
                 look_at="" if shelf.items else "the hash of a bucket without items",
             )
 

@@ -742,10 +742,12 @@ def the_newest_is_remembered(program):
     node = client_of(program, "Remembering")
     own = (2, "c1"), "c1's earlier write"
     for pair, newest in ((OLD, OLD), (NEW, NEW), (OLD, NEW), (NONE, NEW), (LAST, LAST), (NEW, LAST), (own, LAST)):
+        before = seen_by(node, "tea")
         read_one(node, "tea", pair)
         expect(
             seen_by(node, "tea") == newest[0],
-            f"after a read of {pair}, self.seen has {seen_by(node, 'tea')} for tea, expected {newest[0]}",
+            f"self.seen had {before} for tea; after a read of {pair}, it has {seen_by(node, 'tea')}, "
+            f"expected {newest[0]}",
             look_at="what a read stores in self.seen, and under which key" if pair == newest == OLD else "",
         )
     node.invoke("write ONE", "tea", "mine")

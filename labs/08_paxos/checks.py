@@ -430,7 +430,7 @@ def expect_all_triples(program, owner):
             )
 
 
-@checks("8.2", "a higher ballot replaces the accepted proposal, and duplicates change nothing", points=2)
+@checks("8.2", "an acceptor records the ballot and the value of every Accept that it accepts", points=2)
 def accepts_again(program):
     node, last = acceptor_of(program), (NO_BALLOT, None)
     for ballot, value in (((1, "p1"), "Ana"), ((1, "p1"), "Ana"), ((3, "p2"), "Ben"), ((2, "p1"), "Ana"),

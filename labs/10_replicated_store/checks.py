@@ -197,7 +197,8 @@ def carries_out_commands(program):
     "10.1",
     "a duplicate command does not change the state",
     points=2,
-    look_at="how you compare the sequence number with self.sessions, and what you store there",
+    look_at="every condition under which you call self.perform (an append returns None), and what you store in "
+    "self.sessions",
     source="Raft paper, section 8: \"If it receives a command whose serial number has already been executed, it "
     "responds immediately without re-executing the request\"",
 )

@@ -412,8 +412,7 @@ def expect_snapshot(node, wanted, story, since=0, look_at=""):
     index = seen["snapshot"].last_included_index
     expect(
         (index > since) == wanted,
-        f"{story}; it {'took one' if index > since else 'took none'}, expected "
-        f"{'a snapshot' if wanted else 'no snapshot'}",
+        f"{story}; it took {'a' if index > since else 'no'} new snapshot, expected {'one' if wanted else 'none'}",
         look_at,
     )
 

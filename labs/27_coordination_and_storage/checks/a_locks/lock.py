@@ -280,6 +280,10 @@ def lock_survives_ended_sessions(program: Program) -> None:
     run.drain()
 
 
-@checks("27.2", "the lock is correct under random schedules and faults", points=1)
+@checks(
+    "27.2",
+    "under random schedules and faults, a lock has at most one holder, and every waiter gets it in turn",
+    points=1,
+)
 def lock_in_random_schedules(program: Program) -> None:
     random_locking(program, 8)
