@@ -261,8 +261,8 @@ class _Reader:
 
 
 def _listed(names: Names) -> tuple[str, ...]:
-    if isinstance(names, tuple):
-        return names
+    if isinstance(names, tuple | list):
+        return tuple(names)
     return (names,) if names else ()
 
 

@@ -187,6 +187,7 @@ def on_pre_prepare(self, source: NodeId, order: PrePrepare) -> None:
     - Its sequence number is one of the WINDOW numbers after
       `self.stable.number`.
     - No pre-prepare has been accepted for that sequence number in this view.
+      For an exact duplicate, you may also send your Prepare again.
 
     When you accept it:
     - Record its request in `self.orders`, under its sequence number.

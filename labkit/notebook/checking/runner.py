@@ -19,6 +19,7 @@ from labkit.judging.load_errors import with_load_error
 from labkit.judging.verdict import Check, Verdict, main_cause
 from labkit.loading.bundle import Bundle, Loaded, is_in_file
 from labkit.nodes.counterexample import Counterexample
+from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.checking import failures, workers
@@ -189,9 +190,10 @@ def _with_blame(job: Job, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
 
 
 def _can_rerun(failure: Verdict) -> bool:
-    """Whether it is safe and useful to run the program again in this process."""
+    """Whether it is safe to run the program again in this process, and the cause is still unknown."""
+    is_located = any(file.startswith("exercise ") for file, _ in read_exception(failure.what).frames)
     is_fatal = failure.what == workers.ENDED["what"] or Cause.NEVER_RETURNED in failure.causes
-    return failure.check.runtime == "simulation" and not (is_fatal or main_cause(failure))
+    return failure.check.runtime == "simulation" and not (is_fatal or is_located or main_cause(failure))
 
 
 # -- warnings ------------------------------------------------------------------------------------

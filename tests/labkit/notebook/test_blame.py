@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from grading.authoring.edits import apply_edits
+from grading.authoring.stored import wrong_answers
 from grading.content.course import open_lab
 from labkit.judging.explanation import look_at
 from labkit.loading.bundle import Section
@@ -54,6 +55,34 @@ def test_a_wrong_exercise_keeps_its_own_advice_if_a_later_one_is_wrong_too():
     found = advice("9.1", {"9.1": ANY_LOG, "9.2": without_saving_the_vote()})
     assert found
     assert not any("9.2, which fails" in text for text in found)
+
+
+@pytest.mark.parametrize("question", ["9.2", "9.E"])
+def test_a_correct_exercise_that_fails_because_of_an_earlier_one_is_not_named(question):
+    solved = open_lab("09").exercises["9.2"].solved
+    keeps_leader = apply_edits(
+        solved, [("self.role, self.leader_id = Role.CANDIDATE, None", "self.role = Role.CANDIDATE")]
+    )
+    found = advice(question, {"9.2": keeps_leader}, in_workers)
+    assert found
+    assert not any("exercise 9.4" in text for text in found)
+
+
+def test_a_part_does_not_name_a_wrong_exercise_that_it_does_not_use():
+    lab = open_lab("01")
+    wrong = {one.name: one.sections[-1].source for one in wrong_answers(lab)}
+    answers = {"1.1": wrong["the message itself can go back"], "1.7": wrong["one client at a time"]}
+    assert advice("1.A", answers, in_workers) == {"exercise 1.7, which fails its own checks: fix that first"}
+
+
+def test_a_helper_in_a_later_exercises_cell_does_not_make_its_user_a_suspect():
+    solved = {id: cell.solved for id, cell in open_lab("09").exercises.items()}
+    answers = {
+        "9.1": solved["9.1"].replace("self.current_term", "term_of(self)"),
+        "9.2": without_saving_the_vote(),
+        "9.3": solved["9.3"] + "\n\ndef term_of(node):\n    return node.current_term",
+    }
+    assert advice("9.1", answers) == {"exercise 9.2, which fails its own checks: fix that first"}
 
 
 def test_an_answer_that_passes_its_checks_is_found_only_with_the_reference_solutions(tmp_path, monkeypatch):
