@@ -10,11 +10,11 @@ from labkit.debugger.timeline import Timeline
 from labkit.figures.picture import TOP, WIDTH, Picture
 from labkit.figures.scene import Arrow, Moment, Scene, Span
 from labkit.figures.svg import rect, text_at
+from labkit.figures.theme import HIGHLIGHT
 from labkit.nodes.formatting import brief
 from labkit.nodes.trace import Event
 
 COLUMNS, MAX_LANES = 12, 9
-HIGHLIGHT = "#CFE6F7"
 EVENT_MARKS = {"timer": "t", "invoke": "i", "crash": "C", "save": "s", "error": "E"}
 EVENT_MARKS |= {"ok": "o", "fail": "x", "info": "u"}
 

@@ -16,7 +16,7 @@ from labkit.debugger.branching import Action
 from labkit.debugger.diagram import Diagram
 from labkit.debugger.session import Session
 from labkit.debugger.steps import Step
-from labkit.figures.display import image
+from labkit.figures.assets import image, themed
 from labkit.figures.replicas import Element, elements
 from labkit.figures.theme import clean
 from labkit.nodes.formatting import cut
@@ -125,7 +125,7 @@ class View:
         filters = FILTERS | {id: f"steps of {id}" for id in timeline.nodes}
         return common | {
             "verdict": cut(debugger.verdict, DETAIL_LENGTH),
-            "hasFailed": timeline.violation is not None,
+            "hasFailed": timeline.violation is not None and not timeline.violation.is_unwritten,
             "failedAt": timeline.failed_at,
             "origins": [(one.when, one.text, timeline.index(one.step)) for one in debugger.origins],
             "notes": debugger.notes,
@@ -136,7 +136,7 @@ class View:
             "filters": list((filters | ({SEARCH: "search results"} if self._query.strip() else {})).items()),
             "filter": self._filter,
             "showsPrivate": self._shows_private,
-            "picture": base64.b64encode(diagram.svg().encode()).decode(),
+            "picture": base64.b64encode(themed(diagram.svg()).encode()).decode(),
             "alt": f"{diagram.scene.title}. Space-time diagram of {diagram.scene.summary()}.",
             "columns": [(*column, repr(timeline.steps[column[0]])) for column in diagram.columns()],
             "list": self._list(),
