@@ -23,6 +23,8 @@ POSITIONS = (0.5, 0.35, 0.65, 0.2, 0.8)
 """The candidate positions for a label's centre, as fractions of the arrow's length."""
 STEPS_MAX, LINES_MAX = 16, 3
 """A diagram of more than STEPS_MAX steps has no labels at its steps. A step has at most LINES_MAX lines."""
+LABEL_STEPS = 2
+"""The approximate number of steps that a label spans."""
 
 
 class Segment(NamedTuple):
@@ -89,21 +91,30 @@ def width_of(text: str) -> float:
     return sum(4.4 if c in " ,.:;'()[]ijltfr" else 10.6 if c in "mwMW=→…" else 7.4 for c in text)
 
 
-def step_labels(scene: Scene) -> list[tuple[int, list[list[str]]]]:
-    """Return (moment index, [long lines, short lines]) for each labelled step, the final step first.
+def step_labels(scene: Scene) -> list[tuple[int, int, list[list[str]]]]:
+    """Return (moment index, preferred side, [long lines, short lines]) for each step, the final step first.
 
     A line that is much wider than a step, or that holds a truncated value, is left out.
     """
     if scene.unit != "step" or not 0 < len(scene.moments) <= STEPS_MAX:
         return []
-    limit = max(28, 130 // len(scene.moments))
+    limit = max(28, 200 // len(scene.moments))
     labels = []
     for index, moment in enumerate(scene.moments):
         lines = [[moment.label], *map(_forms, moment.changes)]
         whole = [[form for form in forms if 0 < len(form) <= limit and "…" not in form] for forms in lines]
         kept = [forms for forms in whole if forms][:LINES_MAX]
-        labels.append((index, [[forms[0] for forms in kept], [forms[-1] for forms in kept]]))
+        versions = [[forms[0] for forms in kept], [forms[-1] for forms in kept]]
+        labels.append((index, _clear_side(scene, index), versions))
     return [labels[-1], *labels[:-1]]
+
+
+def _clear_side(scene: Scene, index: int) -> int:
+    """Return -1 (left) if only a label on the right would reach another step of the same node."""
+    node = scene.moments[index].node
+    before, after = scene.moments[:index][-LABEL_STEPS:], scene.moments[index + 1 :][:LABEL_STEPS]
+    is_left_taken, is_right_taken = (any(one.node == node for one in side) for side in (before, after))
+    return -1 if is_right_taken and not is_left_taken else 1
 
 
 def _forms(change: Change) -> list[str]:
@@ -146,9 +157,9 @@ def beside(text: str, x: float, y: float, side: int) -> Label:
     return Label(text, Segment(start, y, start + width, y, TEXT_RADIUS))
 
 
-def around(lines: Sequence[str], x: float, y: float) -> Iterator[list[Label]]:
+def around(lines: Sequence[str], x: float, y: float, first_side: int) -> Iterator[list[Label]]:
     """Yield four candidate layouts for `lines`, one in each quadrant around the point (x, y)."""
-    for side in (1, -1):
+    for side in (first_side, -first_side):
         for top in (y + 12, y - 12 * len(lines)):
             yield [beside(line, x, top + 12 * row, side) for row, line in enumerate(lines)]
 

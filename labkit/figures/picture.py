@@ -160,10 +160,10 @@ class Picture:
         occupied = [Segment(*self._ends(arrow), ARROW_RADIUS) for arrow in arrows]
         occupied += [Segment(x, y, x, y, SIGN_RADIUS) for x, y in points]
         layout = Layout(occupied, self.left - 6, WIDTH - 2)
-        for index, versions in step_labels(self.scene):
+        for index, side, versions in step_labels(self.scene):
             moment = self.scene.moments[index]
             x, y = self._x(moment.at), self._y(moment.node)
-            layout.add_best(block for lines in versions for block in around(lines, x, y))
+            layout.add_best(block for lines in versions for block in around(lines, x, y, side))
         self._place_messages(layout)
         return layout.labels
 

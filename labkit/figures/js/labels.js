@@ -58,8 +58,8 @@ class Layout {
   }
 
   /** List four candidate blocks of labels for `lines`, one at each corner of a point. */
-  around(lines, x, y) {
-    return [1, -1].flatMap((side) => [y + 12, y - 12 * lines.length].map((top) =>
+  around(lines, x, y, firstSide) {
+    return [firstSide, -firstSide].flatMap((side) => [y + 12, y - 12 * lines.length].map((top) =>
       lines.map((line, row) => this.beside(line, x, top + 12 * row, side))));
   }
 }
@@ -101,10 +101,10 @@ Object.assign(Painter.prototype, {
   },
 
   placeChanges(layout) {
-    for (const [index, versions] of this.scene.stepLabels) {
+    for (const [index, side, versions] of this.scene.stepLabels) {
       const moment = this.scene.moments[index];
       if (!this.isMomentVisible(moment)) continue;
-      const blocks = versions.flatMap((lines) => layout.around(lines, this.x(moment.at), this.y(moment.node)));
+      const blocks = versions.flatMap((lines) => layout.around(lines, this.x(moment.at), this.y(moment.node), side));
       layout.addBest(blocks, moment.index <= this.view.now ? 1 : 0);
     }
   },

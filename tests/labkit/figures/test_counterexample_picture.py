@@ -10,9 +10,11 @@ from xml.etree import ElementTree
 import pytest
 
 from labkit.figures import history_figure, spacetime
+from labkit.figures.labels import step_labels
 from labkit.figures.spacetime import counterexample_picture
 from labkit.figures.theme import VIOLATION
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.facts import STORM
 from tests.browser.elections import cluster
 from tests.labkit.figures.test_figures import HOSTILE, Done, lost_reply, svg_texts, two_leaders
 
@@ -45,6 +47,16 @@ def test_twelve_steps_take_at_most_320_pixels(nodes: int) -> None:
     svg = svg_in(counterexample_picture(found(*map(FormattedStep, steps))))
     assert float(ElementTree.fromstring(svg).attrib["height"]) <= 320
     assert {"19", "30"} <= set(svg_texts(svg))
+
+
+def test_no_single_step_of_a_message_storm_is_red() -> None:
+    assert VIOLATION not in svg_in(counterexample_picture(replace(two_leaders(), rule=STORM)))
+
+
+def test_a_label_points_away_from_the_next_step_of_its_node() -> None:
+    steps = (FormattedStep(Step("timer", node, None, "beat")) for node in ("n2", "n1", "n1"))
+    sides = {index: side for index, side, _ in step_labels(spacetime(found(*steps)).scene)}
+    assert sides == {0: 1, 1: -1, 2: 1}
 
 
 def test_there_is_no_picture_without_steps() -> None:
