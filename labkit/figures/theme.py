@@ -66,12 +66,6 @@ def node_colours(nodes: Sequence[str]) -> list[str]:
     return [node_colour(name) for name in nodes]
 
 
-def node_style(name: str) -> str:
-    """Return a CSS declaration that sets ``--lk-node`` to a node's colour, in either theme."""
-    colour = node_colour(name)
-    return f"--lk-node: light-dark({colour}, {on_dark(colour)})"
-
-
 def on_dark(colour: str) -> str:
     """Return the dark theme's version of a colour. Like js/core.js, it mixes a node's colour with white."""
     lighter = (round(0.75 * channel + 0.25 * 255) for channel in bytes.fromhex(colour[1:]))
