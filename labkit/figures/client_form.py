@@ -41,8 +41,8 @@ class ClientForm:
 
     def request(self, client: str, texts: Sequence[str], operations: Sequence[Operation]) -> Call:
         """Convert the form's three fields to a call, and remember it. `operations` is the history so far."""
-        f, key, value = map(_parsed, texts, self._examples[client])
-        call = str(f), key, value
+        key, value = map(_parsed, texts[1:], self._examples[client][1:])
+        call = texts[0].strip(), key, value
         started = sum(operation.client == client for operation in operations)
         self._requests.append(_Request(client, call, max(started, len(self._workload[client]))))
         return call
@@ -76,7 +76,7 @@ def _parsed(text: str, example: Any) -> Any:
     if text == _as_text(example):
         return example
     if not isinstance(example, str):
-        with suppress(ValueError, SyntaxError, TypeError):
+        with suppress(ValueError, SyntaxError, TypeError, RecursionError):
             return plain(ast.literal_eval(text), "the field")
     return text or None
 

@@ -80,8 +80,9 @@ function isNew(drawn, name, value) {
 /**
  * Show a replica comparison in `box`. `tree` is a result of `elements` in figures/replicas.py, or null.
  * The box never shrinks, so that the controls below it stay in place. The selected cell stays selected.
+ * `fit` may rearrange the new tables.
  */
-function drawReplicas(box, tree) {
+function drawReplicas(box, tree, fit) {
   if (!isNew(box, "tree", tree)) return;
   const build = (part) => {
     if (typeof part === "string") return part;
@@ -95,6 +96,7 @@ function drawReplicas(box, tree) {
   box.style.minHeight = isOpen ? "" : `${box.offsetHeight}px`;
   box.replaceChildren(build(tree ?? ""));
   if (isOpen) box.querySelector("details")?.setAttribute("open", "");
+  fit?.();
   box.querySelectorAll("td")[selected]?.focus({ preventScroll: true });
 }
 

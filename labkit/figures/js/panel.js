@@ -10,7 +10,7 @@ class PanelView {
     this.names = this.state.nodes.map((node) => node.name);
     this.places = this.state.ring.places;
     this.build(el);
-    this.stopFollowing = follow(this.root, () => this.fitStrips());
+    this.stopFollowing = follow(this.root, () => this.drawTables());
     this.alive = setInterval(() => this.isInSight() && this.send("alive"), 2000);
     this.draw();
   }
@@ -41,7 +41,7 @@ class PanelView {
     this.air = shape("g", { "aria-hidden": "true", "pointer-events": "none" }, this.ring);
     this.buildNodes();
     this.replicas = element("div", { class: "lk-side" }, body);
-    this.replicas.addEventListener("toggle", () => this.fitStrips(), true);
+    this.replicas.addEventListener("toggle", () => this.fitTables(), true);
     this.controls = element("fieldset", { class: "lk-controls", "aria-label": "Controls" }, this.root);
     this.buildNodeButtons();
     this.buildFaults();
@@ -84,7 +84,8 @@ class PanelView {
       const group = shape("g", { class: "lk-circle", role: "button", tabindex: 0 }, this.ring);
       shape("circle", { cx: x, cy: y, r: NODE_RADIUS, style: nodeStyle(this.state.colours[place]) }, group);
       const rows = [0, 1, 2].map(() => shape("text", { x }, group));
-      activate(group, () => this.send("node", this.node(name).status === "down" ? "restart" : "crash", name));
+      const act = () => this.send("node", this.node(name).status === "down" ? "restart" : "crash", name);
+      activate(group, once(act));
       return { group, rows };
     });
   }
@@ -104,7 +105,7 @@ class PanelView {
     const row = this.row("Nodes", this.names.length);
     this.nodeButtons = this.names.map((name) => {
       const pair = element("div", { class: "lk-pair" }, row);
-      const act = (event) => this.send("node", event.target.dataset.act, name);
+      const act = once((event) => this.send("node", event.target.dataset.act, name));
       return { crash: textButton(pair, act), pause: textButton(pair, act) };
     });
   }
@@ -142,7 +143,8 @@ class PanelView {
     const prefill = () => this.state.prefilled[client.value].forEach((text, place) => { fields[place].value = text; });
     client.addEventListener("change", prefill);
     prefill();
-    element("button", { type: "submit", class: "lk-primary" }, form, "Send");
+    element("button", { type: "submit", class: "lk-primary" }, form, "Send")
+      .addEventListener("click", (event) => event.detail > 1 && event.preventDefault()); // a double click sends once
     form.addEventListener("submit", (event) => {
       event.preventDefault();
       this.send("invoke", client.value, ...fields.map((field) => field.value));
@@ -169,36 +171,32 @@ class PanelView {
     this.controls.disabled = state.isOver;
     setText(this.alert, state.violation);
     this.alert.className = `lk-alert lk-callout ${state.isUnwritten ? "lk-warning" : "lk-fail"}`;
-    if (this.playButton) setText(this.playButton, state.playing ? "Stop time" : "Run");
+    if (this.playButton) this.drawPlayButton();
     for (const [name, made] of this.presets) setText(made, state.presets[name]);
     if (isNew(this.drawn, "links", state.cuts)) this.drawLinks();
     state.nodes.forEach((node, place) => isNew(this.drawn, `node ${place}`, node) && this.drawNode(node, place));
-    drawReplicas(this.replicas, state.replicas);
-    this.fitStrips();
+    this.drawTables();
     this.drawText();
     this.fly();
     this.announce();
     this.root.dataset.tick = Number(this.root.dataset.tick || 0) + 1;
   }
 
-  /** Hide columns of a log or a table until it fits: the oldest first, and those that differ last. */
-  fitStrips() {
-    for (const table of this.replicas.querySelectorAll(".lk-values")) { // these break their words instead
-      table.classList.remove("lk-tight");
-      table.classList.toggle("lk-tight", table.scrollWidth > table.clientWidth);
-    }
-    for (const strip of this.replicas.querySelectorAll(".lk-strip")) {
-      const rows = [...strip.querySelectorAll("tr")];
-      const heads = [...rows[0].cells].slice(1, -1);
-      const differs = (head) => head.classList.contains("lk-differs");
-      const spare = [...heads.filter((head) => !differs(head)), ...heads.filter(differs).reverse()];
-      strip.querySelectorAll("[hidden]").forEach((cell) => { cell.hidden = false; });
-      let hidden = 0;
-      for (; hidden < spare.length && strip.scrollWidth > strip.clientWidth; hidden++) {
-        rows.forEach((row) => { row.cells[spare[hidden].cellIndex].hidden = true; });
-      }
-      strip.firstChild.toggleAttribute("data-partial", hidden > 0);
-    }
+  /** A simulation cannot continue after a violation. */
+  drawPlayButton() {
+    const { violation, playing } = this.state;
+    this.playButton.disabled = Boolean(violation);
+    setText(this.playButton, violation ? "Stopped" : playing ? "Stop time" : "Run");
+  }
+
+  drawTables() {
+    if (isNew(this.drawn, "width", this.replicas.clientWidth)) delete this.replicas.tree; // fit the whole tables again
+    drawReplicas(this.replicas, this.state.replicas, () => this.fitTables());
+  }
+
+  fitTables() {
+    this.replicas.querySelectorAll(".lk-values").forEach(wrapColumns);
+    this.replicas.querySelectorAll(".lk-strip").forEach(hideColumns);
   }
 
   drawLinks() {
@@ -273,6 +271,36 @@ class PanelView {
     clearInterval(this.alive);
     this.stopFollowing();
   }
+}
+
+/** Continue the table in `box` in another one below it, if it is too wide. Each table repeats the node names. */
+function wrapColumns(box) {
+  const rows = [...box.querySelectorAll("tr")];
+  const isTooWide = () => box.scrollWidth > box.clientWidth && rows[0].cells.length > 2;
+  if (!isTooWide()) return;
+  const rest = box.cloneNode();
+  const body = element("tbody", {}, element("table", {}, rest));
+  const names = rows.map((row) => element("tr", {}, body).appendChild(row.cells[0].cloneNode(true)));
+  while (isTooWide()) rows.forEach((row, place) => names[place].after(row.lastChild));
+  box.after(rest);
+  wrapColumns(rest);
+}
+
+/** Hide columns of a log or a dict until it fits: the oldest first, and those that differ last. */
+function hideColumns(strip) {
+  const rows = [...strip.querySelectorAll("tr")];
+  const heads = [...rows[0].cells].slice(1, -1);
+  const differs = (head) => head.classList.contains("lk-differs");
+  for (const head of [...heads.filter((one) => !differs(one)), ...heads.filter(differs).reverse()]) {
+    if (strip.scrollWidth <= strip.clientWidth) return;
+    rows.forEach((row) => { row.cells[head.cellIndex].hidden = true; });
+    strip.firstChild.dataset.partial = "";
+  }
+}
+
+/** Wrap a control's action, so that the second click of a double click does not undo the first. */
+function once(action) {
+  return (event) => event.detail > 1 || action(event);
 }
 
 /** Create a button whose text is also its accessible name. */

@@ -56,6 +56,7 @@ def test_each_request_has_its_own_reply_when_the_panel_misses_events() -> None:
     ("example", "texts", "call"),
     [
         (("put", "x", "a"), ("put", "7", "8"), ("put", "7", "8")),
+        (("put", "x", "a"), (" get ", "x", ""), ("get", "x", None)),
         (("add", None, 1), ("add", "", "25"), ("add", None, 25)),
         (("cas", "x", (1, 2)), ("cas", "x", "(2, 3)"), ("cas", "x", (2, 3))),
         (("put", "x", "a"), ("get", "x", ""), ("get", "x", None)),
