@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-NODE_COLOURS = ("#CF7301", "#348BCE", "#079F65", "#2549B8", "#862F73", "#3F5F01", "#9A54FF", "#B87E3F")
+NODE_COLOURS = ("#CF7301", "#388FD2", "#079F65", "#2549B8", "#862F73", "#3F5F01", "#9A54FF", "#B87E3F")
 """Eight colours for nodes that colour-blind readers can distinguish."""
 CLIENT_COLOUR = "#6B6B6B"
 """The grey of all clients."""

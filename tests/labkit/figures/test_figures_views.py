@@ -20,6 +20,7 @@ from labkit.figures.panel import Snapshot
 from labkit.figures.theme import (
     CLIENT_COLOUR,
     DASHES,
+    INK,
     NODE_COLOURS,
     PAPER,
     VIOLATION,
@@ -131,6 +132,10 @@ def test_every_line_has_a_contrast_of_3_in_both_themes(background: str) -> None:
     for colour in {*node_colours([f"n{number}" for number in range(30)]), CLIENT_COLOUR, VIOLATION}:
         assert contrast(colour, background) >= 3, colour
         assert contrast(on_dark(colour), on_dark(background)) >= 3, colour
+
+
+def test_text_has_a_contrast_of_4_5_on_the_colours_that_labs_use_as_fills() -> None:
+    assert min(contrast(INK, colour) for colour in NODE_COLOURS[:3]) >= 4.5
 
 
 @pytest.mark.parametrize("theme", [0, 1], ids=["light", "dark"])
