@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-NODE_COLOURS = ("#CF7301", "#348BCE", "#079F65", "#2549B8", "#862F73", "#3F5F01", "#9A54FF", "#B87E3F")
+NODE_COLOURS = ("#CF7301", "#388FD2", "#079F65", "#2549B8", "#862F73", "#3F5F01", "#9A54FF", "#B87E3F")
 """Eight colours for nodes that colour-blind readers can distinguish."""
 CLIENT_COLOUR = "#6B6B6B"
 """The grey of all clients."""
@@ -64,12 +64,6 @@ def node_colour(name: str) -> str:
 def node_colours(nodes: Sequence[str]) -> list[str]:
     """Return each node's colour, which depends only on its name. Clients (c1, c2, ...) are grey."""
     return [node_colour(name) for name in nodes]
-
-
-def node_style(name: str) -> str:
-    """Return a CSS declaration that sets ``--lk-node`` to a node's colour, in either theme."""
-    colour = node_colour(name)
-    return f"--lk-node: light-dark({colour}, {on_dark(colour)})"
 
 
 def on_dark(colour: str) -> str:
