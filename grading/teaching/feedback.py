@@ -57,6 +57,8 @@ class Question:
     result: str
     failures: list[Failure]
     comment: str = ""
+    passed: str = ""
+    """How many checks passed, as in a notebook's report."""
 
 
 def write_pages(
@@ -140,22 +142,25 @@ def _question(id: str, record: Record) -> Question:
     about, override = record["questions"].get(id), record.get("overrides", {}).get(id, {})
     checks = about["checks"] if about else []
     failed = [check for check in checks if check["status"] not in ("passed", "unwritten", "waits")]
-    failed.sort(key=lambda check: check.get("rank", len(checks)))
+    failed.sort(key=lambda check: (check["status"] != "failed", check.get("rank", 0)))
     result = _result(checks, failed)
     if "points" in override:
         result = "set by your instructor" + (
             f"; the checks gave {about['points']:g} ({result})" if about else ""
         )
     points, maximum = question_points(record).get(id, 0), about["max"] if about else None
-    return Question(
-        id, name_of(id), points, maximum, result, list(failures_of(failed)), override.get("comment", "")
+    passed = (
+        f"{sum(check['status'] == 'passed' for check in checks)} of {counted(len(checks), 'check')} passed"
     )
+    failures, comment = list(failures_of(failed)), override.get("comment", "")
+    return Question(id, name_of(id), points, maximum, result, failures, comment, passed)
 
 
 def _result(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -> str:
     statuses = {check["status"] for check in checks}
     if failed:
-        result = f"{len(failed)} of {counted(len(checks), 'check')} failed"
+        ending = "failed" if all(check["status"] == "failed" for check in failed) else "did not pass"
+        result = f"{len(failed)} of {counted(len(checks), 'check')} {ending}"
     elif "unwritten" in statuses:
         result = "not answered"
     elif "waits" in statuses:

@@ -46,7 +46,10 @@ def _of_run(example: Counterexample, last: int | None, show_steps: bool) -> Iter
     essentials = example.replicas.essentials() if example.replicas else None
     origins = example.replicas.origins if example.replicas else ()
     state = _state(essentials) + "".join(_origin(example, one) for one in origins) if essentials else ""
-    diagram = counterexample_picture(example, last=last or len(example.steps))
+    picture = counterexample_picture(example, last=last or len(example.steps))
+    diagram = (
+        picture and f'<div class="lk-scrolls" tabindex="0" role="group" aria-label="Diagram">{picture}</div>'
+    )
     is_state_first = essentials is not None and (_has_conflict(essentials) or not diagram)
     yield state if is_state_first else diagram
     yield from (

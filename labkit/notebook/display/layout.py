@@ -58,6 +58,8 @@ def _below_steps(report: Outline) -> Iterator[str]:
     for verdict in report.further:
         option = f"  (-k {verdict.check.name})" if verdict.check.name in report.collapsed else ""
         yield f"  {MARKS[verdict.status]} {broken_rule(verdict)}{option}"
+        if verdict.status != "failed":
+            yield _wrapped("    ", cut(verdict.what, WHAT_MAX))
     yield from (_wrapped("  ", note) for note in report.notes)
     yield from (f"! {warning}" for warning in report.other_warnings)
     if printed := report.printed:

@@ -148,9 +148,9 @@ class Outline:
         if self.passed:
             count = "the check" if total == 1 else f"all {total} checks"
             return " · ".join([f"{count} passed", *self._coverage()])
-        if total == 1:
+        if total == 1 and self.failures:
             return "the check failed" if self.mark == MARKS["failed"] else "the check was inconclusive"
-        return f"{len(self.passes)} of {total} checks passed"
+        return f"{len(self.passes)} of {counted(total, 'check')} passed"
 
     def _coverage(self) -> Iterator[str]:
         for outcome, text in COVERAGE.items():
@@ -163,9 +163,10 @@ class Outline:
         verdict = self.first
         if verdict is None:
             return []
+        is_in_result = main_cause(verdict) and verdict.what.removesuffix(".") == verdict.check.title
         fields = [
             Field(_label_of_title(verdict), "" if main_cause(verdict) else broken_rule(verdict)),
-            Field(WHAT_HAPPENED, verdict.what),
+            Field(WHAT_HAPPENED, "" if is_in_result else verdict.what),
             Field(LOOK_AT, look_at(verdict)),
             Field(REFERENCE, reference(verdict)),
         ]
@@ -176,8 +177,8 @@ class Outline:
         """The calls that open the first failure in the debugger, and replay it."""
         if self.first is None or self.example is None:
             return []
-        names = ("debug", "replay") if self.first.check.runtime == "simulation" else ("replay",)
-        return [Field(name, command(name, self.first)) for name in names]
+        is_offered = {"debug": self.first.check.runtime == "simulation", "replay": not self.whole}
+        return [Field(name, command(name, self.first)) for name in is_offered if is_offered[name]]
 
     @property
     def notes(self) -> Iterator[str]:

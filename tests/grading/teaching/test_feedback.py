@@ -66,7 +66,7 @@ def test_a_page_shows_the_failure_and_its_file_replays(instructor):
         assert text in page.text
     assert "bob" not in page.text
     order = [
-        "checks failed",
+        "checks passed",
         "Broken rule",
         "What happened",
         "Look at",

@@ -13,7 +13,7 @@ import pytest
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.checking.check import CheckFailed, check, check_bundle, replay
 from labkit.notebook.course.lab import CourseError, lab_of, load_lab
-from labkit.notebook.display.report import say
+from labkit.notebook.display.report import Report, say
 from labkit.notebook.program import answers
 from labkit.notebook.program.exercise import Recorder, recorder
 from labkit.notebook.study.help import hint, predict, progress, solution
@@ -101,7 +101,8 @@ def test_a_failure_shows_the_invariant_counterexample_and_replay_command(course)
     verdict = check_bundle(
         load_lab("01"), bundle_with("one client at a time", "AtMostOnceServer"), "1.A"
     ).verdicts[0]
-    text = say(verdict)
+    text = str(Report("1.A", (verdict,)))
+    assert "replay" not in say(verdict)  # it already shows every step
     for line in (
         "✗ Part 1.A: the check failed",
         "broken rule",
