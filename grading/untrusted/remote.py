@@ -301,7 +301,9 @@ class RemoteHandle:
         return self._look("attributes")
 
     def snapshot(self) -> Snapshot:
-        return state_codec.decoded(self._look("snapshot"))
+        with suppress(ProgramError):  # a reply that cannot be displayed must not change a verdict
+            return state_codec.decoded(self._look("snapshot"))
+        return Snapshot()
 
     def close(self) -> None:
         # After a reset, another handle may have taken some of the processes.

@@ -9,7 +9,6 @@ from typing import Any, NamedTuple
 
 from labkit.debugger.stepper import Setup, Stepper
 from labkit.debugger.steps import (
-    UNLIMITED,
     DebuggerError,
     Step,
     split,
@@ -24,7 +23,8 @@ from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.trace import Trace
 from labkit.runs.explorer import Judge
 from labkit.runs.runtime import Ends, Runtime
-from labkit.state.text import text
+from labkit.state.text import UNLIMITED, text
+from labkit.state.values import is_same
 
 READ_ONLY = "This trace is read-only. It records messages, storage and output, but not the nodes' attributes."
 NOT_REPEATABLE = (
@@ -101,7 +101,7 @@ def _with_states(run: Runtime, setup: Setup, steps: list[Step]) -> tuple[list[St
 
 def _same(one: Any, other: Any) -> bool:
     """Whether two snapshots are equal, by value or else as text (for values such as NaN)."""
-    return one == other or text(one, UNLIMITED) == text(other, UNLIMITED)
+    return is_same(one, other) or text(one, UNLIMITED) == text(other, UNLIMITED)
 
 
 def _outputs(step: Step) -> list[Any]:

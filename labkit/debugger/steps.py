@@ -20,11 +20,9 @@ from labkit.nodes.system import Call
 from labkit.nodes.trace import HANDLERS, Event, Trace
 from labkit.state.declaration import Display, Snapshot
 from labkit.state.diff import Change, differences
-from labkit.state.text import text
+from labkit.state.text import UNLIMITED, text
 
 FAULTS = ("crash", "pause", "resume", "net")
-UNLIMITED = 1 << 30
-"""A length limit that shows every value in full."""
 
 
 class DebuggerError(ValueError):

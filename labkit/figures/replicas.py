@@ -85,9 +85,8 @@ def replica_of(source: Any, id: NodeId, observed: Mapping[str, Any], status: str
     storage = source.storage(id) if hasattr(source, "storage") else {}
     if status != "down" and hasattr(source, "handle"):
         return Replica.of(snapshot_of(source.handle(id)), storage, status)
-    return Replica.of(
-        observed_snapshot(source, id, {} if status == "down" else observed, storage), storage, status
-    )
+    state = observed_snapshot(source, id, {} if status == "down" else observed, storage)
+    return Replica.of(state, storage, status)
 
 
 def html(comparison: Comparison) -> str:

@@ -19,21 +19,12 @@ from typing import Any
 
 from labkit.nodes.atomic_file import open_atomic
 from labkit.nodes.fast_init import fast_init
-from labkit.nodes.formatting import (
-    VALUE_MAX,
-    Change,
-    Sending,
-    as_words,
-    brief,
-    cut,
-    difference,
-    is_long,
-    short_form_of,
-)
+from labkit.nodes.formatting import Change, Sending, as_words, difference, is_long
 from labkit.nodes.legacy_text import read_result
 from labkit.nodes.message import NodeId, canonical, decode, encode
 from labkit.nodes.plain import counted
 from labkit.state.tables import Comparison
+from labkit.state.text import VALUE_MAX, brief, cut, short_form_of
 
 LINE_MAX, DETAILS_MAX = 100, 3
 """The maximum line width, and the maximum number of lines for the results of one step."""

@@ -10,11 +10,9 @@ from labkit.nodes.message import NodeId, is_message
 from labkit.nodes.plain import counted
 from labkit.state import diff
 from labkit.state.declaration import Snapshot
-from labkit.state.text import MESSAGE_MAX, SHORT_MAX, fits, listed, readable
-from labkit.state.text import VALUE_MAX as VALUE_MAX
+from labkit.state.text import MESSAGE_MAX, SHORT_MAX, VALUE_MAX, fits, listed, readable, short_form_of
 from labkit.state.text import brief as brief
 from labkit.state.text import cut as cut
-from labkit.state.text import short_form_of as short_form_of
 from labkit.state.values import MISSING, fields_of, is_private
 
 Change = tuple[str, str, str]
@@ -73,11 +71,8 @@ def _texts(change: diff.Change) -> Iterator[Change]:
         return
     for sign, items in (("-", change.old), ("+", change.new)):
         if items:
-            yield (
-                change.name,
-                "",
-                f"{sign} {listed(items, MESSAGE_MAX if is_message(items[-1]) else VALUE_MAX)}",
-            )
+            limit = MESSAGE_MAX if is_message(items[-1]) else VALUE_MAX
+            yield change.name, "", f"{sign} {listed(items, limit)}"
 
 
 def _text(value: Any) -> str:

@@ -5,7 +5,10 @@ from __future__ import annotations
 import io
 from collections.abc import Mapping
 from contextlib import redirect_stdout, suppress
-from functools import lru_cache
+from copy import deepcopy
+from functools import cached_property, lru_cache
+from inspect import getattr_static
+from traceback import format_exception_only
 from types import CodeType, FunctionType
 from typing import Any
 
@@ -13,10 +16,13 @@ from labkit.nodes.handle import is_given
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.node import Node, Storage, make_node, own_attributes
+from labkit.nodes.plain import surely_plain
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.source_files import label_of
-from labkit.state.declaration import Display, Snapshot, display_of
+from labkit.state.declaration import Display, Show, Snapshot
 from labkit.state.values import Instance, Rules, snapshot
+
+_METHODS = (FunctionType, property, cached_property)
 
 
 def snapshot_of(handle: Any, previous: Snapshot | None = None) -> Snapshot:
@@ -25,12 +31,52 @@ def snapshot_of(handle: Any, previous: Snapshot | None = None) -> Snapshot:
     node = getattr(handle, "node", None)
     if isinstance(node, Node):
         attributes = {str(name): value for name, value in own_attributes(node).items()}
-        live = Instance(attributes, type(node).__name__, private_names(type(node)))
+        live = Instance(attributes, type(node).__name__, RULES.private_names(type(node)))
         found = Snapshot(snapshot(live, previous.attributes, RULES), display_of(node))
     else:  # a node in another process
         found = handle.snapshot() if hasattr(handle, "snapshot") else Snapshot(handle.attributes())
         found = found._replace(attributes=snapshot(found.attributes, previous.attributes))
     return found._replace(display=previous.display) if found.display == previous.display else found
+
+
+def display_of(node: Any) -> Display:
+    """Run a node's ``__display__``. If it raises, keep what it has declared up to that point."""
+    show, kind = Show(), type(node)
+    try:
+        (node if _is_trusted(kind.__display__) else _StandIn(node)).__display__(show)
+    except (Exception, SystemExit) as error:  # for example, on_start did not finish
+        return show.display(format_exception_only(error)[-1].strip())
+    return show.display()
+
+
+@lru_cache(maxsize=256)
+def _is_trusted(hook: FunctionType) -> bool:
+    return hook is Node.__display__ or _is_given(hook.__code__)
+
+
+class _StandIn:
+    """Takes a node's place in a learner's ``__display__``, which must not be able to change a run.
+
+    Even reading a ``defaultdict`` changes it. So the node's methods run on copies of the attributes they use.
+    """
+
+    def __init__(self, node: Node) -> None:
+        self.__node = node
+        self.__copies: dict[int, Any] = {id(node): self}
+
+    def __getattribute__(self, name: str) -> Any:
+        """Pass for an instance of the node's class, which ``super()`` requires."""
+        return type(self.__node) if name == "__class__" else object.__getattribute__(self, name)
+
+    def __getattr__(self, name: str) -> Any:
+        member = getattr_static(type(self.__node), name, None)
+        if isinstance(member, _METHODS) and name not in own_attributes(self.__node):
+            return member.__get__(self)
+        value = getattr(self.__node, name)
+        for part in (value, *getattr(value, "__dict__", {}).values()):  # a long log needs no deep copy
+            if type(part) in (list, tuple) and surely_plain(part):
+                self.__copies.setdefault(id(part), part[:])
+        return value if surely_plain((value,)) else deepcopy(value, self.__copies)
 
 
 def observed_snapshot(
@@ -77,17 +123,13 @@ def _display_from(
     return display._replace(error="")
 
 
+@lru_cache(maxsize=256)
 def private_names(cls: type) -> frozenset[str]:
     """Return the attribute names with a leading underscore that the given methods of `cls` use.
 
     A learner's own ``self._count`` is not among them, even in a subclass of a given class. Nor is a field
     that the class shows in its ``repr``, such as the contents of a store.
     """
-    return _private_names(cls)
-
-
-@lru_cache(maxsize=256)
-def _private_names(cls: type) -> frozenset[str]:
     members = (member for base in cls.__mro__ for member in vars(base).values())
     codes = [member.__code__ for member in members if isinstance(member, FunctionType)]
     used = {name for code in codes if _is_given(code) for name in code.co_names if name[0] == "_"}

@@ -108,6 +108,11 @@ class Trace:
         tail = Trace(self.nodes, self.rows[-count:] if count else [])
         skipped = len(self) - len(tail)
         tail.unlogged_heals = {row - skipped: heals for row, heals in self.unlogged_heals.items()}
+        earlier = {node: leads for row, node, leads in self.leadership if row <= skipped}
+        tail.leadership = [(0, node, True) for node, leads in earlier.items() if leads]
+        tail.leadership += [
+            (row - skipped, node, leads) for row, node, leads in self.leadership if row > skipped
+        ]
         return tail
 
     def of_kind(self, *kinds: str) -> list[Event]:

@@ -269,7 +269,7 @@ class Excerpt:
         if step.node not in self.servers or not has_states:
             kinds = ("invoke", "ok") if has_states else ("invoke", "ok", "deliver", "send")
             return self._carried(event for event in (step.event, *step.effects) if event.kind in kinds)
-        if step.before == step.after:
+        if step.keeps_state:
             return NOTHING
         had, has = self.subjects.held_in(step.before), self.subjects.held_in(step.after)
         return NOTHING.union(*(had.get(name, NOTHING) ^ has.get(name, NOTHING) for name in had | has))

@@ -20,12 +20,12 @@ from labkit.nodes.loading_guard import refuse_while_loading
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import Ends as Ends
 from labkit.nodes.node import Effect, Node
+from labkit.nodes.node_state import display_of
 from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import Call, Members, System
 from labkit.nodes.trace import ENDS, KIND, KINDS, NODE, Event, Trace, event_of
 from labkit.runs.disk import Damage, Disk
 from labkit.runs.network import Stream
-from labkit.state.declaration import display_of
 
 Derive = Callable[[Event], Iterable[tuple[Any, Any]]]
 """A function that derives facts from an event (such as a send), so that checks need not trust ``Node.facts``.

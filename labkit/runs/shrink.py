@@ -22,7 +22,6 @@ from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import origin
 from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.printing import bounded
-from labkit.nodes.program import ProgramError
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
 from labkit.runs.duplicates import duplicates_of
 from labkit.runs.explorer import Experiment
@@ -252,10 +251,7 @@ def _replayed(
 
 
 def _state(world: World, id: str, previous: Snapshot) -> Snapshot:
-    try:
-        return snapshot_of(world.handle(id), previous) if world.is_up(id) else previous
-    except ProgramError:  # a sandboxed node may have stopped responding
-        return previous
+    return snapshot_of(world.handle(id), previous) if world.is_up(id) else previous
 
 
 def _leaders(states: Mapping[str, Snapshot]) -> tuple[str, ...]:

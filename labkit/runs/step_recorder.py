@@ -18,6 +18,7 @@ from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.program import Program
 from labkit.nodes.trace import HANDLERS, Event, Trace, event_of
 from labkit.state.declaration import Snapshot
+from labkit.state.diff import changed_keys
 
 State = Mapping[str, Any]
 
@@ -124,6 +125,11 @@ class RunStep:
         return self.state.attributes
 
     @property
+    def keeps_state(self) -> bool:
+        """Whether the step leaves the node's attributes as they were."""
+        return not changed_keys(self.before, self.after)
+
+    @property
     def is_restart(self) -> bool:
         """Whether this step restarts the node after a crash."""
         return self.event.kind == "start" and self.event.id > 1
@@ -131,13 +137,13 @@ class RunStep:
     @property
     def changes_state(self) -> bool:
         """Whether this step changed an attribute or wrote to stable storage."""
-        return self.before != self.after or any(effect.kind == "save" for effect in self.effects)
+        return not self.keeps_state or any(effect.kind == "save" for effect in self.effects)
 
     @property
     def changed(self) -> frozenset[str]:
         """The names of the attributes that this step changed."""
         before = self.before
-        return frozenset(name for name, value in self.after.items() if before.get(name, ...) != value)
+        return frozenset(name for name in changed_keys(before, self.after) if name in self.after)
 
     def causes(self) -> Iterator[RunStep]:
         """Yield this step, its cause, the cause of that step, and so on."""

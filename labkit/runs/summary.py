@@ -23,7 +23,7 @@ from labkit.runs.scripted import ScriptedSimulation
 from labkit.runs.step_recorder import RunStep, State
 from labkit.state.declaration import Snapshot
 from labkit.state.text import VALUE_MAX, listed, readable
-from labkit.state.values import Text, public
+from labkit.state.values import Text, is_same, public
 
 SENDS_SHOWN, NODES_SHOWN, STATE_MAX = 2, 3, 150
 
@@ -79,7 +79,7 @@ def _results(step: RunStep) -> Iterator[str]:
             yield {"ok": f"completes with {brief(one.data)}", "fail": "fails", "info": "gives up"}[one.kind]
         elif one.kind == "error":
             yield f"raises {one.data.partition(':')[0]}"
-    is_unchanged = step.after and step.before == step.after and step.cut is None
+    is_unchanged = step.after and step.keeps_state and step.cut is None
     if is_unchanged and not (step.effects or step.is_restart):
         yield "no effect"
 
@@ -187,7 +187,7 @@ def _by_relevance(state: State, excerpt: Excerpt) -> list[str]:
     names = list(excerpt.subjects.held_in(state))
     for step in excerpt.ranked:
         if step.previous:
-            names += [name for name in step.after if step.before.get(name) != step.after[name]]
+            names += [name for name in step.after if not is_same(step.before.get(name), step.after[name])]
     return list(dict.fromkeys([*names, *state]))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from itertools import chain
+from itertools import chain, groupby
 from os.path import commonprefix
 from typing import Any, NamedTuple
 
@@ -21,7 +21,7 @@ NARROW_COLUMNS, WIDE_COLUMNS, NARROW_WIDTH = 10, 6, 8
 
 
 class Row(NamedTuple):
-    """One node's `value` of a `field`, and both before the current step. `before` may be MISSING.
+    """One node's `value` of a `field` and its `entries` by key, and both before the current step.
 
     `conflicts` maps keys to the values that violate an invariant. The key None stands for the whole value.
     """
@@ -30,8 +30,9 @@ class Row(NamedTuple):
     label: str
     field: Field
     value: Any
-    field_before: Field
-    before: Any
+    entries: Mapping[Any, Any]
+    old_value: Any
+    old_entries: Mapping[Any, Any]
     conflicts: Mapping[Any, Any]
 
     def is_conflict(self, key: Any, value: Any) -> bool:
@@ -39,12 +40,15 @@ class Row(NamedTuple):
         return key in self.conflicts and is_same(self.conflicts[key], value)
 
 
+Column = tuple[Field, Sequence[Row]]
+
+
 # -- single values ------------------------------------------------------------------------------
 
 
-def value_tables(columns: Sequence[tuple[Field, Sequence[Row]]], ids: Sequence[str]) -> Iterator[Table]:
+def value_tables(columns: Sequence[Column], ids: Sequence[str]) -> Iterator[Table]:
     """Yield a column for each field, in as many tables as it takes to fit the width of a page."""
-    chunk: list[tuple[Field, Sequence[Row]]] = []
+    chunk: list[Column] = []
     room = TABLE_WIDTH
     for field, rows in columns:
         width = 3 + max(len(field.label), *(len(brief(row.value, VALUE_WIDTH)) for row in rows))
@@ -57,25 +61,25 @@ def value_tables(columns: Sequence[tuple[Field, Sequence[Row]]], ids: Sequence[s
         yield _value_table(chunk, ids)
 
 
-def _value_table(columns: Sequence[tuple[Field, Sequence[Row]]], ids: Sequence[str]) -> Table:
+def _value_table(columns: Sequence[Column], ids: Sequence[str]) -> Table:
     labels = {row.id: row.label for _, rows in columns for row in rows}
     cells = [{row.id: _value_cell(row) for row in rows} for _, rows in columns]
     lines = [(labels[id], [column.get(id, Cell()) for column in cells]) for id in ids if id in labels]
-    differing = [
-        place
-        for place, (field, rows) in enumerate(columns)
-        if field.agrees and _differ(row.value for row in rows)
-    ]
+    differs = (field.agrees and _differ(row.value for row in rows) for field, rows in columns)
+    differing = [place for place, is_different in enumerate(differs) if is_different]
     return Table("", ["node", *(field.label for field, _ in columns)], lines, differing)
 
 
+def _cell(text: str, value: Any, old: Any, is_conflict: bool) -> Cell:
+    is_changed = not is_same(value, old)
+    details = [] if value is MISSING else [_detail(value)]
+    if is_changed and old is not MISSING:
+        details.append(f"was {_detail(old)}")
+    return Cell(text, detail="; ".join(details), is_changed=is_changed, is_conflict=is_conflict)
+
+
 def _value_cell(row: Row) -> Cell:
-    cell = Cell(
-        brief(row.value, VALUE_WIDTH), "", _detail(row.value), is_conflict=row.is_conflict(None, row.value)
-    )
-    if row.before is MISSING or is_same(row.before, row.value):
-        return cell
-    return cell._replace(detail=f"{cell.detail}; was {_detail(row.before)}", is_changed=True)
+    return _cell(brief(row.value, VALUE_WIDTH), row.value, row.old_value, row.is_conflict(None, row.value))
 
 
 def _differ(values: Iterable[Any]) -> bool:
@@ -90,47 +94,34 @@ def _detail(value: Any) -> str:
 # -- logs and dicts -----------------------------------------------------------------------------
 
 
-class _Line(NamedTuple):
-    """A row with its entries by key, after and before the current step."""
-
-    row: Row
-    now: Mapping[Any, Any]
-    before: Mapping[Any, Any]
-
-
 def strip(field: Field, rows: Sequence[Row], mentioned: Collection[str], around: Any) -> Table:
     """Return a table with a column for each of the most important keys of a log or a dict."""
-    lines = [_line(row) for row in rows]
-    keys = _sorted_keys(chain.from_iterable((*line.now, *line.before, *line.row.conflicts) for line in lines))
-    differing = [key for key in keys if field.agrees and _differ(_entries_at(key, lines))]
+    keys = _sorted_keys(chain.from_iterable((*row.entries, *row.old_entries, *row.conflicts) for row in rows))
+    differing = [key for key in keys if field.agrees and _differ(_entries_at(key, rows))]
     important = (
-        _important_keys(lines, keys, differing, mentioned) if around is None else _nearest(keys, around)
+        _important_keys(rows, keys, differing, mentioned) if around is None else _nearest(keys, around)
     )
-    shown = _with_neighbours(keys, important, NARROW_COLUMNS)
-    columns = {key: _column(key, lines) for key in shown}
-    if any(len(cell.text) > NARROW_WIDTH for cells in columns.values() for cell in cells):
-        shown = _with_neighbours(keys, important, WIDE_COLUMNS)
-    width = min(VALUE_WIDTH, TABLE_WIDTH // max(1, len(shown)))
-    places = _with_gaps(keys, shown)
-    grid = [[Cell()] * len(lines) if key is GAP else _fitted(columns[key], width) for key in places]
-    is_keyed = any(isinstance(row.value, dict) for row in rows)
-    heading = "index" if field.kind == LOG else "key" if is_keyed else "position"
+    columns = _columns(rows, keys, important)
+    places = _with_gaps(keys, columns)
+    grid = [columns.get(key, [Cell()] * len(rows)) for key in places]
+    heading = _heading(field, rows)
     return Table(
         field.label,
-        [heading, *_headings(places)],
+        [heading, *(GAP if key is MISSING else brief(key, KEY_WIDTH) for key in places)],
         [(row.label, [cells[number] for cells in grid]) for number, row in enumerate(rows)],
-        [place for place, key in enumerate(places) if key is not GAP and key in differing],
+        [place for place, key in enumerate(places) if key in differing],
         f"first difference at {heading} {brief(differing[0], KEY_WIDTH)}" if differing else "",
     )
 
 
-def _line(row: Row) -> _Line:
-    now = row.field.entries(row.value)
-    return _Line(row, now, now if row.before is MISSING else row.field_before.entries(row.before))
+def _heading(field: Field, rows: Sequence[Row]) -> str:
+    if field.kind == LOG:
+        return "index"
+    return "key" if any(isinstance(row.value, dict) for row in rows) else "position"
 
 
-def _entries_at(key: Any, lines: Sequence[_Line]) -> Iterator[Any]:
-    return (line.now[key] for line in lines if key in line.now)
+def _entries_at(key: Any, rows: Sequence[Row]) -> Iterator[Any]:
+    return (row.entries[key] for row in rows if key in row.entries)
 
 
 def _sorted_keys(keys: Iterable[Any]) -> list[Any]:
@@ -144,25 +135,16 @@ def _sorted_keys(keys: Iterable[Any]) -> list[Any]:
 
 
 def _important_keys(
-    lines: Sequence[_Line], keys: Sequence[Any], differing: Sequence[Any], mentioned: Collection[str]
+    rows: Sequence[Row], keys: Sequence[Any], differing: Sequence[Any], mentioned: Collection[str]
 ) -> list[Any]:
     """Return the keys that should get a column, the most important first."""
-    conflicts = [key for line in lines for key in line.row.conflicts]
+    conflicts = [key for row in rows for key in row.conflicts]
     named = [key for key in keys if type(key) in (int, str) and brief(key) in mentioned]
-    changed = [key for line in lines for key in changed_keys(line.before, line.now)]
-    commits = [line.row.field.commit_index for line in lines if line.row.field.commit_index]
-    ends = [max(line.now) for line in lines if line.now and all(type(key) is int for key in line.now)]
+    changed = [key for row in rows for key in changed_keys(row.old_entries, row.entries)]
+    commits = [row.field.commit_index for row in rows if row.field.commit_index]
+    ends = [max(row.entries) for row in rows if set(map(type, row.entries)) == {int}]
     extremes = [pick(points) for pick in (max, min) for points in (commits, ends) if points]
-    return [
-        *conflicts,
-        *differing[:1],
-        *changed[:1],
-        *named[-3:],
-        *extremes,
-        *commits,
-        *ends,
-        *differing[1:3],
-    ]
+    return [*conflicts, *differing[:1], *changed[:1], *named[-3:], *extremes, *differing[1:3]]
 
 
 def _nearest(keys: Sequence[Any], around: Any) -> list[Any]:
@@ -170,62 +152,37 @@ def _nearest(keys: Sequence[Any], around: Any) -> list[Any]:
     return [min(indexes, key=lambda index: abs(index - around), default=around)]
 
 
+def _columns(rows: Sequence[Row], keys: Sequence[Any], important: Sequence[Any]) -> dict[Any, list[Cell]]:
+    """Return each node's cell for the keys that fit. Long entries get fewer and wider columns."""
+    shown = _with_neighbours(keys, important, NARROW_COLUMNS)
+    columns = {key: [_entry_cell(key, row) for row in rows] for key in shown}
+    if any(len(cell.text) > NARROW_WIDTH for cells in columns.values() for cell in cells):
+        shown = _with_neighbours(keys, important, WIDE_COLUMNS)
+    return {key: _fitted(columns[key], min(VALUE_WIDTH, TABLE_WIDTH // len(shown))) for key in shown}
+
+
 def _with_neighbours(keys: Sequence[Any], important: Sequence[Any], most: int) -> list[Any]:
     """Choose up to `most` keys: the `important` ones, and then those beside them."""
     places = {key: place for place, key in enumerate(keys)}
     centres = [places[key] for key in important if key in places] or [0]
     near = (centre + step for distance in range(most) for centre in centres for step in (-distance, distance))
-    chosen = [place for place in dict.fromkeys(near) if 0 <= place < len(keys)][:most]
-    return [keys[place] for place in sorted(chosen)]
+    return [keys[place] for place in dict.fromkeys(near) if 0 <= place < len(keys)][:most]
 
 
-def _with_gaps(keys: Sequence[Any], shown: Sequence[Any]) -> list[Any]:
-    """Replace each run of keys that are not shown with one ``GAP``."""
-    places: list[Any] = []
-    for key in keys:
-        if key in shown:
-            places.append(key)
-        elif not places or places[-1] is not GAP:
-            places.append(GAP)
-    return places
+def _with_gaps(keys: Sequence[Any], shown: Collection[Any]) -> list[Any]:
+    """Replace each run of keys that are not shown with one MISSING."""
+    return [key for key, _ in groupby(key if key in shown else MISSING for key in keys)]
 
 
-def _headings(places: Sequence[Any]) -> list[str]:
-    """Format the keys, with quotes if 1 and "1" would otherwise look the same."""
-    keys = [key for key in places if key is not GAP]
-    are_distinct = len({brief(key, KEY_WIDTH) for key in keys}) == len(keys)
-    formatted = brief if are_distinct else readable
-    return [GAP if key is GAP else formatted(key, KEY_WIDTH) for key in places]
-
-
-def _column(key: Any, lines: Sequence[_Line]) -> list[Cell]:
-    """Return each node's cell for one key. If a label hides a difference, the entries are shown in full."""
-    cells = [_entry_cell(key, line) for line in lines]
-    present = [(cell, line.now[key]) for cell, line in zip(cells, lines, strict=True) if key in line.now]
-    labels = {(cell.tag, cell.text) for cell, _ in present}
-    if len(labels) == 1 and _differ(entry for _, entry in present):
-        return [
-            cell._replace(text=_detail(line.now[key])) if key in line.now else cell
-            for cell, line in zip(cells, lines, strict=True)
-        ]
-    return cells
-
-
-def _entry_cell(key: Any, line: _Line) -> Cell:
-    entry, old, field = line.now.get(key, MISSING), line.before.get(key, MISSING), line.row.field
-    flags = Cell(is_changed=not is_same(entry, old), is_conflict=line.row.is_conflict(key, entry))
-    was = f"was {_detail(old)}" if flags.is_changed and old is not MISSING else ""
+def _entry_cell(key: Any, row: Row) -> Cell:
+    entry, old = row.entries.get(key, MISSING), row.old_entries.get(key, MISSING)
+    is_conflict, commit_index = row.is_conflict(key, entry), row.field.commit_index
     if entry is MISSING:
-        return flags._replace(
-            text="(removed)" if was else "(missing)" if flags.is_conflict else "", detail=was
-        )
-    tag, rest = _without_term(entry, field.term)
-    return flags._replace(
-        text=_label(rest),
-        tag=tag,
-        detail="; ".join(filter(None, [_detail(entry), was])),
-        is_committed=field.commit_index is not None and type(key) is int and key <= field.commit_index,
-    )
+        text = "(removed)" if old is not MISSING else "(missing)" if is_conflict else ""
+        return _cell(text, entry, old, is_conflict)
+    tag, rest = _without_term(entry, row.field.term)
+    is_committed = commit_index is not None and type(key) is int and key <= commit_index
+    return _cell(_label(rest), entry, old, is_conflict)._replace(tag=tag, is_committed=is_committed)
 
 
 def _without_term(entry: Any, term: str | int) -> tuple[str, Any]:

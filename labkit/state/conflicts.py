@@ -57,26 +57,26 @@ class Evidence(NamedTuple):
 
 def evidence_for(marks: Sequence[Mark], moments: Iterable[Moment]) -> Evidence:
     """Resolve `marks` in a run. A mark on an undeclared field yields no conflict, but may yield an origin."""
-    nodes = {mark.node for mark in marks}
-    moments = [moment for moment in moments if moment.node in nodes] if marks else []
+    moments = list(moments) if marks else []
     conflicts, origins = [], []
     for mark in marks:
-        own = [one for one in moments if one.node == mark.node and (mark.row is None or one.row <= mark.row)]
+        own = _moments_until(mark, moments)
         if own and mark.claim:
             origins.append((own[-1], cut(mark.claim, CLAIM_MAX)))
-        field = _marked_field(mark, own[-1].state) if own else None
-        if field is None:
-            continue
-        key = None if field.kind == VALUE else mark.key
-        value = own[-1].state.read(field, key)
-        conflicts.append(Conflict(mark.node, field.name, key, value))
-        if not mark.claim and value is not MISSING:
-            name = field.label if key is None else f"{field.label}[{brief(key)}]"
-            origins.append((_set_at(own, field, key, value), f"{mark.node} set {name} = {brief(value)}"))
+        if own and (field := _marked_field(mark, own[-1].state)):
+            key = None if field.kind == VALUE else mark.key
+            value = own[-1].state.read(field, key)
+            conflicts.append(Conflict(mark.node, field.name, key, value))
+            if not mark.claim and value is not MISSING:
+                origins.append(_origin(own, field, key, value))
     if any(mark.fact for mark in marks) and _are_equal_entries(conflicts):
         conflicts = []  # the fact is about something else, such as what the nodes have applied
     origins.sort(key=lambda origin: origin[0].row)
     return Evidence(conflicts, [Origin(moment.step, moment.node, text) for moment, text in origins])
+
+
+def _moments_until(mark: Mark, moments: Sequence[Moment]) -> list[Moment]:
+    return [one for one in moments if one.node == mark.node and (mark.row is None or one.row <= mark.row)]
 
 
 def _marked_field(mark: Mark, state: Snapshot) -> Field | None:
@@ -86,20 +86,18 @@ def _marked_field(mark: Mark, state: Snapshot) -> Field | None:
     return fields.get(mark.field)
 
 
-def _set_at(moments: Sequence[Moment], field: Field, key: Any, value: Any) -> Moment:
-    """Return the first of the final moments in which a node had `value`."""
+def _origin(moments: Sequence[Moment], field: Field, key: Any, value: Any) -> tuple[Moment, str]:
+    """Return the first of the final moments in which a node had `value`, and a sentence about it."""
     first = moments[-1]
     for moment in reversed(moments):
         declared = moment.state.display.fields.get(field.name, field)
         if not is_same(moment.state.read(declared, key), value):
             break
         first = moment
-    return first
+    name = field.label if key is None else f"{field.label}[{brief(key)}]"
+    return first, f"{first.node} set {name} = {brief(value)}"
 
 
 def _are_equal_entries(conflicts: Sequence[Conflict]) -> bool:
-    return (
-        len(conflicts) == 2
-        and conflicts[0].key is not None
-        and is_same(conflicts[0].value, conflicts[1].value)
-    )
+    values = [one.value for one in conflicts if one.key is not None]
+    return len(values) == 2 and is_same(*values)

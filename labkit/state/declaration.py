@@ -1,4 +1,4 @@
-"""How a node declares what to display. It defines one method, which must not change the node::
+"""How a node declares what to display. It defines one method, which only reads the node::
 
     def __display__(self, show):
         show.log("log", commit_index=self.commit_index)
@@ -124,16 +124,6 @@ class Show:
     def display(self, error: str = "") -> Display:
         """Return what has been declared."""
         return Display(self._fields, self._leads, error)
-
-
-def display_of(node: Any) -> Display:
-    """Run a node's ``__display__``. If it raises, keep what it has declared up to that point."""
-    show = Show()
-    try:
-        node.__display__(show)
-    except Exception as error:  # for example, on_start did not finish
-        return show.display(f"{type(error).__name__}: {error}")
-    return show.display()
 
 
 def _is_name(name: object) -> bool:

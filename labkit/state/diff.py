@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from itertools import groupby
 from typing import Any, NamedTuple
 
@@ -55,12 +56,12 @@ def differences(before: Snapshot, after: Snapshot) -> list[Change]:
     ["v['a']: 1 → 2", 'log = [1]']
     """
     old, new, differ = before.attributes, after.attributes, _Differ(before, after)
-    names = {**new, **old} if old is not new else ()
-    return [
-        change
-        for name in names
-        for change in differ.compare((name,), name, old.get(name, MISSING), new.get(name, MISSING))
-    ]
+    changes: list[Change] = []
+    for name in changed_keys(old, new):
+        values = old.get(name, MISSING), new.get(name, MISSING)
+        with suppress(Exception):  # a key or a set's member may have an __eq__ or a __hash__ that raises
+            changes += differ.compare((name,), name, *values)
+    return changes
 
 
 def changed_keys(old: Mapping[Any, Any], new: Mapping[Any, Any]) -> list[Any]:
@@ -129,9 +130,8 @@ def _log_changes(earlier: Field, log: Field, old: Any, new: Any) -> Iterator[Cha
         if len(indexes) == 1 or (was_there and is_there):
             for index in indexes:
                 path = (*log.path, index - (log.first_index or 0)) if is_there else log.path
-                yield Change(
-                    path, f"{log.name}[{index}]", before.get(index, MISSING), after.get(index, MISSING)
-                )
+                values = before.get(index, MISSING), after.get(index, MISSING)
+                yield Change(path, f"{log.name}[{index}]", *values)
         else:
             removed, added = ([some[index] for index in indexes if index in some] for some in (before, after))
             yield Change(log.path, f"{log.name}[{indexes[0]}..{indexes[-1]}]", removed, added, is_items=True)
@@ -139,6 +139,6 @@ def _log_changes(earlier: Field, log: Field, old: Any, new: Any) -> Iterator[Cha
 
 def _common_prefix(one: Any, other: Any) -> int:
     shorter = min(len(one), len(other))
-    if one[:shorter] == other[:shorter]:
+    if is_same(one[:shorter], other[:shorter]):
         return shorter
     return next((place for place in range(shorter) if not is_same(one[place], other[place])), shorter)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, NamedTuple
 
-from labkit.state.cells import Row, strip, value_tables
+from labkit.state.cells import Column, Row, strip, value_tables
 from labkit.state.conflicts import Conflict, Evidence
 from labkit.state.declaration import LOG, TABLE, VALUE, Display, Field, Snapshot
 from labkit.state.tables import Comparison, Table
@@ -78,17 +79,24 @@ def compare(
     declared = {name: field for one in shown.values() for name, field in one.display.fields.items()}
     tables: list[Table] = []
     for is_essential, fields in ((True, declared.values()), (False, _other_fields(shown, declared))):
-        columns = [(one, _rows(one, shown, conflicts)) for one in fields if _is_selected(one, names)]
+        columns = [(one, [*_rows(one, shown, conflicts)]) for one in fields if _is_selected(one, names)]
         columns = [(field, rows) for field, rows in columns[:FIELDS_MAX] if rows]
         group = [
-            *(strip(field, rows, mentioned, around) for field, rows in columns if field.kind == LOG),
+            *_strips(LOG, columns, mentioned, around),
             *value_tables([(field, rows) for field, rows in columns if field.kind == VALUE], list(shown)),
-            *(strip(field, rows, mentioned, around) for field, rows in columns if field.kind == TABLE),
+            *_strips(TABLE, columns, mentioned, around),
         ]
         tables += [table._replace(is_essential=is_essential) for table in group]
     if tables and len(shown) < len(replicas):
         tables[0] = tables[0].with_note(f"{len(shown)} of {len(replicas)} nodes are shown")
     return tables
+
+
+def _strips(kind: str, columns: Sequence[Column], mentioned: set[str], around: Any) -> Iterator[Table]:
+    for field, rows in columns:
+        if field.kind == kind:
+            with suppress(Exception):  # a key's __eq__ may raise, which must not hide the other fields
+                yield strip(field, rows, mentioned, around)
 
 
 def _is_selected(field: Field, names: Sequence[str]) -> bool:
@@ -100,28 +108,30 @@ def _other_fields(replicas: Mapping[str, Replica], declared: Mapping[str, Field]
     """Yield the undeclared attributes, and then the saved values that no attribute shows."""
     values: dict[str, list[Any]] = {}
     for replica in replicas.values():
-        for name, value in _flattened(replica.attributes or replica.storage):
+        for name, value in _named_values(replica):
             values.setdefault(name, []).append(value)
-    for name in values:
-        if name not in declared and name.partition(".")[0] not in declared:
+    for name in sorted(values, key=lambda name: name.startswith(SAVED)):
+        if name in declared or name.partition(".")[0] in declared:
+            continue
+        original = declared.get(name.removeprefix(SAVED))
+        if original is None:
             yield _undeclared(name, values[name], replicas)
-    with_attributes = [replica for replica in replicas.values() if replica.attributes]
-    for name in dict.fromkeys(name for replica in with_attributes for name in replica.storage):
-        having = [replica for replica in with_attributes if name in replica.storage]
-        is_shown = all(is_saved(one.attributes.get(name, MISSING), one.storage[name]) for one in having)
-        if not is_shown:
-            field = declared.get(name) or _undeclared(name, [one.storage[name] for one in having], replicas)
-            kind = VALUE if name in declared and field.is_dict else field.kind  # a dict is saved as pairs
-            yield field._replace(name=SAVED + name, label=SAVED + field.label, kind=kind)
+        else:  # a dict is saved as pairs, which have no keys to align
+            kind = VALUE if original.is_dict else original.kind
+            yield original._replace(name=name, label=SAVED + original.label, kind=kind)
 
 
-def _flattened(attributes: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
-    """Yield the attributes, with each object replaced by its fields."""
-    for name, value in public(attributes).items():
+def _named_values(replica: Replica) -> Iterator[tuple[str, Any]]:
+    """Yield the attributes, with each object replaced by its fields, and the saved values that differ."""
+    state = replica.attributes or replica.storage
+    for name, value in public(state).items():
         if isinstance(value, Instance):
             yield from ((f"{name}.{field}", part) for field, part in public(value).items())
         else:
             yield name, value
+    for name, saved in replica.storage.items():
+        if not is_saved(state.get(name, MISSING), saved):
+            yield SAVED + name, saved
 
 
 def _undeclared(name: str, values: Sequence[Any], replicas: Mapping[str, Replica]) -> Field:
@@ -141,6 +151,7 @@ def _needs_columns(value: Any) -> bool:
 
 def _first_index(name: str, replica: Replica) -> int | None:
     """Look up ``<name>_first_index`` beside a log, in the node's state, and on the messages in that state."""
+    name = name.removeprefix(SAVED)
     *owner, attribute = name.split(".")
     hook = f"{attribute.lstrip('_')}_first_index"
     state = {**replica.storage, **replica.attributes}
@@ -156,30 +167,28 @@ def is_saved(value: Any, saved: Any) -> bool:
     return is_same(tuple(value) if isinstance(value, list) else value, saved)
 
 
-def _rows(field: Field, replicas: Mapping[str, Replica], conflicts: Sequence[Conflict]) -> list[Row]:
-    """Return a row for each replica that has `field`."""
-    rows = []
+def _rows(field: Field, replicas: Mapping[str, Replica], conflicts: Sequence[Conflict]) -> Iterator[Row]:
+    """Yield a row for each replica that has `field`."""
+    name = field.name.removeprefix(SAVED)
     for id, replica in replicas.items():
-        is_copy = field.name.startswith(SAVED)
-        name = field.name.removeprefix(SAVED)
-        value = MISSING if is_copy else lookup(replica.attributes, field.path)
-        if value is MISSING and (is_copy or not replica.attributes or name in replica.display.fields):
+        value, old = lookup(replica.attributes, field.path), lookup(replica.before or {}, field.path)
+        may_be_saved = name != field.name or not replica.attributes or name in replica.display.fields
+        if value is MISSING and may_be_saved:
             value = replica.storage.get(name, MISSING)
         if value is MISSING:
             continue
         own = replica.display.fields.get(name) or _borrowed(field, _first_index(name, replica))
-        before = lookup(replica.before or {}, field.path)
-        own_before = (replica.display_before or replica.display).fields.get(name, own)
+        entries = own.entries(value)
+        earlier = (replica.display_before or replica.display).fields.get(name, own)
+        before = (value, entries) if old is MISSING else (old, earlier.entries(old))
         marked = {one.key: one.value for one in conflicts if (one.node, one.field) == (id, field.name)}
-        rows.append(Row(id, _label(id, replica), own, value, own_before, before, marked))
-    return rows
+        yield Row(id, _label(id, replica), own, value, entries, *before, marked)
 
 
 def _borrowed(field: Field, first_index: int | None) -> Field:
     """Adapt a field that the node itself has not declared."""
-    return field._replace(
-        first_index=field.first_index if first_index is None else first_index, commit_index=None
-    )
+    first_index = field.first_index if first_index is None else first_index
+    return field._replace(first_index=first_index, commit_index=None)
 
 
 def _label(id: str, replica: Replica) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
@@ -177,7 +178,7 @@ class Comparison(NamedTuple):
 
     def encoded(self) -> list[Any]:
         """Serialize the comparison to JSON values."""
-        return _as_lists(self)
+        return list(json.loads(json.dumps(self)))
 
     @classmethod
     def from_encoded(cls, raw: Any) -> Comparison:
@@ -190,10 +191,6 @@ def _compares_nothing(table: Table) -> bool:
     """Whether a table without conflicts has one row, or only single values that have no difference."""
     is_plain = len(table.rows) < 2 or not (table.title or table.differing)
     return is_plain and not any(cell.is_conflict for cell in table.cells)
-
-
-def _as_lists(value: Any) -> Any:
-    return [_as_lists(item) for item in value] if isinstance(value, list | tuple) else value
 
 
 def _origin(step: Any, node: Any, text: Any) -> Origin:

@@ -11,15 +11,14 @@ import re
 from collections.abc import Iterable, Sequence
 from dataclasses import fields
 from enum import Enum
-from functools import lru_cache
 from typing import Any, NamedTuple
 
 from labkit.state.values import Instance, as_text, is_message, public
 
 VALUE_MAX, MESSAGE_MAX, SHORT_MAX, FIELD_MIN = 64, 140, 24, 12
-UNLIMITED = 1 << 30
-SUMMARY_MAX, DISPLAY_MAX = 200, 100_000
-"""``text`` uses short forms up to the first limit. Above the second, an exact text includes defaults."""
+UNLIMITED, LEVELS_MAX = 1 << 30, 100
+SUMMARY_MAX = 200
+"""``text`` uses short forms up to this limit."""
 POSITIONAL_MAX = 2
 """A message with at most this many fields is shown without their names."""
 UNNAMED = "__unnamed_fields__"
@@ -46,7 +45,7 @@ def brief(value: Any, limit: int | None = None) -> str:
 def readable(value: Any, limit: int = UNLIMITED, *, is_exact: bool = False) -> str:
     """Format a value in at most `limit` characters. The items that do not fit are not formatted at all.
 
-    If `is_exact`, all fields are named, hashes are whole and no ``short_form`` is used, if that text fits.
+    If `is_exact`, every field is named, hashes are whole and no ``short_form`` is used, if that text fits.
 
     >>> readable({"n1": frozenset({2, 1})}), readable(tuple(range(100)), 26)
     ("{'n1': {1, 2}}", '(0, 1, … 96 more, 98, 99)')
@@ -82,11 +81,9 @@ def fits(value: Any, limit: int) -> bool:
 def ordered(members: Iterable[Any]) -> list[Any]:
     """Sort the members of a set, whose own order differs between processes."""
     members = list(members)
-    return sorted(members, key=None if all(type(one) is int for one in members) else _sort_key)
-
-
-def _sort_key(member: Any) -> str:
-    return _prefix(member, DISPLAY_MAX, is_exact=True)
+    if all(type(one) is int for one in members):
+        return sorted(members)
+    return sorted(members, key=lambda member: _prefix(member, UNLIMITED, is_exact=True))
 
 
 def printable(line: str) -> str:
@@ -100,26 +97,19 @@ def short_form_of(message: Any) -> str:
         text = message.short_form() if hasattr(message, "short_form") else ""
     except Exception:
         return ""
-    return " ".join(text.split()) if isinstance(text, str) else ""
+    return printable(" ".join(text.split())) if isinstance(text, str) else ""
 
 
-def _shown_fields(message: Any, is_named: bool, has_defaults: bool) -> list[tuple[str, Any]]:
+def _shown_fields(message: Any, is_exact: bool) -> list[tuple[str, Any]]:
     """Return a (label, value) pair for each field that is displayed. A label is ``"term="``, or ""."""
-    kind: type = type(message)
-    given = [(name, getattr(message, name), default) for name, default in _defaults(kind)]
-    if len(given) > POSITIONAL_MAX and not has_defaults:
-        return [(f"{name}=", value) for name, value, default in given if not _is_same(value, default)]
-    if is_named:
+    given = [(field.name, getattr(message, field.name), field.default) for field in fields(message)]
+    if is_exact:
         return [(f"{name}=", value) for name, value, _ in given]
+    if len(given) > POSITIONAL_MAX:
+        return [(f"{name}=", value) for name, value, default in given if not _is_same(value, default)]
     while given and _is_same(*given[-1][1:]):
         given.pop()
     return [("", value) for _, value, _ in given]
-
-
-@lru_cache(maxsize=256)
-def _defaults(cls: type) -> tuple[tuple[str, Any], ...]:
-    """Return the name and the default of each field of a message class."""
-    return tuple((field.name, field.default) for field in fields(cls))
 
 
 def _is_same(value: Any, default: Any) -> bool:
@@ -146,10 +136,10 @@ class _Group(NamedTuple):
         return self.labels[index] if self.is_record else f"{readable(self.labels[index], VALUE_MAX)}: "
 
 
-def _group(value: Any, *, is_named: bool = False, has_defaults: bool = False) -> _Group | None:
+def _group(value: Any, *, is_exact: bool = False) -> _Group | None:
     """Split a value into its parts. Return None if it is displayed as a single word."""
     if is_message(value):
-        return _record(type(value).__name__, _shown_fields(value, is_named, has_defaults))
+        return _record(type(value).__name__, _shown_fields(value, is_exact))
     if isinstance(value, Instance):
         return _record(value.class_name, [(f"{name}=", part) for name, part in public(value).items()])
     if isinstance(value, tuple):
@@ -167,7 +157,7 @@ def _record(name: str, parts: Sequence[tuple[str, Any]]) -> _Group:
     return _Group(f"{name}(", [part for _, part in parts], ")", [label for label, _ in parts], is_record=True)
 
 
-def _prefix(value: Any, limit: int, *, is_exact: bool = False) -> str:
+def _prefix(value: Any, limit: int, *, is_exact: bool = False, depth: int = 0) -> str:
     """Format a value in full, but stop at the first item that ends beyond `limit` characters."""
     if value is None or type(value) in (int, bool):
         return hex(value) if value and value.bit_length() > 10_000 else repr(value)  # repr limits the digits
@@ -178,12 +168,14 @@ def _prefix(value: Any, limit: int, *, is_exact: bool = False) -> str:
     is_spelled_out = is_exact and is_message(value) and not hasattr(type(value), UNNAMED)
     if not is_spelled_out and (text := short_form_of(value)):
         return text
-    group = _group(value, is_named=is_exact, has_defaults=is_exact and limit > DISPLAY_MAX)
+    group = _group(value, is_exact=is_exact)
     if group is None:
-        return _word(value)
+        return printable(_word(value))
+    if depth > LEVELS_MAX:
+        return group.elided
     parts, length = [], len(group.opening)
     for index, item in enumerate(group.items):
-        parts.append(group.label(index) + _prefix(item, limit - length, is_exact=is_exact))
+        parts.append(group.label(index) + _prefix(item, limit - length, is_exact=is_exact, depth=depth + 1))
         length += len(parts[-1]) + 2
         if length > limit + 2:
             break

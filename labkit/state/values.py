@@ -7,11 +7,10 @@ becomes an ``Instance``, and anything else becomes ``Text``.
 from __future__ import annotations
 
 import re
-from collections import deque
+from collections import OrderedDict, deque
 from collections.abc import Callable, Iterator, Mapping
 from enum import Enum
 from functools import lru_cache
-from operator import is_
 from random import Random
 from types import MemberDescriptorType, ModuleType
 from typing import Any, NamedTuple
@@ -150,9 +149,10 @@ class _Copier:
         self._copies: dict[int, tuple[Any, Any]] = {}  # holding an original keeps its id unique
 
     def copy(self, value: Any, previous: Any, depth: int) -> Any:
-        if type(value) in SCALARS or is_message(value) or isinstance(value, self._immutable):
+        kind: type = type(value)
+        if kind in SCALARS or is_message(value) or issubclass(kind, self._immutable):
             return value
-        if type(value) is type(previous) and type(value) in _CONTAINERS and _is_unchanged(value, previous):
+        if kind in _CONTAINERS and _is_unchanged(value, previous):
             return previous
         if depth > DEPTH_MAX:
             return OMITTED
@@ -161,13 +161,15 @@ class _Copier:
             try:
                 self._copies[id(value)] = value, self._new_copy(value, previous, depth + 1)
             except Exception:  # a learner's container or property may raise
-                self._copies[id(value)] = value, Text(f"<{type(value).__name__} that cannot be shown>")
+                self._copies[id(value)] = value, Text(f"<{kind.__name__} that cannot be shown>")
         return self._copies[id(value)][1]
 
     def _new_copy(self, value: Any, previous: Any, depth: int) -> Any:
         if isinstance(value, Instance):
-            return self._instance(value, previous, depth)
-        if isinstance(value, Mapping):
+            made = Instance(self._items(value, previous, depth), value.class_name, value.private)
+            is_unchanged = _is_unchanged(made, previous) and made.class_name == previous.class_name
+            return previous if is_unchanged else made
+        if isinstance(value, dict):
             return self._items(value, previous, depth)
         if isinstance(value, set | frozenset):
             return set(value) if isinstance(value, set) else value
@@ -179,9 +181,10 @@ class _Copier:
             return bytes(value)
         return self._object(value, previous, depth)
 
-    def _items(self, value: Mapping[Any, Any], previous: Any, depth: int) -> dict[Any, Any]:
+    def _items(self, value: dict[Any, Any], previous: Any, depth: int) -> dict[Any, Any]:
         old = previous if isinstance(previous, dict) else {}
-        items = dict(value)
+        is_standard = type(value) in (dict, OrderedDict)  # reading a subclass, such as a cache, may change it
+        items = dict(value if is_standard else dict.items(value))
         for key, item in items.items():
             # A snapshot shares only immutable values with the original, so an identical one needs no copy.
             if type(item) not in SCALARS and item is not (before := old.get(key, MISSING)):
@@ -203,22 +206,14 @@ class _Copier:
         fields = slots | getattr(value, "__dict__", {})
         if not fields or kind.__module__.partition(".")[0] in _LIBRARIES:
             return as_text(value)
-        return self._instance(
-            Instance(fields, kind.__name__, self._rules.private_names(kind)), previous, depth
-        )
-
-    def _instance(self, live: Instance, previous: Any, depth: int) -> Instance:
-        made = Instance(self._items(live, previous, depth), live.class_name, live.private)
-        is_comparable = isinstance(previous, Instance) and previous.class_name == made.class_name
-        if is_comparable and list(made) == list(previous):
-            has_same_parts = all(map(is_, made.values(), previous.values()))
-            return previous if has_same_parts or made == previous else made
-        return made
+        live = Instance(fields, kind.__name__, self._rules.private_names(kind))
+        return self._new_copy(live, previous, depth)
 
 
 def _is_unchanged(value: Any, previous: Any) -> bool:
     """Whether a container equals its previous snapshot. The order of a dict counts."""
-    return is_same(value, previous) and (type(value) is not dict or list(value) == list(previous))
+    is_equal = type(value) is type(previous) and is_same(value, previous)
+    return is_equal and (not isinstance(value, dict) or list(value) == list(previous))
 
 
 @lru_cache(maxsize=256)

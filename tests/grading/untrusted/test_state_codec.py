@@ -10,10 +10,12 @@ from dataclasses import dataclass
 
 import pytest
 
+from grading.untrusted.remote import RemoteHandle
 from grading.untrusted.state_codec import VALUES_MAX, decoded, encoded
 from labkit.figures.replicas import html
 from labkit.nodes.formatting import changes
 from labkit.nodes.plain import plain
+from labkit.nodes.program import ProgramError
 from labkit.state.declaration import Show, Snapshot
 from labkit.state.replicas import Replica, compare
 from labkit.state.tables import Comparison
@@ -122,3 +124,14 @@ def test_an_oversized_snapshot_is_bounded_on_both_sides():
         deep = ("list", deep)
     for raw in (("list", *range(VALUES_MAX + 1)), deep):
         assert decoded({"": ((), (), False), "big": raw}) == Snapshot()
+
+
+def test_a_reply_that_is_not_plain_data_gives_an_empty_snapshot():
+    class Unreadable(RemoteHandle):
+        def __init__(self):
+            pass
+
+        def _look(self, request):
+            raise ProgramError(f"n1 sent a malformed {request}")
+
+    assert Unreadable().snapshot() == Snapshot()

@@ -165,13 +165,11 @@ def test_a_graph_in_which_all_objects_refer_to_each_other_is_copied_once():
 
 
 def test_an_object_that_raises_does_not_hide_the_other_attributes():
-    class Broken(dict):
+    class Broken(list):
         def __iter__(self):
             raise RuntimeError
 
-        keys = __iter__
-
-    assert snapshot({"bad": Broken(a=1), "good": [1]}) == {
+    assert snapshot({"bad": Broken([1]), "good": [1]}) == {
         "bad": "<Broken that cannot be shown>",
         "good": [1],
     }

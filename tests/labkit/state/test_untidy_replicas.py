@@ -99,7 +99,7 @@ def test_the_hook_works_inside_a_log_object():
     assert two({"log": one}, {"log": other})["log.entries"].headings == ["index", "1", "2", "≠ 3"]
 
 
-def test_values_and_keys_that_differ_never_look_the_same():
+def test_values_that_only_look_the_same_are_marked_and_have_different_details():
     @message
     class Put:
         value: str
@@ -107,9 +107,9 @@ def test_values_and_keys_that_differ_never_look_the_same():
         def short_form(self) -> str:
             return "put"
 
-    found = two({"data": {1: 1, "1": Put("a")}}, {"data": {1: "1", "1": Put("b")}})["data"]
-    assert found.headings == ["key", "≠ 1", "≠ '1'"]
-    assert grid(found) == [["1", "Put(value='a')"], ["'1'", "Put(value='b')"]]
+    found = two({"data": {1: 1, "k": Put("a")}}, {"data": {1: "1", "k": Put("b")}})["data"]
+    assert found.headings == ["key", "≠ 1", "≠ k"]
+    assert grid(found, "detail") == [["1", "Put(value='a')"], ["'1'", "Put(value='b')"]]
 
 
 def test_nan_is_neither_a_change_nor_a_difference():
