@@ -135,7 +135,7 @@ def test_the_debugger_survives_untidy_state(make):
 
 
 def test_a_key_that_is_nested_beyond_the_recursion_limit_can_be_formatted():
-    assert readable(snapshot({nested(lambda inner: (inner, 1), 1_200)}), 30).startswith("{(((")
+    assert readable(snapshot({nested(lambda inner: (inner, 1), 1_200)}), 30) == "{(… 1 more, 1)}"
 
 
 class Counting(Node):
