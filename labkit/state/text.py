@@ -88,7 +88,9 @@ def ordered(members: Iterable[Any]) -> list[Any]:
 
 def printable(line: str) -> str:
     """Replace control characters, with which a node could disturb a terminal."""
-    return line if line.isprintable() else "".join(c if c.isprintable() else "\ufffd" for c in line)
+    if line.isprintable():
+        return line
+    return "".join(c if c.isprintable() or c == "\N{NO-BREAK SPACE}" else "\ufffd" for c in line)
 
 
 def short_form_of(message: Any) -> str:
