@@ -844,7 +844,7 @@ def suspicion_has_a_timer(program):
         table[update.member] = update if is_new else known
         expect_spread(node, update, is_new, what)
         got = table_of(node)
-        odd = {id: got.get(id) for id in {*got, *table} if got.get(id) != table.get(id)}
+        odd = {id: got.get(id) for id in sorted({*got, *table}) if got.get(id) != table.get(id)}
         expect(
             not odd,
             f"{what}; its table now has {odd}, expected { {id: table.get(id) for id in odd} }",
