@@ -126,6 +126,8 @@ def is_same(one: Any, other: Any) -> bool:
 
 def as_text(value: Any) -> Text:
     """Return an object's ``repr`` without memory addresses, or its class name if it has no usable one."""
+    if isinstance(value, type):  # its repr names its module, whose name differs each time that it loads
+        return Text(value.__name__)
     repr_method: object = type(value).__repr__
     try:
         if repr_method is not object.__repr__:

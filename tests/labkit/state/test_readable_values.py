@@ -145,3 +145,10 @@ def test_an_older_counterexample_keeps_the_arrow_from_its_sender():
     sent = Sending("sends n2 Append(4, 0, (Entry(4),))", ("n2",), "Append(4, 0, (Entry(4),))")
     (arrow,) = spacetime(exchange((sent,), Append(4, 0, (Entry(4),)))).scene.arrows
     assert arrow.start == 0
+
+
+def test_a_class_in_a_key_is_shown_by_its_name_alone():
+    class Commit:
+        pass
+
+    assert readable({(Commit, 3): 1}) == "{(Commit, 3): 1}"
