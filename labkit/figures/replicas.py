@@ -147,9 +147,11 @@ def _tables(tables: Sequence[Table]) -> list[Element]:
 
 def _legend(tables: Sequence[Table]) -> Element:
     cells = [cell for table in tables for cell in table.cells]
+    conflicts = sum(cell.is_conflict for cell in cells)
     tagged = next((cell for cell in cells if cell.short_tag), Cell())
     signs = {
-        "✗ violates the rule": any(cell.is_conflict for cell in cells),
+        "✗ violates the rule": conflicts == 1,
+        "✗ these values together violate the rule": conflicts > 1,
         "≠ replicas differ": any(table.differing for table in tables),
         f"{tagged.short_tag} is {tagged.tag}": bool(tagged.tag),
         "underlined: committed": any(cell.is_committed for cell in cells),
