@@ -53,7 +53,7 @@ def _calm(report: Outline) -> Iterator[str]:
         yield f'<details class="lk-result"><summary>{line}</summary>{_passes(report)}</details>'
     else:
         yield f'<div class="lk-result">{line}</div>'
-    yield from map(_note, report.notes)
+    yield from map(_note, report.footnotes)
     yield from map(_warning, report.other_warnings)
     yield _printed(report)
 
@@ -76,7 +76,7 @@ def _failed(report: Outline, button: str) -> Iterator[str]:
         yield folded(_further_heading(report), _list(map(_further, report.further)))
     if report.passes:
         yield folded(f"{counted(len(report.passes), 'check')} passed", _passes(report))
-    yield from map(_note, report.notes)
+    yield from map(_note, report.footnotes)
 
 
 def _rule(title: str) -> str:

@@ -60,7 +60,7 @@ def _below_steps(report: Outline) -> Iterator[str]:
         yield f"  {MARKS[verdict.status]} {broken_rule(verdict)}{option}"
         if verdict.status != "failed":
             yield _wrapped("    ", cut(verdict.what, WHAT_MAX))
-    yield from (_wrapped("  ", note) for note in report.notes)
+    yield from (_wrapped("  ", note) for note in report.footnotes)
     yield from (f"! {warning}" for warning in report.other_warnings)
     if printed := report.printed:
         yield printed.heading

@@ -181,7 +181,7 @@ class Outline:
         return [Field(name, command(name, self.first)) for name in is_offered if is_offered[name]]
 
     @property
-    def notes(self) -> Iterator[str]:
+    def footnotes(self) -> Iterator[str]:
         """Yield a line for each group of checks that got no verdict of its own."""
         if stopped := sum(map(self._repeats_exception, self.failures)):
             yield f"{counted(stopped, 'more check')} stopped at the same exception"

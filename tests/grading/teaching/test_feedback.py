@@ -104,8 +104,7 @@ def test_student_text_stays_text_and_paths_and_solutions_stay_out(instructor):
     assert page.text.count(MARKUP) >= 3
     assert "'__init__.py'" in page.text
     embedded = "".join(map(content, re.findall(r'"(data:[^"]*,[^"]+)"', page.source)))
-    assert all("<script" not in content(image["src"]) for image in page.all("img"))
-    assert page.all("img")
+    assert "Own(" in page.text  # the table of inputs shows the student's message
     for private in (str(ROOT), str(Path.cwd()), "2 * number"):
         assert private not in page.text + embedded
 

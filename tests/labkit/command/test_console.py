@@ -34,7 +34,7 @@ def test_check_prints_its_report_in_any_encoding(encoding):
 def test_demo_prints_its_output_in_latin_1():
     status, said, errors = run("labkit", "demo", "--launcher", "subprocess", encoding="latin-1")
     assert (status, errors) == (0, "")
-    assert "x Part 0.C: at most one leader" in said
+    assert "x Part 0.C: the check failed\n  broken rule     at most one leader" in said
 
 
 def test_an_error_escapes_characters_that_the_terminal_cannot_encode():

@@ -10,6 +10,7 @@ import pytest
 from grading.authoring.answers import read_answers
 from grading.content.course import open_lab
 from labkit import debug
+from labkit.debugger.debugger import Debugger
 from labkit.debugger.steps import DebuggerError
 from labkit.judging.verdict import run_check
 from labkit.nodes.program import LocalProgram
@@ -138,3 +139,7 @@ def test_a_step_check_opens_read_only(notebook):
     assert "pairs" not in debugger.notes[0]
     with pytest.raises(DebuggerError, match="cannot branch"):
         debugger.run()
+
+
+def test_a_report_hides_no_attribute_of_its_debugger():
+    assert [name for name in dir(Report) if not name.startswith("_") and hasattr(Debugger, name)] == []

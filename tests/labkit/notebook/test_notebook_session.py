@@ -116,6 +116,6 @@ def test_a_slow_check_shows_progress_and_then_removes_it(lab: Lab) -> None:
     progress = [text for text in client.shown if text.startswith("Checking 5.2 (")]
     assert any(text.endswith("check 1 of 1: lasts until progress is shown") for text in progress)
     alone, shared = client.nb.cells[-2:]
-    report = "✓ Exercise 5.2: lasts until progress is shown"
+    report = "✓ Exercise 5.2: the check passed"
     assert texts(alone) == ["from the program\n", report]
     assert "".join(texts(shared)) == f"before\nfrom the program\n{report}"

@@ -87,7 +87,7 @@ def test_commands_suggested_by_a_report_work_in_its_notebook(shell, course, path
         said = shell.run(check.source, check.id)
     typed = TYPED.findall(said)
     assert typed
-    assert path.stem not in NO_REPLAY or typed[0].startswith("replay(")
+    assert path.stem not in NO_REPLAY or typed[1].startswith("replay(")
     for line in typed:
         shell.run(line)
 
