@@ -18,7 +18,18 @@ from given import (
     Request,
 )
 
-from labkit import Link, Requirement, System, Walk, by_hand, check_linearizable, checks, expect, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    by_hand,
+    check_linearizable,
+    checks,
+    expect,
+    scenarios,
+    walks,
+)
 from labkit.consistency.models import KeyValue
 from labkit.judging.verdict import CheckViolation
 from labkit.nodes.facts import Violation

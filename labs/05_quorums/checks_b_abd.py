@@ -17,7 +17,19 @@ from checks import (
 )
 from given import NO_TAG, RETRY_MS, TRIES_MAX, Handoff, Query, QueryReply, Update, UpdateReply, majority
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, linearizable, questions, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    by_hand,
+    checks,
+    expect,
+    linearizable,
+    questions,
+    scenarios,
+    walks,
+)
 from labkit.consistency.models import Register
 from labkit.judging.verdict import Broken
 from labkit.nodes.facts import Violation

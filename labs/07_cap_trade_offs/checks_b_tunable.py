@@ -19,7 +19,19 @@ from given import (
     travels,
 )
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, linearizable, questions, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    by_hand,
+    checks,
+    expect,
+    linearizable,
+    questions,
+    scenarios,
+    walks,
+)
 from labkit.consistency import check_bounded_staleness, check_sessions
 from labkit.consistency.models import Register
 from labkit.judging.verdict import Broken

@@ -41,11 +41,11 @@ def test_a_report_wraps_at_full_font_size(page: Page, tmp_path: Path, width: int
     lab = make_lab(tmp_path)
     report = check_bundle(lab, program(lab, 'print("x" * 150)', COUNT, REPLY), "5.C")
     show(page, report._repr_mimebundle_()["text/html"], width)
-    blocks = page.locator("body > pre").all()
-    assert len(blocks) == 2
-    for size, right in (block.evaluate(MEASURE) for block in blocks):
-        assert size == 13
-        assert right <= width
+    card = page.locator(".lk-report")
+    assert "x" * 100 in card.inner_text()
+    size, right = card.evaluate(MEASURE)
+    assert size == 13
+    assert right <= width
 
 
 def test_given_code_fits_88_columns_and_indents_what_wraps(page: Page) -> None:

@@ -67,9 +67,9 @@ def test_the_figure_8_report_and_the_debugger_are_readable(tmp_path):
         assert notebook.run_all()
         assert notebook.errors() == []
         report, debugger = output_of(notebook, 0), output_of(notebook, 1)
-        expect(report.locator(".lk-log")).to_contain_text("prev_log_index=")
+        report.evaluate("output => output.querySelectorAll('details').forEach(one => { one.open = true })")
+        expect(report.locator(".lk-step-table").last).to_contain_text("prev_log_index=")
         expect(debugger.locator(".lk-steps")).to_contain_text("AppendEntries(term=")
-        report.locator(".lk-line").last.click()
         for theme in ("JupyterLab Light", "JupyterLab Dark"):
             set_theme(notebook.page, theme)
             assert (report.evaluate(UNREADABLE), debugger.evaluate(UNREADABLE)) == ([], [])

@@ -6,7 +6,15 @@ Ids, values, orders and faults are drawn from the trial's seed, so nothing can b
 from __future__ import annotations
 
 from checks import SENDS_VALUE
-from checks_b_abd import ACKNOWLEDGES_SENDER, ATOMIC, ATTEMPTS, KEEPS_TIMER, STOPS, is_atomic, tags_name_values
+from checks_b_abd import (
+    ACKNOWLEDGES_SENDER,
+    ATOMIC,
+    ATTEMPTS,
+    KEEPS_TIMER,
+    STOPS,
+    is_atomic,
+    tags_name_values,
+)
 from given import NO_TAG, RETRY_MS, TRIES_MAX, Query, QueryReply, Update, UpdateReply, majority
 
 from labkit import Link, Requirement, System, Walk, by_hand, checks, dice, expect, scenarios, walks
