@@ -3,7 +3,7 @@
 A notebook starts with ``from labkit import Node, message, simulate, check``. Names are imported on
 first use, so importing the package is cheap.
 
-There are ten subpackages, and each imports only from those below it::
+There are twelve subpackages, and each imports only from those below it::
 
     command                             the command line
     notebook                            the notebook API
@@ -11,7 +11,9 @@ There are ten subpackages, and each imports only from those below it::
     cluster                             real processes
     loading                             a learner's program, from source text
     runs      consistency    figures    simulation and model checking; history checkers; diagrams
+    mistakes                            nondeterminism, shared state and blocking calls in a learner's code
     nodes                               the programming model, traces and histories
+    state                               snapshots, differences and tables of node state, for display
 """
 
 from __future__ import annotations
