@@ -291,7 +291,7 @@ def test_a_page_has_the_students_cells_and_real_outputs_and_is_executed_once(lab
     assert {name for cell in page.cells for name in cell.metadata} == {"tags"}
 
     texts = {cell.id: text_of(cell) for cell in page.cells if cell.cell_type == "code"}
-    assert "✓ Exercise 90.1" in texts["check-90-1"]
+    assert "✓</b> Exercise 90.1: the check passed" in texts["check-90-1"]
     assert texts["ex-90-1"] == texts["hint-90-1"] == ""
     *_, question, experiment, outcome = texts.values()
     assert "What is twice 21?</p><ul><li>42</li><li>43</li></ul>" in question
