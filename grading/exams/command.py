@@ -7,7 +7,7 @@ import codecs
 import json
 import re
 import unicodedata
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -17,8 +17,8 @@ from grading.classroom.settings import read_settings
 from grading.content.course import all_labs
 from grading.exams import folder as exam_folder
 from grading.exams.own_questions import read_questions
-from grading.exams.paper import Version, as_printed, draw, duration_for
-from grading.exams.planning import choose_cases, choose_kinds, eligible
+from grading.exams.paper import Version, as_printed, draw, duration_for, shuffled
+from grading.exams.planning import Slot, choose_cases, choose_kinds, eligible
 from grading.exams.printing import pages
 from grading.exams.provenance import GENERATOR, Provenance
 from grading.questions.kind import Kind
@@ -79,19 +79,27 @@ def _exam(given: argparse.Namespace) -> int:
     paths = {path.resolve(): path for path in given.append}.values()  # a repeated file counts once
     own = tuple(question for path in paths for question in read_questions(path))
     allowed = eligible(labs, only, excluded, weights)
-    kinds = choose_kinds(allowed, labs, given.minutes, sum(question.minutes for question in own))
+    plan = partial(choose_kinds, allowed, labs, given.minutes, sum(question.minutes for question in own))
+    others = list(map(exam_folder.provenance_of, exam_folder.other_exams(folder)))
+    originals = [other for other in others if _is_resit(other, plan)]
+    # The cases of the exam that this one repeats count twice, so that they are the last to return.
+    used = [slot for other in (*others, *originals) for slot in other.slots]
+    used_kinds = _used_kinds(earlier, originals, used)
+    kinds = plan(used_kinds)
     names, seed = [kind.name for kind in kinds], partial(settings.seed, "exam", name, ",".join(labs))
-    others = map(exam_folder.provenance_of, exam_folder.other_exams(folder))
-    slots = choose_cases(names, seed, earlier.slots, {slot for other in others for slot in other.slots})
+    slots = choose_cases(names, seed, earlier.slots, used)
     avoided = exam_folder.to_avoid(folder)
     drawn = draw(names, given.versions, seed, avoided, slots)
     versions = [as_printed(version, kinds, own, rules=not given.no_rules) for version in drawn]
+    if earlier.is_shuffled:
+        versions = [shuffled(version, seed) for version in versions]
     duration = given.minutes or duration_for(versions[0].minutes)
     texts = pages(versions, title, duration, answer_sheet=given.answer_sheet)
 
     options = [given.minutes, sorted(only), sorted(excluded), sorted(weights.items()), given.no_rules]
     request = seed("request", json.dumps([options, Version("", own).digest]))
-    provenance = Provenance(request, slots, {version.letter: version.digest for version in versions})
+    digests = {version.letter: version.digest for version in versions}
+    provenance = Provenance(request, slots, digests, used_kinds=used_kinds, is_shuffled=earlier.is_shuffled)
     provenance = _supersede(folder, earlier, provenance, force=given.force)
     fingerprints = [question.fingerprint for version in drawn for question in version.questions]
     written = exam_folder.write(
@@ -101,8 +109,22 @@ def _exam(given: argparse.Namespace) -> int:
     print(f"Wrote {count} to {folder}" if written else f"{folder} already has this exam. Nothing changed.")
     print(f"The answer keys are in {folder / 'keys'}")
     _summarize(versions[0], duration, allowed)
+    if repeated := [slot.kind for slot in slots if slot in used]:
+        print(f"Another exam in {given.out} has the same case of {', '.join(repeated)}, with other values.")
     print(f'The name "{name}" determines the questions. For a resit or another exam, pass another --name.')
     return 0
+
+
+def _is_resit(exam: Provenance, plan: Callable[[list[str]], list[Kind]]) -> bool:
+    """Whether the labs and options of the new exam lead to the same kinds as those of `exam`."""
+    return [kind.name for kind in plan(exam.used_kinds)] == [slot.kind for slot in exam.slots]
+
+
+def _used_kinds(earlier: Provenance, originals: Sequence[Provenance], used: Sequence[Slot]) -> list[str]:
+    """Return the kinds that should give way to unused ones. A reprint or a resit takes those of its exam."""
+    if earlier.slots:
+        return earlier.used_kinds
+    return originals[0].used_kinds if originals else sorted({slot.kind for slot in used})
 
 
 def _supersede(folder: Path, earlier: Provenance, new: Provenance, *, force: bool) -> Provenance:

@@ -12,8 +12,8 @@ from string import ascii_uppercase
 
 from grading.exams.planning import MAX_PER_KIND as MAX_PER_KIND
 from grading.exams.planning import WORKING_PERCENT, Slot, choose_cases, choose_kinds, eligible
-from grading.questions.catalog import variants
-from grading.questions.drafting import Rule
+from grading.questions.catalog import KINDS, variants
+from grading.questions.drafting import Draw, Rule
 from grading.questions.kind import Kind
 from grading.questions.practice_files import practice_fingerprints
 from labkit.notebook.course.lab import CourseError
@@ -124,6 +124,26 @@ def as_printed(version: Version, kinds: Sequence[Kind], own: Sequence[Question],
         for question, kind in zip(version.questions, kinds, strict=True)
     )
     return Version(version.letter, (*questions, *own))
+
+
+def shuffled(version: Version, seed: Callable[..., str]) -> Version:
+    """Reorder the pages of short questions among themselves, and likewise those of reasoning questions.
+
+    Each version moves every page one step further along a random cycle. After each round, the two questions
+    of a page also swap. Pages move whole, so that all versions have as many. An odd short question stays on
+    the cover, and the instructor's questions stay at the end.
+    """
+    questions, steps = list(version.questions), ascii_uppercase.index(version.letter)
+    generated = [KINDS[question.kind] for question in questions if question.kind in KINDS]
+    short = sum(not kind.reasoning for kind in generated)
+    short_pages = [[at, at + 1] for at in range(short % 2, short, 2)]
+    for pages in (short_pages, [[at] for at in range(short, len(generated))]):
+        cycle = Draw(seed("order", str(pages))).shuffled(pages)
+        for index, page in enumerate(cycle):
+            source, is_swapped = cycle[(index + steps) % len(cycle)], steps // len(cycle) % 2
+            for at, old in zip(page, reversed(source) if is_swapped else source, strict=True):
+                questions[at] = version.questions[old]
+    return Version(version.letter, tuple(questions))
 
 
 def _weighted(part: Part, weight: int) -> Part:

@@ -63,18 +63,25 @@ def eligible(
 
 
 def choose_kinds(
-    kinds: Sequence[Kind], labs: Sequence[str], duration: int | None, reserved: int = 0
+    kinds: Sequence[Kind],
+    labs: Sequence[str],
+    duration: int | None,
+    reserved: int = 0,
+    used: Collection[str] = (),
 ) -> list[Kind]:
     """Return the kind of each question: first those with short answers, then the reasoning ones.
 
     Without a `duration` in minutes, every kind occurs once. Otherwise, each lab gets one question, and more
-    are added while they fit. `reserved` is the time that the instructor's own questions take.
+    are added while they fit. `reserved` is the time that the instructor's own questions take. A kind
+    that other exams have `used` gives way to an unused one of the same weight.
     """
-    chosen = list(kinds) if duration is None else _fill(kinds, labs, duration, reserved)
+    chosen = list(kinds) if duration is None else _fill(kinds, labs, duration, reserved, used)
     return sorted(chosen, key=lambda kind: (kind.reasoning, kinds.index(kind)))
 
 
-def _fill(kinds: Sequence[Kind], labs: Sequence[str], duration: int, reserved: int) -> list[Kind]:
+def _fill(
+    kinds: Sequence[Kind], labs: Sequence[str], duration: int, reserved: int, used: Collection[str]
+) -> list[Kind]:
     chosen: list[Kind] = []
 
     def minutes() -> int:
@@ -95,7 +102,8 @@ def _fill(kinds: Sequence[Kind], labs: Sequence[str], duration: int, reserved: i
     # Cover every lab, with short questions where possible.
     for lab in labs:
         if (own := [kind for kind in kinds if lab in kind.labs]) and not any(lab in k.labs for k in chosen):
-            chosen.append(max(own, key=lambda kind: (not kind.reasoning, priority(kind))))
+            best = max(own, key=lambda kind: (not kind.reasoning, priority(kind)))
+            chosen.append(max(_unused_equals(best, own, chosen, used), key=priority, default=best))
     if minutes() > duration:
         raise CourseError(
             f"One question for each of these labs{', with your own questions,' if reserved else ''} takes "
@@ -116,16 +124,28 @@ def _fill(kinds: Sequence[Kind], labs: Sequence[str], duration: int, reserved: i
         if not (fitting := [kind for kind in unused or repeatable if kind.minutes <= minutes_left()]):
             return chosen
         preferred = [kind for kind in fitting if kind.reasoning == needs_reasoning()] or fitting
-        chosen.append(max(preferred, key=lambda kind: (-chosen.count(kind), priority(kind))))
+        best = max(preferred, key=lambda kind: (-chosen.count(kind), priority(kind)))
+        chosen.append(max(_unused_equals(best, preferred, chosen, used), key=priority, default=best))
+
+
+def _unused_equals(
+    best: Kind, candidates: Sequence[Kind], chosen: list[Kind], used: Collection[str]
+) -> list[Kind]:
+    """Return the candidates that could replace `best`, and that no other exam has `used`."""
+
+    def standing(kind: Kind) -> tuple[int, bool, int]:
+        return kind.weight, kind.reasoning, chosen.count(kind)
+
+    return [kind for kind in candidates if standing(kind) == standing(best) and kind.name not in used]
 
 
 def choose_cases(
-    kinds: Sequence[str], seed: Callable[..., str], earlier: Sequence[Slot] = (), used: Collection[Slot] = ()
+    kinds: Sequence[str], seed: Callable[..., str], earlier: Sequence[Slot] = (), used: Sequence[Slot] = ()
 ) -> list[Slot]:
-    """Give each question its own case. A kind's first question gets a hard one.
+    """Give each question its own case. A kind's first question gets a hard one, if one is unused.
 
     The cases of an `earlier` printing of this exam come first, so that a reprint is the same. The cases that
-    other exams have `used` come last.
+    other exams have `used` come last, even if they are hard, and the most often used last of all.
     """
     draw, slots = Draw(seed("cases")), list[Slot]()
     # About a third of the changes are harmless. The count varies, so that it gives no verdict away.
@@ -136,9 +156,9 @@ def choose_cases(
         slot, is_first = Slot(kind, case.name), all(other.kind != kind for other in slots)
         return (
             slots.count(slot),
-            is_first and not case.hard,
             [*earlier, slot].index(slot),
-            slot in used,
+            used.count(slot),
+            is_first and not case.hard,
             case.harmless != (len(slots) in harmless),
         )
 

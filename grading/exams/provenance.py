@@ -11,7 +11,7 @@ from labkit.command.update.folder import installed_version
 from labkit.notebook.course.lab import CourseError
 
 GENERATOR = 2
-"""The version of the question generators. Increase it when the same command would draw other questions."""
+"""The version of the question generators. Increase it when a reprint would draw other questions."""
 FIRST_RELEASE = "2026.12.27.1519 (commit 3aba0b96)"
 """The release with version 1 of the generators, which recorded no provenance."""
 
@@ -21,7 +21,9 @@ class Provenance:
     """How an exam was generated.
 
     `request` is a hash of the secret and of the options that determine the questions. `digests` maps the
-    letter of each version that has been printed to a hash of its questions and keys.
+    letter of each version that has been printed to a hash of its questions and keys. `used_kinds` are the
+    kinds that gave way to others when the exam was planned. `is_shuffled` says whether the order of the
+    questions differs between versions. A reprint takes both from here.
     """
 
     request: str = ""
@@ -29,6 +31,8 @@ class Provenance:
     digests: dict[str, str] = field(default_factory=dict)
     generator: int = GENERATOR
     release: str = field(default_factory=installed_version)
+    used_kinds: list[str] = field(default_factory=list)
+    is_shuffled: bool = True
 
     @classmethod
     def from_record(cls, record: dict[str, Any]) -> Provenance:
@@ -37,7 +41,14 @@ class Provenance:
         if stored["generator"] != GENERATOR:
             return cls(generator=stored["generator"], release=stored["release"])
         slots = [Slot(str(kind), str(case)) for kind, case in stored["slots"]]
-        return cls(stored["request"], slots, dict(stored["digests"]), GENERATOR, stored["release"])
+        return cls(
+            stored["request"],
+            slots,
+            dict(stored["digests"]),
+            release=stored["release"],
+            used_kinds=list(map(str, stored.get("used_kinds", ()))),
+            is_shuffled=bool(stored.get("is_shuffled", False)),
+        )
 
     def conflicts_with(self, other: Provenance) -> bool:
         """Whether a version that both have differs in its questions or keys."""

@@ -288,6 +288,9 @@ KINDS = (
         },
         cases=(
             Case("an order follows only from a chain of messages", (2, 2), hard=True),
+            Case(
+                "a chain of messages decides both the timestamp and the concurrent events", (3, 2), hard=True
+            ),
             Case("direct messages explain every order", (0, 2)),
         ),
     ),

@@ -205,6 +205,9 @@ KINDS = (
         },
         cases=(
             Case("an update travels through a third replica", (2.5, 1.5), hard=True),
+            Case(
+                "every answer depends on an update that travels through a third replica", (1, 2.5), hard=True
+            ),
             Case("the same update is merged twice", (2.5, 0)),
         ),
     ),
@@ -220,6 +223,7 @@ KINDS = (
         },
         cases=(
             Case("an add survives a later, concurrent remove", (1, 2), hard=True),
+            Case("several adds survive later, concurrent removes", (2, 2), hard=True),
             Case("an element is added again after a remove", (0, 1)),
         ),
     ),

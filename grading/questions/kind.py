@@ -24,7 +24,7 @@ class Case:
     """A named situation that a question can present. All versions of an exam use the same one.
 
     An instance belongs to the case if `fits` accepts it, and the kind's misconceptions lose exactly the
-    points in `losses`, in order. A kind's first question in an exam uses a `hard` case.
+    points in `losses`, in order. A kind's first question in an exam uses a `hard` case, if one is unused.
     """
 
     name: str

@@ -239,6 +239,7 @@ KINDS = (
         },
         cases=(
             Case("a dead member returns, and a suspicion is outdated", (2, 1, 2, 1), hard=True),
+            Case("a dead member returns, and an outdated update arrives last", (3, 1, 2, 1), hard=True),
             Case("an outdated update arrives last", (3, 1, 0, 1)),
         ),
     ),
@@ -255,6 +256,7 @@ KINDS = (
         },
         cases=(
             Case("the primary crashes before it acknowledges a view", (3, 2), hard=True),
+            Case("the service is stuck in an unacknowledged view, despite a later event", (4, 2), hard=True),
             Case("a backup is replaced in an unacknowledged view", (0, 2)),
         ),
     ),

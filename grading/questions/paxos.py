@@ -143,7 +143,7 @@ KINDS = (
         },
         cases=(
             Case("the promises miss the highest accepted ballot", (1, 1, 0, 1, 1, 1), hard=True),
-            Case("the highest promise belongs to an older value", (1, 1, 1, 0, 1, 1)),
+            Case("the highest promise belongs to an older value", (1, 1, 1, 0, 1, 1), hard=True),
             Case("none of the promises reports a value", (1, 0, 0, 1, 1, 1)),
         ),
     ),

@@ -247,6 +247,12 @@ KINDS = (
                 _has_stale_replica,
                 hard=True,
             ),
+            Case(
+                "a later read can go back, and N - W replicas lack the latest completed write",
+                (2, 1, 1, 0),
+                _has_stale_replica,
+                hard=True,
+            ),
             Case("read repair keeps the next read from going back", (2, 0, 1, 1), _has_stale_replica),
         ),
     ),
@@ -263,6 +269,7 @@ KINDS = (
         },
         cases=(
             Case("senders repeat themselves, and n is not 3f + 1", (3, 2, 1), hard=True),
+            Case("only a repeated Prepare can mislead, and n is not 3f + 1", (2, 2, 1), hard=True),
             Case("senders repeat themselves, and n is 3f + 1", (3, 2, 0)),
         ),
     ),

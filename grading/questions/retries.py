@@ -183,6 +183,11 @@ KINDS = (
         },
         cases=(
             Case("a retry follows the restart, and one request never arrives", (1, 1, 1), hard=True),
+            Case(
+                "a retry follows the restart, and the only unanswered request never arrives",
+                (1, 0, 1),
+                hard=True,
+            ),
             Case("a retry follows the restart, and every request arrives", (1, 1, 0)),
         ),
     ),
@@ -203,6 +208,7 @@ KINDS = (
         },
         cases=(
             Case("an old add and a get are both duplicated", (2, 0.5), hard=True),
+            Case("one duplicate is an old add, and two are gets", (2, 1), hard=True),
             Case("an old add is duplicated after a newer command", (1.5, 0)),
         ),
     ),

@@ -224,6 +224,11 @@ KINDS = (
         },
         cases=(
             Case("the keys of a leaving server depend on both of its tokens", (3, 0.5), hard=True),
+            Case(
+                "the nearest token misleads in every part, and both tokens of a leaving server matter",
+                (4, 0.5),
+                hard=True,
+            ),
             Case("all keys of a leaving server go to the same server", (3, 0)),
         ),
     ),
@@ -242,6 +247,7 @@ KINDS = (
         },
         cases=(
             Case("a peer that never voted ends the wait", (3, 1, 0.5, 1), hard=True),
+            Case("a peer that never voted ends the wait of several transactions", (3, 2, 0.5, 1), hard=True),
             Case("only a peer's decision ends the wait", (3, 0, 0.5, 0.5)),
         ),
     ),

@@ -226,6 +226,11 @@ KINDS = (
         },
         cases=(
             Case("a read fences off an earlier holder", (2, 2, 1), hard=True),
+            Case(
+                "a read fences off an earlier holder, and the last write served reuses a token",
+                (2, 3, 1),
+                hard=True,
+            ),
             Case("writes fence off the earlier holders", (0, 2, 1)),
         ),
     ),
@@ -244,6 +249,9 @@ KINDS = (
             Case(
                 "the write waits for an unreachable client, but not for a later lease", (1, 1, 1), hard=True
             ),
+            Case(
+                "the write waits for the latest lease, and cache hits extend no lease", (1, 0, 2), hard=True
+            ),
             Case("the leases of the unreachable clients have expired", (0, 1, 1)),
         ),
     ),
@@ -261,6 +269,11 @@ KINDS = (
         },
         cases=(
             Case("the replica that is read has missed a failed attempt", (2.5, 2, 0.5), hard=True),
+            Case(
+                "the replica that is read has missed the failed attempts of several records",
+                (2.5, 2, 1),
+                hard=True,
+            ),
             Case("the replica that is read has a duplicate of every retried record", (3, 2, 0)),
         ),
     ),

@@ -209,6 +209,7 @@ KINDS = (
         },
         cases=(
             Case("the slowest follower leaves the ISR", (2, 2, 1), hard=True),
+            Case("a removal from the ISR changes exactly one of the watermarks", (2, 1, 1), hard=True),
             Case("a slow follower stays in the ISR", (2, 0, 0)),
         ),
     ),
@@ -226,6 +227,12 @@ KINDS = (
         },
         cases=(
             Case("a late event changes the published sum", (3, 3), hard=True),
+            Case(
+                "only one late event is counted, and it changes the published sum",
+                (2, 2),
+                lambda q: q.parts[1].answer != q.parts[2].answer,
+                hard=True,
+            ),
             Case("the late events leave the published sum unchanged", (2, 0)),
         ),
     ),

@@ -58,3 +58,5 @@ def test_a_resit_avoids_the_questions_of_released_exams():
     assert set(record("resit")["avoided"]) == released
     assert record("resit")["fingerprints"]
     assert released.isdisjoint(record("resit")["fingerprints"])
+    first, second = (dict(record(name)["provenance"]["slots"]) for name in ("midterm", "resit"))
+    assert list(first) == list(second)

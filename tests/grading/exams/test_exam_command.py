@@ -81,6 +81,35 @@ def test_a_reprint_is_the_same_whatever_happens_to_other_exams(exam):
     assert "Nothing changed" in exam("--force")
 
 
+def slots(name):
+    record = json.loads(Path("exams", name, "used-questions.json").read_text())
+    return [tuple(slot) for slot in record["provenance"]["slots"]]
+
+
+def test_a_final_repeats_no_case_a_resit_keeps_its_kinds_and_neither_changes_a_reprint(exam):
+    midterm = ("--labs", "01,02,04,05,07,08,24", "--minutes", 90)
+    final = ("--labs", "01,02,04,05,07,08,12,24-27", "--minutes", 180)
+    exam(*midterm, "--name", "midterm")
+    assert "same case" not in exam(*final, "--name", "final")
+    assert not set(slots("midterm")) & set(slots("final"))
+    assert "isolation_anomalies" in dict(slots("final"))
+    exam(*midterm, "--name", "midterm-resit")
+    assert "has the same case of" in exam(*final, "--name", "final-resit")
+    for name, options in (("midterm", midterm), ("final", final)):
+        assert list(dict(slots(f"{name}-resit"))) == list(dict(slots(name)))
+        assert not set(slots(f"{name}-resit")) & set(slots(name))
+        assert "Nothing changed" in exam(*options, "--name", name)
+    shutil.rmtree("exams/midterm")
+    assert "Nothing changed" in exam(*final, "--name", "final")
+
+
+def test_each_key_follows_the_order_of_its_version(exam):
+    exam("--versions", 2)
+    titles = {name: re.findall(r"<h2><span>(.*?)</span>", text) for name, text in files(EXAM).items()}
+    assert titles["exam-A.html"] == titles["keys/key-A.html"] != titles["exam-B.html"]
+    assert titles["exam-B.html"] == titles["keys/key-B.html"]
+
+
 def test_practice_questions_are_skipped_until_the_kind_is_exhausted(monkeypatch):
     shipped = read_practice(ROOT / "labs" / "09_raft" / PRACTICE_FILE)[0]
     fresh = generate(shipped.kind, "not a practice seed")

@@ -5,9 +5,10 @@ from functools import partial
 
 import pytest
 
-from grading.exams.paper import as_printed, draw
+from grading.exams.paper import Version, as_printed, draw, shuffled
 from grading.exams.planning import choose_cases, choose_kinds, eligible
 from grading.questions.catalog import KINDS
+from labkit.notebook.study.question_format import Question
 from tests.grading.exams.exam_folders import seed
 
 MIDTERM = ["01", "02", "04", "05", "07", "08", "24"]
@@ -78,6 +79,33 @@ def test_a_resit_has_other_changes_and_a_reprint_has_the_same():
     first = choose_cases(kinds, seed)
     assert not set(first) & set(choose_cases(kinds, seed, used=first))
     assert choose_cases(kinds, seed, earlier=first, used=first[::2]) == first
+
+
+def test_a_used_case_returns_only_when_its_kind_has_no_other():
+    used = []
+    for _ in KINDS["raft_commit"].cases:
+        used += choose_cases(["raft_commit"], seed, used=used)
+    assert [case_of(slot).hard for slot in used] == [True, True, False]
+    assert len(set(used)) == 3
+    assert case_of(*choose_cases(["raft_commit"], seed, used=used)).hard
+
+
+def test_a_used_kind_gives_way_only_to_one_of_the_same_weight():
+    used = [kind.name for kind in planned(MIDTERM, 90)]
+    final = choose_kinds(eligible(FINAL), FINAL, 180, used=used)
+    assert KINDS["isolation_anomalies"] not in planned(FINAL, 180)
+    assert all(kind in final for kind in eligible(FINAL) if kind.weight > 1 and kind.name not in used)
+    assert all(kind in final for kind in eligible(FINAL) if kind.weight == 3)
+    assert all(any(lab in kind.labs for kind in final) for lab in FINAL)
+
+
+def test_versions_move_whole_pages_apart_from_the_cover_and_own_questions():
+    kinds = [*(kind.name for kind in planned(MIDTERM, 90)), "own"]
+    questions = tuple(Question(kind, "01", "", 1, (), ()) for kind in kinds)
+    orders = [[one.kind for one in shuffled(Version(letter, questions), seed).questions] for letter in "ABCD"]
+    assert orders[0] == kinds
+    assert [len(set(column)) for column in zip(*orders, strict=True)] == [1] + [4] * 8 + [1]
+    assert all(set(order[1:3]) in (set(kinds[1:3]), set(kinds[3:5])) for order in orders)
 
 
 @pytest.mark.slow

@@ -14,15 +14,16 @@ from tests.grading.questions.test_question_keys import wrong_parts
 
 
 def hard_instances(kind):
-    (case,) = (case for case in KINDS[kind].cases if case.hard)
-    return [generate(kind, seed, case.name) for seed in range(12)]
+    cases = [case for case in KINDS[kind].cases if case.hard]
+    return [generate(kind, seed, case.name) for case in cases for seed in range(12)]
 
 
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
 def test_every_misconception_loses_points_in_some_case(kind):
     assert len(kind.cases) >= 2
     assert len(kind.misconceptions) >= 2
-    assert any(case.hard for case in kind.cases)
+    # Instances of consistent_cuts differ in only one way that a misconception depends on.
+    assert sum(case.hard for case in kind.cases) >= (1 if kind.name == "consistent_cuts" else 2)
     assert len({case.losses for case in kind.cases}) == len(kind.cases)
     by_misconception = zip(*(case.losses for case in kind.cases), strict=True)
     assert dict(zip(kind.misconceptions, map(any, by_misconception), strict=True)) == dict.fromkeys(
@@ -78,7 +79,8 @@ def test_variants_are_the_same_scenario_with_other_names_and_values(kind):
 def test_the_hard_commit_question_has_an_uncommitted_entry_on_a_majority():
     for question in hard_instances("raft_commit"):
         on_a_majority, now, later = (part.answer for part in question.parts)
-        assert now < on_a_majority < later
+        assert now < on_a_majority
+        assert later == now if KINDS["raft_commit"].losses(question)[0] == 2 else later > on_a_majority
 
 
 @pytest.mark.slow
@@ -88,6 +90,7 @@ def test_the_hard_retry_question_executes_a_request_again_after_the_restart():
         assert absent > volatile > durable
 
 
+@pytest.mark.slow
 def test_the_hard_lease_question_makes_the_write_wait():
     for question in hard_instances("cache_leases"):
         assert question.parts[1].answer > find(r"reaches the server at (\d+)", Page(question).prompts[1])
