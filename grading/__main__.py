@@ -28,6 +28,7 @@ from grading.authoring.reference import reference
 from grading.authoring.revisions import declarations
 from grading.authoring.soak import kills, late, matrix, soaked
 from grading.classroom import command as classroom
+from grading.classroom.settings import configured_roster
 from grading.content.course import ROOT, CourseLab, all_labs, open_lab
 from grading.content.installation import require_matching_kit
 from grading.content.lint import SourceError
@@ -57,6 +58,7 @@ def main(argv: Sequence[str]) -> int:
 def _execute(given: argparse.Namespace) -> int:
     try:
         require_matching_kit()
+        _default_roster(given)
         return int(given.run(given))
     except (AnswersError, CourseError, HostFailed, SourceError) as error:
         print(error, file=sys.stderr)
@@ -66,6 +68,15 @@ def _execute(given: argparse.Namespace) -> int:
             raise
         print(f"{error.filename}: {error.strerror}", file=sys.stderr)
         return 2
+
+
+def _default_roster(given: argparse.Namespace) -> None:
+    """Give a command that takes --roster the one in ``course.toml``, unless the option was passed."""
+    if "roster" in given and given.roster is None:
+        given.roster = configured_roster(given.root, getattr(given, "settings", None))
+        if given.roster:
+            given.is_default_roster = True
+            print(f"Using the roster {given.roster}")
 
 
 def _build(given: argparse.Namespace) -> int:

@@ -49,7 +49,7 @@ def add_to(commands: Any) -> None:
     where("--ray", nargs="?", const="", metavar="ADDRESS", help="grade on the Ray cluster at ADDRESS")
     parser.set_defaults(run=_grade)
 
-    parser = commands.add_parser("diff", help="show whose points changed last, and why")
+    parser = commands.add_parser("diff", help="show whose points changed last, and why, and changed marks")
     parser.add_argument("grades", type=Path, metavar="GRADES", help="the --out folder of grade")
     parser.add_argument("--lab", default="", help="only this lab")
     parser.set_defaults(run=_diff)

@@ -1,21 +1,24 @@
-"""``labkit-grader diff``: list the scores that changed when submissions were last regraded, and why."""
+"""``labkit-grader diff``: list the scores that changed in the last regrade, and why, and changed marks."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import groupby
 
-from grading.classroom.record import CheckResult, Record, checks_of, final_score, question_points
+from grading.classroom.record import CheckResult, Record, checks_of, final_score, mark_text, question_points
 from grading.classroom.report import label, printable
-from grading.classroom.store import Store
+from grading.classroom.store import Key, Store
 from labkit.nodes.plain import counted
 
 
 def differences(store: Store, lab: str = "") -> Iterator[str]:
     """Yield the lines of a report that compares the last two gradings of each submission."""
     regraded = changed = 0
+    marks: list[str] = []
     for key, entries in sorted(store.history.items()):
         if lab and key[1][:2] != lab.zfill(2):
             continue
+        marks += _changed_marks(store, key)
         records = (store.read(key, version) for version in reversed(range(len(entries))))
         graded = (record for record in records if not record.get("failed"))
         new = next(graded, None)
@@ -32,6 +35,21 @@ def differences(store: Store, lab: str = "") -> Iterator[str]:
             yield printable(f"{label(new)}: {was:g} -> {now:g} ({_cause(old, new, bool(by_checks))})")
             yield from (*by_checks, *by_policy)
     yield f"Points changed in {changed} of {counted(regraded, 'regraded submission')}."
+    if marks:
+        yield from marks
+        yield f"{counted(len(marks), 'mark')} changed."
+
+
+def _changed_marks(store: Store, key: Key) -> Iterator[str]:
+    """Yield a line for each item that once had another mark, with all its marks in order."""
+    latest = store.read(key)
+    versions = range(len(store.history[key]) if "items" in latest else 0)
+    history = [store.read(key, version).get("items", {}) for version in versions]
+    for name, item in latest.get("items", {}).items():
+        earlier = filter(None, (mark_text(items[name]) for items in history if name in items))
+        marks = [mark for mark, _ in groupby([*earlier, mark_text(item) or "not marked"])]
+        if len(marks) > 1:
+            yield printable(f"{label(latest)}: {item['title']}: {' -> '.join(marks)}")
 
 
 def _is_same_grading(old: Record, new: Record) -> bool:

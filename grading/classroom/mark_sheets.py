@@ -1,4 +1,8 @@
-"""Read the mark sheets: the CSV files in ``marks/LAB-ITEM/`` in which markers enter marks and comments."""
+"""Read the mark sheets: the CSV files below ``marks/`` in which markers enter marks and comments.
+
+A sheet is in a marker's folder, and its name says its item, as in ``lab24-Ann/24-oral-Ann.csv``. Or it is in
+its item's folder, under any name, as in ``24-oral/Ann.csv``.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ IGNORED_ENDINGS = (PAGE_SUFFIX, "desktop.ini", "thumbs.db", "zone.identifier")
 
 
 class MisplacedSheet(CourseError):
-    """A sheet is in the folder of one item, but has rows for another."""
+    """A sheet has rows for another item than its path says, or its path names no item."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,8 +43,8 @@ class Row:
 
     @property
     def item(self) -> str:
-        """The name of the item's folder, such as "24-design"."""
-        return self.sheet.parts[0]
+        """The item's id, such as "24-design"."""
+        return item_of(self.sheet)
 
     @property
     def is_blank(self) -> bool:
@@ -76,6 +80,29 @@ class Sheets:
         )
 
 
+def marker_folder(lab: str, marker: str) -> str:
+    """Return the name of a marker's folder."""
+    return f"lab{lab}-{marker}"
+
+
+def lab_of_folder(path: Path) -> str:
+    """Return the lab of the marker's folder that `path` starts with, or "" if it starts with none."""
+    found = re.match(r"lab(\d\d)-", path.parts[0])
+    return found[1] if found else ""
+
+
+def item_of(sheet: Path) -> str:
+    """Return the id of the item that a sheet's path names, or "".
+
+    >>> item_of(Path("lab24-Ann/Copy of 24-oral-Ann (1).csv")), item_of(Path("24-oral/Ann.csv"))
+    ('24-oral', '24-oral')
+    """
+    if not lab_of_folder(sheet):
+        return sheet.parts[0]
+    found = re.search(r"\d\d-[a-z][a-z0-9_]*", sheet.name)
+    return found[0] if found else ""
+
+
 def item_label(id: str) -> str:
     """Return an item's name for the column ``ITEM``. A spreadsheet could take an id for a date.
 
@@ -91,14 +118,20 @@ def _item_id(label: str) -> str:
 
 
 def _require_own_item(table: Table, sheet: Path) -> None:
-    column, folder = table.column(ITEM), sheet.parts[0]
+    column, item, lab = table.column(ITEM), item_of(sheet), lab_of_folder(sheet)
+    if lab and not item.startswith(lab):
+        raise MisplacedSheet(
+            f"{sheet.name} is in a folder for lab {lab}, but is not named after one of its items, as in "
+            f"{lab}-oral-Ann.csv. Restore its name, or move it to the folder of its lab."
+        )
     if column is None or len(sheet.parts) == 1:  # a sheet outside any folder is reported elsewhere
         return
-    others = {_item_id(cells[column]) for cells in table.rows} - {folder, ""}
+    others = {_item_id(cells[column]) for cells in table.rows} - {item, ""}
+    place = "is named after" if lab else "is in the folder of"
     if others:
         raise MisplacedSheet(
-            f"{sheet.name} has rows for {', '.join(sorted(others))}, but is in the folder of {folder}. "
-            f"Move them to their item's folder, or correct the column {ITEM}. "
+            f"{sheet.name} has rows for {', '.join(sorted(others))}, but {place} {item}. "
+            f"Move them to a sheet of their item, or correct the column {ITEM}. "
             "If this file has replaced another sheet, restore that one."
         )
 

@@ -13,9 +13,9 @@ from contextlib import suppress
 
 from grading.classroom.fingerprints import digest
 from grading.classroom.identity import Directory
-from grading.classroom.mark_sheets import MisplacedSheet, Row, Sheets
+from grading.classroom.mark_sheets import MisplacedSheet, Row, Sheets, item_of, lab_of_folder
 from grading.classroom.matching import comparable
-from grading.classroom.record import ItemResult, Record, add_policy_flags, has_manual_points, lab_of
+from grading.classroom.record import EXCUSED, ItemResult, Record, add_policy_flags, has_manual_points, lab_of
 from grading.classroom.settings import Item, Settings
 from grading.classroom.tables import number
 
@@ -35,7 +35,7 @@ class Marks:
         self._rows: dict[tuple[str, str], list[Row]] = {}
         """The filled-in rows, by item id and student."""
         self._problems = [
-            ("" if isinstance(error, MisplacedSheet) else sheet.parts[0], f"{sheet.parent}: {error}")
+            ("" if isinstance(error, MisplacedSheet) else item_of(sheet), f"{sheet.parent}: {error}")
             for sheet, error in sheets.unread.items()
         ]
         self._applied: set[tuple[str, str]] = set()
@@ -104,7 +104,8 @@ class Marks:
         try:
             if row.item not in self._items:
                 known = ", ".join(self._items) or "none"
-                raise ValueError(f"it is not in the folder of an item; course.toml declares {known}")
+                place = "named after" if lab_of_folder(row.sheet) else "in the folder of"
+                raise ValueError(f"it is not {place} an item; course.toml declares {known}")
             self._rows.setdefault((row.item, self.student_of(row)), []).append(row)
         except ValueError as error:
             self._problems.append((row.item, f"{row.sheet}: {error}"))
@@ -134,18 +135,24 @@ def _result(item: Item, rows: Sequence[Row]) -> tuple[ItemResult, list[str]]:
     marks = [mark for row in rows if (mark := number(row.mark)) is not None]
     if marks:
         result["points"] = marks[0]
+    elif any(map(_is_excused, rows)):
+        result["excused"] = True
     elif comments:
         flags.append("there is a comment, but no mark")
     return result, flags
 
 
+def _is_excused(row: Row) -> bool:
+    return row.mark.upper() in (EXCUSED, "EXCUSED")
+
+
 def _problem(item: Item, rows: Sequence[Row]) -> str:
     """Return the reason why one student's rows give no usable mark, or ""."""
     marked = [row for row in rows if row.mark]
-    for row in marked:
+    for row in (row for row in marked if not _is_excused(row)):
         mark, where = number(row.mark), f"the mark {row.mark!r} in {row.sheet.name}"
         if mark is None:
-            return f"{where} is not a number such as 17 or 17.5"
+            return f"{where} is not a number such as 17 or 17.5, or {EXCUSED} for excused"
         if not 0 <= mark <= item.maximum:
             return f"{where} is not between 0 and the maximum of {item.maximum:g}"
         if row.maximum and number(row.maximum) != item.maximum:

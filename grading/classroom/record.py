@@ -10,6 +10,9 @@ to the total (an adjustment).
 
 from typing import Any, NotRequired, TypedDict
 
+EXCUSED = "EX"
+"""The mark of an excused student: in a mark sheet, in ``summary.csv``, and in Canvas."""
+
 
 class CheckResult(TypedDict):
     """The verdict of one check.
@@ -82,6 +85,8 @@ class ItemResult(TypedDict):
     title: str
     max: float
     points: NotRequired[float]
+    excused: NotRequired[bool]
+    """Present, instead of `points`, if the student is excused from the item."""
     comment: NotRequired[str]
     basis: NotRequired[str]
     """A digest of the student's work as the marker saw it."""
@@ -130,6 +135,8 @@ class Record(PolicyFields):
     """The Markdown cells that the student wrote or changed, such as a design document."""
     item: NotRequired[str]
     """The item's title, if the record comes from `item_record`. Such a record is never stored."""
+    excused: NotRequired[bool]
+    """Present if the record comes from `item_record`, and the student is excused from that item."""
     failed: NotRequired[bool]
     has_unreadable_time: NotRequired[bool]
     scale: NotRequired[float]
@@ -195,9 +202,18 @@ def item_record(record: Record, name: str) -> Record:
     result.update({"questions": {}, "score": 0.0, "max_score": item["max"], "flags": [], "failed": False})
     if "points" in item:
         result["adjustment"] = item["points"]
+    if "excused" in item:
+        result["excused"] = True
     if "comment" in item:
         result["comment"] = item["comment"]
     return result
+
+
+def mark_text(item: ItemResult) -> str:
+    """Return an item's mark, "excused", or "" if it is not marked."""
+    if "points" in item:
+        return f"{item['points']:g}"
+    return "excused" if "excused" in item else ""
 
 
 def authors_of(record: Record) -> tuple[str, ...]:

@@ -18,7 +18,15 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import IO, Any
 
-from grading.classroom.record import Record, checks_of, earned_score, final_score, lab_of, question_points
+from grading.classroom.record import (
+    EXCUSED,
+    Record,
+    checks_of,
+    earned_score,
+    final_score,
+    lab_of,
+    question_points,
+)
 from grading.classroom.settings import Settings
 from labkit.nodes.atomic_file import open_atomic
 from labkit.nodes.plain import counted
@@ -128,8 +136,13 @@ def summary(record: Record) -> str:
 
 def mark_notes(record: Record) -> list[str]:
     """Describe each item that has a mark, as in "design: 18 of 20"."""
-    items = sorted(record.get("items", {}).items())
-    return [f"{name}: {one['points']:g} of {one['max']:g}" for name, one in items if "points" in one]
+    notes = []
+    for name, item in sorted(record.get("items", {}).items()):
+        if "points" in item:
+            notes.append(f"{name}: {item['points']:g} of {item['max']:g}")
+        elif "excused" in item:
+            notes.append(f"{name}: excused")
+    return notes
 
 
 def printable(text: str) -> str:
@@ -203,7 +216,8 @@ def _item_columns(record: Record) -> dict[str, Any]:
     columns: dict[str, Any] = {}
     for name, item in record.get("items", {}).items():
         id = f"{lab_of(record)}-{name}"
-        columns |= {id: item.get("points", ""), f"{id} comment": as_text(item.get("comment", ""))}
+        mark = EXCUSED if "excused" in item else item.get("points", "")
+        columns |= {id: mark, f"{id} comment": as_text(item.get("comment", ""))}
     return columns
 
 

@@ -1,7 +1,7 @@
 """Parse and validate ``course.toml``.
 
 The file configures the secret for random seeds, due dates, the late policy, manual adjustments, items that
-are marked by hand, time limits and hints.
+are marked by hand, time limits, hints and the roster.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class Item:
 
     @property
     def id(self) -> str:
-        """The name of the item's folder of mark sheets, and of its column in ``summary.csv``."""
+        """The item's name in the paths of its mark sheets, and in ``summary.csv``."""
         return f"{self.lab}-{self.name}"
 
 
@@ -73,6 +73,7 @@ class Settings:
     timezone: tzinfo | None = None
     hints: HintPolicy = field(default_factory=HintPolicy, compare=False)
     marks_folder: Path = field(default=Path(MARKS), compare=False)
+    roster: Path | None = field(default=None, compare=False)
 
     def __post_init__(self) -> None:
         if self.late == "zero":
@@ -123,12 +124,11 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
     try:
         raw = tomllib.loads(path.read_text(encoding="utf-8-sig")) if file or path.exists() else {}
         _table("the file", raw, ("grading", "late", "limits", "handout", "labs"))
-        grading = _table("[grading]", raw.get("grading", {}), ("secret", "late", "timezone"))
-        late, secret = grading.get("late", "none"), grading.get("secret", "")
+        grading = _table("[grading]", raw.get("grading", {}), ("secret", "late", "timezone", "roster"))
+        late = grading.get("late", "none")
+        secret, roster = _file_name(grading, "secret"), _file_name(grading, "roster")
         if late not in LATE:
             raise ValueError(f'late is {late!r}; use "none", "zero", or a [late] table with percent_per_day')
-        if not isinstance(secret, str):
-            raise ValueError(f"secret is {secret!r}; it must be a file name in quotes")
         zone, policy = _timezone(grading.get("timezone")), _late_policy(raw.get("late", {}), grading)
         labs = _labs(raw.get("labs", {}), all_labs(root), zone or ASSUMED_UTC)
         for id, about in labs:
@@ -146,7 +146,27 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
         raise CourseError(f"{path.name}: {error}") from None
     secret_path, marks = _beside(root, path, secret), _beside(root, path, MARKS)
     secret_file = seed_file or (secret_path if secret_path.is_file() else None)
-    return Settings(_secret(secret_file), late, labs, limits, secret_file, policy, zone, hints, marks)
+    roster_file = _beside(root, path, roster) if roster else None
+    return Settings(
+        _secret(secret_file), late, labs, limits, secret_file, policy, zone, hints, marks, roster_file
+    )
+
+
+def configured_roster(root: Path, file: Path | None = None) -> Path | None:
+    """Return the roster that ``course.toml`` names, or None. Raises CourseError if that file is missing.
+
+    Settings that do not mention a roster are not validated, because some commands need none of them.
+    """
+    path = file or settings_file(root)
+    content = path.read_bytes().replace(b"\0", b"") if path.is_file() else b""
+    if not re.search(rb"(?mi)^[^#\n]*roster", content):
+        return None
+    roster = read_settings(root, Path(os.devnull), file).roster
+    if roster and not roster.is_file():
+        raise CourseError(
+            f"{path.name} names the roster {roster}, which is not a file. Correct it, or pass --roster."
+        )
+    return roster
 
 
 def read_hint_policy(root: Path, file: Path | None = None) -> HintPolicy:
@@ -202,6 +222,13 @@ def _table(name: str, table: Any, keys: Collection[str] | None = None) -> dict[s
             advice = f"did you mean {similar[0]!r}?" if similar else f"its keys are {', '.join(keys)}"
             raise ValueError(f"{name} has the unknown key {key!r}; {advice}")
     return table
+
+
+def _file_name(table: dict[str, Any], key: str) -> str:
+    name = table.get(key, "")
+    if not isinstance(name, str):
+        raise ValueError(f"{key} is {name!r}; it must be a file name in quotes")
+    return name
 
 
 def _number(name: str, value: Any) -> float:

@@ -41,7 +41,7 @@ def add_to(commands: Any) -> None:
         add("--lab", default="", help="only this lab")
         add("--item", default="", metavar="NAME", help="only this item that is marked by hand")
         if roster:
-            add("--roster", type=Path, required=True, metavar="CSV", help=roster)
+            add("--roster", type=Path, metavar="CSV", help=f"{roster} (default: roster in course.toml)")
             add("--column", default="", metavar="NAME", help="the column to fill in, if it is not found")
             add("--keep-existing", action="store_true", help="fill in only the grades that are empty")
         parser.set_defaults(run=run, format=name)
@@ -64,7 +64,17 @@ def add_to(commands: Any) -> None:
 
 
 def _gradebook(given: argparse.Namespace) -> int:
+    if "roster" in given and not given.roster:
+        raise CourseError(
+            f"This export fills in a file from {given.format.title()}. Pass it as --roster, "
+            "or set roster under [grading] in course.toml."
+        )
     records, export = _start_export(given)
+    if given.format == "moodle" and "is_default_roster" in given:
+        export.notes.append(
+            f"! A worksheet is for one assignment. Check that {given.roster} is for this one, "
+            "or pass --roster."
+        )
     inputs = [*given.grades.glob("grades.*"), *([given.roster] if "roster" in given else [])]
     if given.to.is_dir() or given.to.resolve() in map(Path.resolve, inputs):
         raise CourseError(f"{given.to} is a folder, or an input of this command. Name a new file with --to.")
@@ -115,7 +125,7 @@ def _start_export(given: argparse.Namespace) -> tuple[list[Record], Export]:
             export.notes.append(f"{own[0]['item']} is exported separately, with --item {name}.")
             continue
         export.problems += [message for id, message in details.unused_marks if id == f"{lab}-{name}"]
-        if given.item or any(map(has_grade, own)):
+        if given.item or any(has_grade(one) or "excused" in one for one in own):
             selected += own
         else:
             export.notes.append(f"{own[0]['item']} has no marks yet, and was left out.")

@@ -55,6 +55,11 @@ class Export:
                 f"the adjustment of {label(record)}: there is no submission; "
                 "correct the name, or create the student's folder and run grade --lab"
             )
+        for record in (record for record in records if "excused" in record):
+            self.notes.append(
+                f"! {record['student']} is excused from {record['item']}. This format cannot say so, and has "
+                "no grade for it. Excuse the student in your gradebook."
+            )
         return [record for record in self.usable(records) if "item" not in record or has_grade(record)]
 
     def match(self, records: Sequence[Record], roster: Roster) -> dict[int, Record]:
@@ -62,7 +67,7 @@ class Export:
         candidates: dict[int, list[Record]] = {}
         matches = match_class(records, roster)
         for record in self.usable(records):
-            if not has_grade(record) and not any(comments(record)):
+            if not has_grade(record) and not any(comments(record)) and "excused" not in record:
                 # No notebook was graded. Leave the row unchanged, so that the instructor decides on a grade.
                 continue
             match = matches[label(record)]
@@ -90,15 +95,20 @@ class Export:
         """Return the grade to write, or None to keep the `existing` one. Add a note if the two differ."""
         if not has_grade(record) or not self.fits(record, maximum):
             return None
-        points, old = self.score(record, maximum), number(existing)
-        if existing in ("", "-") or (old is not None and points_text(old) == points_text(points)):
-            return points
+        points = self.score(record, maximum)
+        return points if self.replaces(record, name, existing, points_text(points)) else None
+
+    def replaces(self, record: Record, name: str, existing: str, new: str) -> bool:
+        """Return True if the `new` grade is to be written. Note if it differs from the `existing` one."""
+        old = number(existing)
+        if existing in ("", "-") or (old is not None and points_text(old) == new):
+            return True
         where, was = f"{name}, {subject_of(record)}", existing if old is None else f"{old:g}"
         if self.keep_existing:
-            self.notes.append(f"Kept the existing grade of {where}: {was}, not {points_text(points)}")
-            return None
-        self.notes.append(f"Changed the existing grade of {where}: {was} -> {points_text(points)}")
-        return points
+            self.notes.append(f"Kept the existing grade of {where}: {was}, not {new}")
+            return False
+        self.notes.append(f"Changed the existing grade of {where}: {was} -> {new}")
+        return True
 
     def score(self, record: Record, maximum: float | None) -> float:
         """Return the final score, scaled to `maximum`, the assignment's maximum points in the LMS."""
@@ -124,7 +134,7 @@ class Export:
 
     def note_missing(self, roster: Roster, matched: dict[int, Record], lab: str, item: str = "") -> None:
         """Add a note that lists the students who have no new grade for a lab, or for one of its items."""
-        graded = {at for at, record in matched.items() if has_grade(record)}
+        graded = {at for at, record in matched.items() if has_grade(record) or "excused" in record}
         if names := [roster.name(row) for at, row in enumerate(roster.rows) if at not in graded]:
             self.notes.append(f"No grade for {item or f'lab {lab}'}, so left unchanged: {'; '.join(names)}")
 

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from datetime import datetime
 from itertools import product
 
-from grading.classroom.record import Record, has_grade, lab_of, subject_of
+from grading.classroom.record import EXCUSED, Record, has_grade, lab_of, subject_of
 from grading.classroom.report import NBGRADER, comments, nbgrader_row, policy_notes
 from grading.classroom.tables import Table, Verbatim, heading_key, number, points_text
 from grading.lms.export import Export
@@ -21,7 +21,6 @@ SPLIT_NAME = ("LastName", "FirstName")
 CANVAS_COLUMNS = ("Student", "ID", "SIS User ID", "SIS Login ID", "Integration ID", "Root Account", "Section")
 CANVAS_TOTAL = re.compile(r"(Current|Final) (Score|Points|Grade)|Override (Score|Grade|Status)")
 """Canvas takes a column for a total, and does not import it, if its heading contains such a phrase."""
-EXCUSED = "EX"
 MOODLE_COMMENT = re.compile(r"feedback|comment|kommentar|comentari", re.IGNORECASE)
 FORMULA_START = re.compile(r'(?<![^;\t\r\n])[ "]*[=+@-][ "=+@-]*')
 
@@ -57,6 +56,8 @@ def canvas(
             points = None
             if at in matched and before.upper() == EXCUSED:
                 export.notes.append(f"{name} stays excused from {subject}.")
+            elif at in matched and "excused" in matched[at]:
+                before = EXCUSED if export.replaces(matched[at], name, before, EXCUSED) else before
             elif at in matched:
                 points = export.new_grade(matched[at], name, before, maximum)
             row.append(_canvas_grade(before) if points is None else points_text(points))
@@ -91,7 +92,12 @@ def moodle(
                 f"! {name} was graded as late, but has a later due date in {table.name}. "
                 "Collect again with that file as --times, and run grade."
             )
-        if record and editable is not None and row[editable].casefold() == "no":
+        if record and "excused" in record:
+            export.notes.append(
+                f"! {name} is excused from {subject}. A worksheet cannot say so, and keeps the grade "
+                f"{row[grade] or 'empty'}. Exclude this grade in Moodle's gradebook."
+            )
+        elif record and editable is not None and row[editable].casefold() == "no":
             export.notes.append(f"{name} keeps the grade for {subject}, because it is locked in Moodle.")
         elif record:
             maximum = row[grade + 1] if grade < last else ""

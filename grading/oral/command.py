@@ -30,6 +30,7 @@ from grading.oral.bank import SHEET_QUESTIONS, Bank, read_bank
 from grading.oral.preparation import Prepared, Preparer, Task
 from grading.oral.sheets import sheet_paths, write_sheets
 from grading.teaching.feedback import display_names, lab_title
+from grading.teaching.marker_folders import copy_oral_sheets
 from grading.untrusted import sandbox
 from grading.untrusted.sandbox_advice import advice, read_system
 from labkit.nodes.plain import counted
@@ -157,6 +158,8 @@ def _oral(given: argparse.Namespace) -> int:
     print(f"Wrote sheets for {run.written} of {counted(len(teams), 'submission')}.{short}")
     if run.written:
         print(f"Show those in {run.folder / 'student'}. The answers are in {run.folder / 'examiner'}.")
+    for line in copy_oral_sheets(settings, lab.id, given.grades):
+        print(printable(line))
     return int(not teams or run.written < len(teams))
 
 

@@ -13,10 +13,10 @@ from grading.classroom.results import RunDetails, one_student, read_results, stu
 from grading.classroom.settings import read_hint_policy, read_settings
 from grading.content.course import open_lab
 from grading.lms.roster import Roster
-from grading.teaching import feedback
+from grading.teaching import feedback, marker_folders
 from grading.teaching.class_folder import initialise, initialise_here
 from grading.teaching.handout import hand_out, release_solutions
-from grading.teaching.marking import write_sheets
+from grading.teaching.marking import markers_in, write_sheets
 from grading.teaching.sample import write_sample
 from grading.teaching.sample_project import project_beside
 from labkit.nodes.plain import counted
@@ -81,12 +81,15 @@ def add_to(commands: Any) -> None:
     parser.add_argument("--to", metavar="COURSE", type=Path, help="the students' copy of the course")
     parser.set_defaults(run=_release)
 
-    parser = commands.add_parser("marks", help="write the documents to mark by hand, and sheets to fill in")
+    parser = commands.add_parser("marks", help="write a folder for each marker, with the work and the sheets")
     add = parser.add_argument
     add("grades", type=Path, metavar="GRADES", help="the --out folder of grade")
     add("--lab", required=True)
     add("--item", default="", metavar="NAME", help="only this item of the lab")
-    add("--markers", nargs="+", default=["marks"], metavar="NAME", help="divide the students among these")
+    add("--markers", nargs="+", default=[], metavar="NAME", help="divide the students among these")
+    add(
+        "--marker-column", metavar="HEADING", help="take each student's marker from this column of the roster"
+    )
     add("--roster", type=Path, metavar="CSV", help="a class list, for the students' full names")
     add("--settings", type=Path, metavar="FILE", help="the course.toml to use; sheets go to marks/ beside it")
     parser.set_defaults(run=_marks)
@@ -144,13 +147,22 @@ def _marks(given: argparse.Namespace) -> int:
             f"course.toml, and run grade:\n[labs.{lab.id}.items]\n{given.item or 'design'} = {{ max = 20 }}"
         )
     records = read_results(given.grades, lab.id)
-    names = feedback.display_names(records, Roster(given.roster) if given.roster else None)
-    for item in items:
-        for line in write_sheets(settings, item, records, names, given.markers):
-            print(line)
-    if (lab.own / "rubric.md").is_file():
-        print(f"The rubric for the design document is {lab.own / 'rubric.md'}")
-    print("Fill in the columns mark and comment, save each sheet as CSV, and run grade again.")
+    roster = Roster(given.roster) if given.roster else None
+    if not given.marker_column:
+        markers, assigned = given.markers or ["marks"], {}
+    elif roster:
+        markers, assigned = given.markers, markers_in(roster, given.marker_column, records)
+    else:
+        raise CourseError("--marker-column needs a roster. Pass --roster, or set roster in course.toml.")
+    names = feedback.display_names(records, roster)
+    for line in write_sheets(settings, items, records, names, markers, assigned):
+        print(printable(line))
+    marker_folders.write_pages(settings, lab, records, names)
+    for line in marker_folders.copy_oral_sheets(settings, lab.id, given.grades):
+        print(printable(line))
+    if folders := marker_folders.folders_of(settings, lab.id):
+        print(f"Send each marker their folder, in which they open index.html: {', '.join(map(str, folders))}")
+    print("Fill in the columns mark and comment, save each sheet as CSV UTF-8, put it back, and run grade.")
     return 0
 
 

@@ -1,98 +1,143 @@
-"""Write the blank mark sheets of an item, and beside each sheet a page with the work to read."""
+"""Assign students to markers, and write each marker's blank mark sheets."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from itertools import count
 from pathlib import Path
 
-from grading.classroom.mark_sheets import COLUMNS, ITEM, PAGE_SUFFIX, Sheets, item_label
-from grading.classroom.marks import Marks
+from grading.classroom.mark_sheets import COLUMNS, ITEM, item_label, item_of, lab_of_folder, marker_folder
 from grading.classroom.record import Record, authors_of
-from grading.classroom.report import replacing
-from grading.classroom.results import students_of
+from grading.classroom.report import label
 from grading.classroom.settings import Item, Settings
-from grading.classroom.tables import write_table
-from grading.teaching.pages import render
+from grading.classroom.tables import heading_key, write_table
+from grading.lms.export import match_class
+from grading.lms.roster import Roster
+from grading.teaching.marker_folders import folders_of, read_listing
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
 
 BYTE_ORDER_MARK = "\ufeff"
 """Excel reads a CSV file as UTF-8 only if it starts with this character."""
+MARKER_LENGTH_MAX = 60
+
+
+def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[str, str]:
+    """Map students to their markers in a column of the roster. Omit those without a certain row or a value.
+
+    Values that differ only in case or spacing are one marker.
+    """
+    column, table = roster.table.require(heading), roster.table
+    if list(map(heading_key, table.header)).count(heading_key(heading)) > 1:
+        raise CourseError(f"{table.name} has two columns {heading!r}. Rename one of them.")
+    matches, markers = match_class(records, roster), {}
+    spellings: dict[str, tuple[str, str]] = {}
+    for record in records:
+        match = matches[label(record)]
+        value = "" if match.row is None or match.doubt else " ".join(roster.rows[match.row][column].split())
+        if name := " ".join(re.findall(r"\w[\w-]*", value))[:MARKER_LENGTH_MAX].strip():
+            name, first = spellings.setdefault(name.casefold(), (name, value))
+            if first.casefold() != value.casefold():
+                raise CourseError(
+                    f"The markers {first!r} and {value!r} in {table.name} would share a folder. "
+                    "Write them alike, or give them different names."
+                )
+            markers[record["student"]] = name
+    return markers
 
 
 def write_sheets(
     settings: Settings,
-    item: Item,
+    items: Sequence[Item],
     records: Sequence[Record],
     names: Mapping[str, str],
     markers: Sequence[str],
+    assigned: Mapping[str, str],
 ) -> Iterator[str]:
-    """Divide the students who are on no sheet yet among `markers`, and yield status messages.
+    """Put the students who are on no sheet of an item on a new one, and yield status messages.
 
-    An existing sheet is never changed, but its page is written again, with the latest submissions.
+    A student goes to the marker in `assigned`. The others are divided among `markers`. An existing sheet is
+    never changed.
     """
     _require_file_names(markers)
-    # Records from an earlier release have no documents, and would look as if nobody had written one.
-    if any(item.name not in record.get("items", ()) for record in records):
-        raise CourseError(f"These grades were computed before {item.title} was declared. Run grade again.")
-    folder, students = settings.marks_folder / item.id, {record["student"]: record for record in records}
-    sheets = _existing_sheets(settings, item, records)
-    listed = {student for own in sheets.values() for student in own}
-    new = [record for record in records if record["student"] not in listed]
-    for marker, share in zip(markers, _divided(new, len(markers)), strict=True):
-        if share:
-            path = _unused_path(folder, marker)
-            maximum, label = f"{item.maximum:g}", item_label(item.id)
-            rows = ([student, names[student], "", maximum, "", label] for student in share)
+    listing, shares = read_listing(settings, items[0].lab, records), {}
+    for item in items:
+        # Records from an earlier release have no documents, and would look as if nobody had written one.
+        if any(item.name not in record.get("items", ()) for record in records):
+            raise CourseError(
+                f"These grades were computed before {item.title} was declared. Run grade again."
+            )
+        sheets = {sheet: students for sheet, students in listing.items() if item_of(sheet) == item.id}
+        listed = {student for students in sheets.values() for student in students}
+        new = [record for record in records if record["student"] not in listed]
+        shares[item] = _divided(new, markers, assigned)
+        yield from _reassigned(item, sheets, assigned)
+    for item, own in shares.items():
+        for marker, share in own.items():
+            path, maximum = _unused_path(settings, item, marker), f"{item.maximum:g}"
+            rows = ([student, names[student], "", maximum, "", item_label(item.id)] for student in share)
             write_table(path, [[BYTE_ORDER_MARK + COLUMNS[0], *COLUMNS[1:], ITEM], *rows])
-            sheets[path] = share
-            yield f"Wrote {path} for {counted(len(share), 'student')}, and a page with their work."
-    if not new:
-        yield (
-            f"Every student is already on a sheet in {folder}. Only the pages were written again. "
-            "To divide the students differently, delete the sheets that are still blank."
-        )
-    for path, own in sheets.items():
-        shown = [students[student] for student in own]
-        with replacing(path.with_suffix(PAGE_SUFFIX)) as file:
-            file.write(render("marking.html", item=item, sheet=path.name, records=shown, names=names))
+            yield f"Wrote {path} for {counted(len(share), 'student')}."
+        if not own:
+            yield (
+                f"Every student is already on a sheet for {item.id}. Only the pages were written again. "
+                "To divide the students differently, delete the sheets that are still blank."
+            )
 
 
 def _require_file_names(markers: Sequence[str]) -> None:
     for marker in markers:
-        if not re.fullmatch(r"\w[\w -]{0,60}", marker):
+        if not re.fullmatch(rf"\w[\w -]{{0,{MARKER_LENGTH_MAX}}}", marker):
             raise CourseError(f"{marker!r} cannot name a sheet. Use letters and digits: --markers Ann Ben")
 
 
-def _existing_sheets(settings: Settings, item: Item, records: Sequence[Record]) -> dict[Path, list[str]]:
-    """Map each of the item's sheets to its students."""
-    sheets = Sheets.read(settings.marks_folder)
-    for sheet, reason in sheets.unread.items():
-        if sheet.parts[0] == item.id:
-            raise CourseError(f"{settings.marks_folder / sheet.parent}: {reason}")
-    marks = Marks(settings, sheets, (record["student"] for record in records), students_of(list(records)))
-    found: dict[Path, list[str]] = {}
-    for row in (row for row in sheets.rows if row.item == item.id):
-        with suppress(ValueError):  # grade reports an unknown student
-            found.setdefault(settings.marks_folder / row.sheet, []).append(marks.student_of(row))
-    return found
+def _reassigned(
+    item: Item, sheets: Mapping[Path, Mapping[str, str]], assigned: Mapping[str, str]
+) -> Iterator[str]:
+    """Yield a warning for each student who is on a sheet, but on none of the marker in the roster."""
+    for student, marker in assigned.items():
+        own = [sheet for sheet in sheets if student in sheets[sheet] and lab_of_folder(sheet)]
+        if own and marker_folder(item.lab, marker).casefold() not in {s.parts[0].casefold() for s in own}:
+            yield f"! The roster names {marker}, but {student} stays on {own[0]} unless you move the row."
 
 
-def _divided(records: Sequence[Record], markers: int) -> list[list[str]]:
-    """Divide the students evenly, keeping the members of a group together."""
+def _divided(
+    records: Sequence[Record], markers: Sequence[str], assigned: Mapping[str, str]
+) -> dict[str, list[str]]:
+    """Return each marker's students. The members of a group stay together."""
     groups: dict[tuple[str, ...], list[str]] = {}
     for record in records:
         groups.setdefault(authors_of(record), []).append(record["student"])
-    shares: list[list[str]] = [[] for _ in range(markers)]
+    shares: dict[str, list[str]] = {}
+    left = []
     for members in groups.values():
-        min(shares, key=len).extend(members)
+        named = sorted({assigned[student] for student in members if student in assigned})
+        if len(named) > 1:
+            raise CourseError(
+                f"{', '.join(members)} are one group, but the roster gives them the markers "
+                f"{' and '.join(named)}. Give them the same one. No sheet was written."
+            )
+        if named:
+            shares.setdefault(named[0], []).extend(members)
+        else:
+            left.append(members)
+    if left and not markers:
+        raise CourseError(
+            f"The roster gives no marker for {', '.join(student for group in left for student in group)}: "
+            "the cell is empty, or no row is certainly theirs. Correct the roster, or add --markers NAME to "
+            "assign these students. No sheet was written."
+        )
+    for members in left:
+        shares.setdefault(min(markers, key=lambda marker: len(shares.get(marker, ()))), []).extend(members)
     return shares
 
 
-def _unused_path(folder: Path, marker: str) -> Path:
-    taken = {path.stem.casefold() for path in folder.glob("*") if path.suffix != PAGE_SUFFIX}
-    stems = (marker if number == 1 else f"{marker}-{number}" for number in count(1))
+def _unused_path(settings: Settings, item: Item, marker: str) -> Path:
+    """Return the path of a new sheet. Names that differ only in case are the same on some file systems."""
+    name = marker_folder(item.lab, marker)
+    existing = (path for path in folders_of(settings, item.lab) if path.name.casefold() == name.casefold())
+    folder, stem = next(existing, settings.marks_folder / name), f"{item.id}-{marker}"
+    taken = {path.stem.casefold() for path in folder.glob("*")}
+    stems = (stem if number == 1 else f"{stem}-{number}" for number in count(1))
     return folder / f"{next(stem for stem in stems if stem.casefold() not in taken)}.csv"

@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 import pandas as pd
 
-from grading.classroom.record import Record, checks_of, final_score, has_grade, has_manual_points
+from grading.classroom.record import Record, checks_of, final_score, has_grade, has_manual_points, mark_text
 from grading.classroom.report import lateness_text
 from grading.lms.export import match_class
 from grading.lms.roster import Roster
@@ -116,7 +116,7 @@ def _student(record: Record, name: str, linked: Collection[str]) -> dict[str, An
         "lateness": "; ".join(lateness),
         "penalty": record.get("penalty", 0),
         "manual_changes": ", ".join(manual_changes),
-        "marks": {name: one["points"] for name, one in record.get("items", {}).items() if "points" in one},
+        "marks": {name: mark_text(one) for name, one in record.get("items", {}).items()},
         "flags": record["flags"],
     }
 

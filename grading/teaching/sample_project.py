@@ -34,22 +34,22 @@ RENAMED = {
 }  # fmt: skip
 """Student 3 hands in the program of student 2, with these names changed."""
 SHEETS = {
-    "24-design/Ann.csv": (
+    "lab24-Ann/24-design-Ann.csv": (
         "student_id,name,mark,max,comment,grade_item\n"
         'student001_48001,Student 001,18,20,"A clear safety argument, but no measurements.",Lab 24 design\n'
         "student003_48003,Student 003,11,20,The names in the text are not those in the code.,Lab 24 design\n"
     ),
-    "24-design/Ben.csv": (
+    "lab24-Ben/24-design-Ben.csv": (
         "student_id;name;mark;max;comment;grade_item\n"
         "student002_48002;Student 002;16,5;20;Explain why a get is never stale.;Lab 24 design\n"
         "student004_48004;Student 004;0;20;There is no document.;Lab 24 design\n"
     ),
-    "24-oral/Ann.csv": (
+    "lab24-Ann/24-oral-Ann.csv": (
         "student_id,name,mark,max,comment,grade_item\n"
         "student001_48001,Student 001,5,5,,Lab 24 oral\n"
         "student003_48003,Student 003,1,5,Could not say what the changed lines are for.,Lab 24 oral\n"
     ),
-    "24-oral/Ben.csv": (
+    "lab24-Ben/24-oral-Ben.csv": (
         "student_id;name;mark;max;comment;grade_item\n"
         "student002_48002;Student 002;4;5;Found two of the three schedules.;Lab 24 oral\n"
         "student004_48004;Student 004;;5;;Lab 24 oral\n"

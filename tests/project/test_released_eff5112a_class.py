@@ -170,7 +170,14 @@ def test_oral_sheets_are_written_from_released_grades_and_other_sheets_are_kept(
     others = {name: data for name, data in snapshot(folder).items() if "bob" in name}
     assert len(others) == 3
     (folder / "student" / "ada.html").unlink()
+    Path("marks/lab24-Cy").mkdir()
+    Path("marks/lab24-Cy/24-oral-Cy.csv").write_text("student_id,mark\nada,\n", encoding="utf-8")
     run("oral grades --lab 24 --student ada --roster roster.csv")
+    assert snapshot(Path("marks/lab24-Cy/oral")).keys() == {
+        "index.html",
+        "student/ada.html",
+        "examiner/ada.html",
+    }
     assert "ada: 3 changes, 2 questions from the bank" in capsys.readouterr().out
     assert "Ada Example" in (folder / "student" / "ada.html").read_text(encoding="utf-8")
     assert others.items() <= snapshot(folder).items()

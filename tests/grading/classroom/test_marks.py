@@ -46,8 +46,12 @@ def summary(column="90-design"):
     return {row["student_id"]: row[column] for row in csv.DictReader(lines("grades/summary.csv"))}
 
 
+def sheet_of(marker, item="design", suffix=""):
+    return Path(f"marks/lab90-{marker}/90-{item}-{marker}{suffix}.csv")
+
+
 def students_on(sheet):
-    return [row[0] for row in csv.reader(lines(SHEETS / sheet))][1:]
+    return [row[0] for row in csv.reader(lines(sheet))][1:]
 
 
 def export(teacher, service, roster, *options, status=0):
@@ -273,14 +277,14 @@ def test_sheets_are_divided_among_markers_and_never_overwritten(teacher):
     teacher.grade()
     command = ["marks", "grades", "--lab", "90", "--item", "design", "--markers", "Ann", "Ben"]
     teacher.run(*command)
-    assert (students_on("Ann.csv"), students_on("Ben.csv")) == (["Zoë", "ben"], ["ada"])
-    assert not Path("marks/90-oral").exists()
-    filled = (SHEETS / "Ann.csv").read_bytes().replace(b"ben,,", b"ben,15,")
-    (SHEETS / "Ann.csv").write_bytes(filled)
+    assert (students_on(sheet_of("Ann")), students_on(sheet_of("Ben"))) == (["Zoë", "ben"], ["ada"])
+    assert not sheet_of("Ann", "oral").exists()
+    filled = sheet_of("Ann").read_bytes().replace(b"ben,,", b"ben,15,")
+    sheet_of("Ann").write_bytes(filled)
     teacher.submit("late", **SOLVED)
     teacher.grade()
     teacher.run(*command)
-    assert ((SHEETS / "Ann.csv").read_bytes(), students_on("Ann-2.csv")) == (filled, ["late"])
+    assert (sheet_of("Ann").read_bytes(), students_on(sheet_of("Ann", suffix="-2"))) == (filled, ["late"])
     assert summary()["ben"] == "15.0"
     assert "Every student is already on a sheet" in teacher.run(*command)
     assert "cannot name a sheet" in teacher.run(*command, "../x", status=2)
@@ -294,7 +298,7 @@ def test_a_group_has_one_marker(teacher, origin):
         write_files("submitted", {f"{student}/.{LAB}.json": json.dumps(origin)})
     teacher.grade()
     teacher.run("marks", "grades", "--lab", "90", "--markers", "Ann", "Ben")
-    assert students_on("Ann.csv") == ["Zoë", "ada"]
+    assert students_on(sheet_of("Ann")) == ["Zoë", "ada"]
 
 
 @pytest.mark.parametrize("kind", ["markdown", "raw"])
@@ -302,7 +306,7 @@ def test_the_page_shows_only_the_students_own_document_as_text(teacher, kind):
     submit_document(teacher, "<script>my design</script>", kind)
     teacher.grade()
     teacher.run("marks", "grades", "--lab", "90")
-    page = (SHEETS / "marks.html").read_text()
+    page = Path("marks/lab90-marks/index.html").read_text()
     assert ("&lt;script&gt;my design" in page, "<script" in page) == (True, False)
     assert (page.count('class="prose"'), page.count("There is no document")) == (1, 1)
 
@@ -388,7 +392,7 @@ def written_sheet(teacher, item):
     """Return the lines of an item's new sheet, with a mark of 4 for every student."""
     teacher.grade()
     teacher.run("marks", "grades", "--lab", "90", "--item", item, "--markers", "Ann")
-    header, *rows = lines(f"marks/90-{item}/Ann.csv")
+    header, *rows = lines(sheet_of("Ann", item))
     return [header, *(row.replace(",,", ",4,", 1) for row in rows)]
 
 
@@ -447,3 +451,49 @@ def test_a_heading_that_canvas_ignores_gets_a_warning(teacher, title, is_ignored
     printed, rows = export(teacher, "canvas", CANVAS, "--item", "design")
     assert rows[0][-1] == title
     assert (f"! Canvas will not import the column {title!r}" in printed) == is_ignored
+
+
+@pytest.mark.parametrize("mark", ["EX", "ex", "Excused"])
+def test_an_excused_student_has_no_mark_and_keeps_the_score(teacher, mark):
+    fill(f"ada,,{mark},20,Ill.\n")
+    assert "6 of 6 (design: excused)" in teacher.grade()
+    assert (summary()["ada"], summary("flags")["ada"], teacher.scores()["ada"]) == ("EX", "", 6)
+    teacher.run("overview", "grades")
+    for page in ("grades/overview.html", "grades/overview_pages/ada.html"):
+        assert ">excused<" in Path(page).read_text()
+
+
+@pytest.mark.parametrize("other", ["0", "12"])
+def test_an_excuse_and_a_mark_contradict_each_other(teacher, other):
+    fill("ada,,EX,20,\n")
+    fill(f"ada,,{other},20,\n", "Ben.csv")
+    assert f"the marks differ (EX in Ann.csv, {other} in Ben.csv)" in teacher.grade(status=1)
+    assert summary()["ada"] == ""
+
+
+def test_only_canvas_imports_an_excuse_and_the_other_exports_say_so(teacher):
+    fill("ada,,EX,20,\nZoë,,EX,20,\n")
+    teacher.grade()
+    printed, rows = export(teacher, "canvas", CANVAS)
+    assert ([row[-1] for row in rows[2:]], "7 -> EX" in printed) == (["EX", "EX"], True)
+    assert [row[-1] for row in export(teacher, "canvas", CANVAS, "--keep-existing")[1][2:]] == ["EX", "7"]
+    printed, rows = export(teacher, "moodle", MOODLE.replace("Zoë,,", "Zoë,,7.00"), "--item", "design")
+    assert [row[3] for row in rows[1:]] == ["", "7.00"]
+    assert printed.count("is excused from Lab 90 design document") == 2
+    for service in ("nbgrader", "gradescope"):
+        assert "! ada is excused from" in teacher.run("export", service, "grades", "--to", service)
+    assert "design" not in Path("nbgrader").read_text()
+    assert [path.name for path in Path("gradescope/ada").iterdir()] == [LAB]
+
+
+def test_diff_lists_every_mark_that_replaced_another(teacher):
+    for ada, zoe in (("", ""), ("17.5", "3"), ("x", "3"), ("19", "3")):
+        fill(f"ada,,{ada},20,\nZoë,,{zoe},20,\n")
+        teacher.grade(status=int(ada == "x"))
+    changes = teacher.run("diff", "grades").splitlines()[1:]
+    assert changes == [f"ada/{LAB}: Lab 90 design document: 17.5 -> 19", "1 mark changed."]
+    fill("ada,,EX,20,\n")
+    teacher.grade()
+    printed = teacher.run("diff", "grades")
+    assert ("17.5 -> 19 -> excused" in printed, "3 -> not marked" in printed) == (True, True)
+    assert "->" not in teacher.run("diff", "grades", "--lab", "1")

@@ -37,12 +37,13 @@ def test_the_sample_project_reaches_the_gradebook_with_its_marks(tmp_path, monke
     assert header == ["Lab 24 (78)", "Lab 24 design document (79)", "Lab 24 oral check (80)"]
     assert rows[:3] == [["100", "18", "5"], ["100", "16.5", "4"], ["100", "11", "1"]]
     assert (0 < float(rows[3][0]) < 100, rows[3][1:], rows[4]) == (True, ["0", ""], ["", "", ""])
-    assert Path("marks/24-design/Ann.html").read_text().count("My design document") == 2
+    assert Path("marks/lab24-Ann/index.html").read_text().count("My design document") == 2
     if not sandbox.lacking():
         shown, answers = (
             Path("grades/oral/24", to, "student002_48002.html").read_text() for to in ("student", "examiner")
         )
         assert "Oral check: Student 002" in shown
+        assert Path("marks/lab24-Ben/oral/examiner/student002_48002.html").read_text() == answers
         assert [page.count("What can go wrong now?") for page in (shown, answers)] == [3, 3]
         assert [page.count("Violated property") for page in (shown, answers)] == [0, 3]
     original, copy = (Path(f"similarity/submissions/student00{n}_4800{n}.py").read_text() for n in (2, 3))
