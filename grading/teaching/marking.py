@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import count
 from pathlib import Path
@@ -26,7 +27,7 @@ MARKER_LENGTH_MAX = 60
 def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[str, str]:
     """Map students to their markers in a column of the roster. Omit those without a certain row or a value.
 
-    Values that differ only in case or spacing are one marker.
+    Values that differ only in case, spacing or Unicode form are one marker.
     """
     column, table = roster.table.require(heading), roster.table
     if list(map(heading_key, table.header)).count(heading_key(heading)) > 1:
@@ -35,7 +36,8 @@ def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[
     spellings: dict[str, tuple[str, str]] = {}
     for record in records:
         match = matches[label(record)]
-        value = "" if match.row is None or match.doubt else " ".join(roster.rows[match.row][column].split())
+        cell = "" if match.row is None or match.doubt else roster.rows[match.row][column]
+        value = " ".join(unicodedata.normalize("NFKC", cell).split())
         if name := " ".join(re.findall(r"\w[\w-]*", value))[:MARKER_LENGTH_MAX].strip():
             name, first = spellings.setdefault(name.casefold(), (name, value))
             if first.casefold() != value.casefold():

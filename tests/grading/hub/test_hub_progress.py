@@ -20,7 +20,8 @@ RECIPE = re.search(r"(?s)### See who is stuck.*?```\n(.*?)```", PAGE)[1]
 def test_the_overview_of_saved_notebooks_shows_who_is_stuck(instructor):
     def save(student, answers):
         notebook = f"distributed-systems/labs/{LAB}/{LAB}.ipynb"
-        write_files(f"home/{student}", {".bashrc": "", notebook: instructor.notebook(**answers)})
+        markers = dict.fromkeys((".bashrc", "distributed-systems/.labkit/lock"), "")
+        write_files(f"home/{student}", {**markers, notebook: instructor.notebook(**answers)})
 
     def look():
         printed = ""

@@ -131,6 +131,12 @@ def test_a_marker_is_never_guessed(teacher, old, new, said):
     assert not Path("marks").exists()
 
 
+def test_an_accent_may_be_typed_in_either_unicode_form(teacher):
+    write_files(".", {"class.csv": ROSTER.replace("Ann", "Jo\u0308rg").replace("ann", "Jörg")})
+    teacher.run(*BY_COLUMN)
+    assert students_in(Path("marks/lab90-Jörg")) == ["ada", "cem"]
+
+
 def test_markers_take_the_students_that_the_column_leaves_and_a_value_is_no_path(teacher):
     write_files(".", {"class.csv": ROSTER.replace("Ben", "").replace(" ann ", "../CS 425: A/B")})
     teacher.run(*BY_COLUMN, "--markers", "Dee")
