@@ -10,6 +10,7 @@ from pathlib import Path
 
 import mistune
 
+from grading.classroom.explanation import for_student
 from grading.classroom.mark_sheets import PAGE_SUFFIX, Sheets, item_of, lab_of_folder
 from grading.classroom.marks import Marks
 from grading.classroom.record import Record, authors_of, lab_of
@@ -66,7 +67,7 @@ def write_pages(
             "marking.html",
             title=lab_title(lab.name),
             sheets=[((settings.marks_folder / s).relative_to(folder), items[item_of(s)]) for s in sheets],
-            records=[record for record in records if record["student"] in students],
+            records=[_for_marker(record) for record in records if record["student"] in students],
             names=names,
             has_rubric=is_index and rubric.is_file(),
             is_index=is_index,
@@ -115,6 +116,17 @@ def copy_oral_sheets(settings: Settings, lab: str, grades: Path) -> Iterator[str
         if attempts:
             ready = sum(bool(own) for _, own in rows)
             yield f"{folder / ORAL} has oral sheets for {ready} of {counted(len(rows), 'student')}."
+
+
+def _for_marker(record: Record) -> Record:
+    """Keep the flags that the student sees, and those about marks. The others can name other students."""
+    titles = tuple(f"{item['title']}: " for item in record.get("items", {}).values())
+    shown = record.copy()
+    shown["flags"] = [
+        *for_student(record)["flags"],
+        *(one for one in record["flags"] if one.startswith(titles)),
+    ]
+    return shown
 
 
 def _in_folder(listing: Listing, folder: Path) -> Listing:

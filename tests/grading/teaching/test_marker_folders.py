@@ -72,12 +72,21 @@ def test_a_folder_has_everything_about_its_students_and_nothing_about_others(
     }
     pages = {"index.html", "rubric.html", "oral/index.html"}
     assert content.keys() == {*pages, *oral, "90-design-Ann.csv", "90-oral-Ann.csv"}
-    assert reachable(sent / "index.html", set()) == {sent / name for name in content}
+    assert reachable(sent / "index.html", set()) == {sent / name for name in (*pages, *oral)}
     assert not [name for name, data in content.items() if b"adam" in data.lower()]
     assert (b"<td>Safety</td>" in content["rubric.html"], b"Cem Kaya" in content["index.html"]) == (
         True,
         True,
     )
+
+
+def test_a_marker_sees_flags_about_marks_but_not_those_that_name_other_students(teacher):
+    write_files("submitted", {f"ada/.{LAB}.json": json.dumps({"notes": "this may be the work of adam"})})
+    write_files(ANN, {"90-oral-Ann.csv": "student_id,mark,comment\nada,,Later.\n"})
+    assert "the work of adam" in teacher.grade()
+    teacher.run(*BY_COLUMN)
+    page = (ANN / "index.html").read_text()
+    assert ("a comment, but no mark" in page, "adam" in page) == (True, False)
 
 
 def test_a_returned_folder_counts_and_is_never_overwritten(teacher):
