@@ -26,6 +26,7 @@ dependencies:
       - ray>=2.59,<3; python_version < '3.15' and sys_platform != 'win32' and (sys_platform != 'darwin' or platform_machine != 'x86_64')
       - vl-convert-python>=1.9,<2
       - jinja2>=3.1,<4
+      - mistune>=3,<4
       - nbclient>=0.11,<1
       - nbformat>=5.11,<6
       - nbval>=0.11,<1
