@@ -70,13 +70,15 @@ def bug(
     misconception: str,
     edits: Mapping[str, Sequence[tuple[str, str]]],
     rejected_by: str = "",
+    known_from: tuple[str, str] | None = None,
 ) -> None:
     """Declare a wrong answer to a project. The call is only parsed, and has no effect at run time.
 
     `milestone` is the first milestone that must reject the bug; `rejected_by` is one of its public checks.
     `edits` maps the name of a file in ``programs/``, without ".py", to (old text, new text) pairs.
+    `known_from` cites a real system that had the bug, as (name of the report, URL).
     """
-    del milestone, misconception, edits, rejected_by
+    del milestone, misconception, edits, rejected_by, known_from
 
 
 class AnswersError(Exception):

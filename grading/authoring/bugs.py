@@ -49,6 +49,7 @@ class Bug:
     """A deliberate bug, stored as text replacements in one correct program.
 
     `design` is that program's name in ``programs/``. `place` is the file and line that declare the edits.
+    `known_from` is (name of the report, URL) if a real system had the bug.
     """
 
     place: str
@@ -57,6 +58,7 @@ class Bug:
     rejected_by: str
     design: str
     edits: tuple[tuple[str, str], ...]
+    known_from: tuple[str, str] | None = None
 
     def __str__(self) -> str:
         return f"{self.milestone} {self.misconception} [{self.design}]"
@@ -129,6 +131,7 @@ def _bugs_of(call: ast.Call, file: str) -> Iterator[Bug]:
     except TypeError as error:
         raise AnswersError(f"{place}: bug(): {error}") from error
     edits = arguments.pop("edits")
+    known_from = _citation(arguments.pop("known_from"), file) if "known_from" in arguments else None
     texts = {"rejected_by": ""} | {name: _literal(value, file) for name, value in arguments.items()}
     if not (all(isinstance(text, str) for text in texts.values()) and texts["misconception"]):
         raise AnswersError(f"{place}: give the milestone, the misconception and rejected_by as strings")
@@ -142,7 +145,16 @@ def _bugs_of(call: ast.Call, file: str) -> Iterator[Bug]:
         if not is_edit_list(pairs):
             raise AnswersError(f'{place}: design {design!r}: write its edits as [("old text", "new text")]')
         seen.append(design)
-        yield Bug(place, design=design, edits=tuple(map(tuple, pairs)), **texts)
+        yield Bug(place, design=design, edits=tuple(map(tuple, pairs)), known_from=known_from, **texts)
+
+
+def _citation(node: ast.expr, file: str) -> tuple[str, str] | None:
+    match _literal(node, file):
+        case None:
+            return None
+        case (str(name), str(url)) if name and url.startswith(("https://", "http://")):
+            return name, url
+    raise AnswersError(f'{file}:{node.lineno}: write known_from as ("name of the report", "https://...")')
 
 
 def _literal(node: Any, file: str) -> Any:

@@ -45,9 +45,11 @@ def not_rejected(lab, bugs):
 
 
 def in_one_design(lab):
+    """A real system's bug is exempt, because it may need a feature that only one design has."""
     planted = defaultdict(set)
     for one in read_bugs(lab):
-        planted[one.misconception].add(one.design)
+        if not one.known_from:
+            planted[one.misconception].add(one.design)
     return [misconception for misconception, found in planted.items() if len(found) < 2]
 
 

@@ -160,6 +160,8 @@ def test_an_invalid_bug_is_reported_with_its_place_and_design(project, edit, nam
         ("bug('92.1', misconception='m', edits={})", "edits must be a dict"),
         ("bug('92.1', misconception='m', edits={'log': ('ab', 'cd')})", "design 'log': write its edits as"),
         ("bug('92.1', misconception='m', edits={'a': [('a', '')], 'a': []})", "design 'a' is listed twice"),
+        ("bug('92.1', misconception='m', known_from='etcd 1', edits={})", "write known_from as"),
+        ("bug('92.1', misconception='m', known_from=('etcd', '1'), edits={})", "write known_from as"),
         ("bug(", "'(' was never closed"),
     ],
 )
