@@ -28,6 +28,7 @@ SHORT_TIMERS: dict[str, dict[str, object]] = {
     "stop_and_wait": SHORTEST,
     "read_index": {"ELECTION_MIN_MS": 150, "ELECTION_MAX_MS": 300, "HEARTBEAT_MS": 25},
     "ticking": {"TICK_MS": 10, "HEARTBEAT_TICKS": 3, "ELECTION_TICKS": (16, 31)},
+    "progress_tracker": {"TICK_MS": 10, "HEARTBEAT_TICKS": 3, "ELECTION_TICKS": (16, 31)},
     "unusual": {"ELECTION_MIN_MS": 150, "ELECTION_MAX_MS": 300, "HEARTBEAT_MS": 25},
 }
 LONG_TIMERS: dict[str, dict[str, object]] = {
@@ -36,12 +37,18 @@ LONG_TIMERS: dict[str, dict[str, object]] = {
     "role_objects": LONGEST,
     "stop_and_wait": LONGEST,
     "ticking": {"TICK_MS": 25, "HEARTBEAT_TICKS": 3, "ELECTION_TICKS": (14, 20)},
+    "progress_tracker": {"HEARTBEAT_TICKS": 3, "ELECTION_TICKS": (14, 20)},
 }  # read_index and unusual are at these limits already
 
 
 def in_reference(*edits: tuple[str, str], group: str = "") -> Change:
     """A change that needs to know the design."""
     return Change(edits={"reference": edits}, group=group)
+
+
+def in_progress_tracker(**constants: object) -> Change:
+    """A change that switches features of the design in etcd's style."""
+    return Change(constants={"progress_tracker": constants})
 
 
 ALLOWED = Allowed(
@@ -81,5 +88,12 @@ ALLOWED = Allowed(
         "same_vote_again": in_reference(
             ("in (None, source) and up_to_date", "in ((None, source) if up_to_date else (source,))")
         ),
+        "pre_vote": in_progress_tracker(PRE_VOTE=True),
+        "check_quorum": in_progress_tracker(CHECK_QUORUM=True),
+        "reads_bypass_log": in_progress_tracker(READ_INDEX=True),
+        "chunked_snapshots": in_progress_tracker(CHUNK_KEYS=2),
+        "catch_up_entries": in_progress_tracker(KEEP_CATCH_UP_ENTRIES=True),
+        "small_window": in_progress_tracker(MAX_ENTRIES=8, MAX_INFLIGHT=2),
+        "volatile_commit": in_progress_tracker(SAVE_COMMIT=False),
     },
 )
