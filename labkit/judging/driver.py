@@ -17,8 +17,10 @@ A lab adds the steps of its own protocol, such as waiting for a leader, in a sub
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from inspect import isroutine
 from types import ModuleType
 from typing import Any, Protocol, TypeVar
@@ -26,9 +28,9 @@ from weakref import WeakKeyDictionary
 
 from labkit.judging.goals import reach
 from labkit.judging.own_scenarios import OwnScenario, require_own_classes, violation_from
-from labkit.judging.randomized_testing import scenarios
+from labkit.judging.randomized_testing import numbered_scenarios, scenarios
 from labkit.judging.verdict import CheckViolation, Requirement, expect, trial
-from labkit.nodes.facts import RAISED, STORM, Violation
+from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.program import Program
@@ -342,6 +344,26 @@ def _require_text(goal: object) -> None:
 D = TypeVar("D", bound=Driver)
 
 
+class Series(ABC):
+    """Numbered scenarios that ``drive`` runs once each, such as the cases of a ``Sweep``."""
+
+    @abstractmethod
+    def numbers(self) -> Iterator[int]:
+        """Yield the numbers to run. Each run ends before the next number is asked for."""
+
+    @abstractmethod
+    def run(self, driver: Driver, number: int) -> None:
+        """Run one scenario. It must depend only on `number` and the run, so that it can be replayed."""
+
+    @abstractmethod
+    def context(self, run: Runtime) -> str:
+        """Return a sentence to add to the message of a failure in `run`, or ""."""
+
+    def explained(self, what: str, run: Runtime) -> str:
+        """Return a failure's message with its ``context``."""
+        return f"{what.removesuffix('.')}. {context}" if (context := self.context(run)) else what
+
+
 def _violated_invariant(failure: CheckViolation) -> Requirement | None:
     """Return the invariant as the broken rule, since the title of a scripted check describes its scenario."""
     check, example = trial().check, failure.counterexample
@@ -350,10 +372,24 @@ def _violated_invariant(failure: CheckViolation) -> Requirement | None:
     return Requirement(example.rule, look_at=check.look_at)
 
 
+def _run_explained(series: Series, driver: Driver, number: int) -> None:
+    """Run one scenario of a series, and add its context to a failed assertion or the monitor's violation."""
+    run = driver.run
+    try:
+        series.run(driver, number)
+    except CheckViolation as failure:
+        if run.violation is None:
+            failure.what = series.explained(failure.what, run)
+            failure.args = (failure.what,)
+        elif run.violation.rule not in (RAISED, STORM, UNWRITTEN):
+            run.violation = replace(run.violation, what=series.explained(run.violation.what, run))
+        raise
+
+
 def drive(
     program: Program,
     system: System,
-    scenario: Callable[[D], object],
+    scenario: Callable[[D], object] | Series,
     *,
     runs: int = 10,
     link: Link | None = None,
@@ -377,7 +413,7 @@ def drive(
             "drive needs the program that verify passes to a check, as in "
             "verify(lambda program: drive(program, system, scenario), load_project())"
         )
-    own = OwnScenario() if trial().is_own_test else None
+    own = OwnScenario() if trial().is_own_test and not isinstance(scenario, Series) else None
     monitors: WeakKeyDictionary[Runtime, Monitor] = WeakKeyDictionary()
 
     def monitor_of(run: Runtime) -> Monitor | None:
@@ -387,9 +423,11 @@ def drive(
             monitors[run] = created
         return monitors.get(run)
 
-    def play(run: Simulation) -> None:
+    def play(run: Simulation, number: int = 0) -> None:
         driving = driver(run, monitor_of(run))
-        if own:
+        if isinstance(scenario, Series):
+            _run_explained(scenario, driving, number)
+        elif own:
             own.play(lambda: scenario(driving), run, driving.tracked)
         else:
             scenario(driving)
@@ -397,11 +435,17 @@ def drive(
     def verdict(run: Runtime) -> Violation | None:
         watching = monitor_of(run)
         found = None if watching is None else violation_from("a monitor's scan()", watching.scan())
-        return found or (violation_from("the judge", judge(run)) if judge else None)
+        found = found or (violation_from("the judge", judge(run)) if judge else None)
+        if found and isinstance(scenario, Series):
+            return replace(found, what=scenario.explained(found.what, run))
+        return found
 
     full_judge = JudgeWithView(verdict, view) if view else verdict
     try:
-        scenarios(program, system, play, runs=runs, link=link, judge=full_judge)
+        if isinstance(scenario, Series):
+            numbered_scenarios(program, system, play, scenario.numbers(), link=link, judge=full_judge)
+        else:
+            scenarios(program, system, play, runs=runs, link=link, judge=full_judge)
     except CheckViolation as failure:
         if own is None and failure.rule is None:
             failure.rule = _violated_invariant(failure)

@@ -125,6 +125,33 @@ def scenarios(
     current.evidence.append(f"{played} run{'s' * (played > 1)}" + (f" with faults ({hurt})" if hurt else ""))
 
 
+def numbered_scenarios(
+    program: Program,
+    system: System,
+    play: Callable[[Simulation, int], None],
+    numbers: Iterable[int],
+    *,
+    link: Link | None = None,
+    judge: Judge | None = None,
+) -> None:
+    """Like ``scenarios``, but call ``play(run, number)`` once for each of the `numbers`, in any budget."""
+    current, experiment = trial(), Experiment(program, system, (), judge)
+    if _skips(current, experiment, is_timed=True):
+        return
+    part, parts, _ = share.get()
+    numbers = (number for number in numbers if number % parts == part)
+    if current.replaying:
+        numbers = [int(current.replaying.seed.rpartition("/")[2])]
+    played, faults = 0, Counter[str]()
+    for number in numbers:
+        seeded = experiment.seeded(_seed(current, number))
+        faults += play_one(current, seeded, lambda run: play(run, number), link).faults  # noqa: B023
+        played += 1
+    current.evidence.append(
+        f"a sweep of {counted(played, 'run')}" + f" ({fault_counts(faults)})" * bool(faults)
+    )
+
+
 def walks(
     program: Program,
     system: System,

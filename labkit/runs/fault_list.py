@@ -13,6 +13,7 @@ from labkit.runs.excerpt import Excerpt
 from labkit.runs.fault_names import fault_counts
 from labkit.runs.interception import INTERCEPTION
 from labkit.runs.scripted import FAULTS, MESSAGE_FAULTS, Injected, ScriptedSimulation
+from labkit.runs.simulation import LATE_COPY
 
 LINES_MAX = 6
 DAMAGE = {"wiped": " with disk loss", "lost": " with loss of unsynced saves", "torn": " with a torn write"}
@@ -73,6 +74,8 @@ def _described(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
         fates = " and ".join(dict.fromkeys(FATES[one.kind] for one in group))
         arrivals = f" (arrives at {' and '.join(times)})" if times else ""
         return f"{event.node} → {event.peer} {brief(event.data, 48)} is {fates}{arrivals}"
+    if kind == LATE_COPY:
+        return f"a late copy of {event.peer} → {event.node} {brief(event.data, 48)} arrives"
     if kind in ("crash", "pause"):
         alike: dict[str, list[str]] = {}
         for one in group:

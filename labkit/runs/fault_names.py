@@ -17,6 +17,7 @@ NAMES = {
     "duplication": ("duplicated message", "duplicated messages"),
     "interception": ("intercepted message", "intercepted messages"),
     "late": ("delayed message", "delayed messages"),
+    "late copy": ("late copy of a message", "late copies of messages"),
     "link": ("link change", "link changes"),
     "loss": ("lost message", "lost messages"),
     "message rule": ("targeted message fault", "targeted message faults"),

@@ -20,6 +20,9 @@ from labkit.runs.runtime import Member, Runtime
 Predicate = Callable[[NodeId, NodeId, Any], object]
 """A function that takes (source, destination, message) and returns true to select the message."""
 
+StepObserver = Callable[[NodeId, list[Effect]], object]
+"""A function that takes a node and the effects of its handler, before they are applied."""
+
 Delivery = tuple[NodeId, NodeId, int]
 """One arrival of a message: its source, its destination, and its sequence number on that link."""
 
@@ -73,6 +76,7 @@ class Interception(Runtime):
         self._rules: list[Rule] = []
         self._held_rows: dict[Delivery, Any] = {}
         self._is_intercepting = False
+        self._observer: StepObserver | None = None
 
     def drop(self, selects: Predicate, what: str = "selected messages") -> Rule:
         """Drop every arriving message for which ``selects(source, destination, message)`` is true.
@@ -114,6 +118,12 @@ class Interception(Runtime):
         ids = self.system.node_ids if id is None else (self._members[id].id,)
         self._watch_sends()
         return self._add(Rule(self, CRASH, lambda source, *_: source in ids, _saves=saves))
+
+    def observe_steps(self, observer: StepObserver | None) -> None:
+        """Call `observer` after each handler, until this is called with None. It may add a crash rule."""
+        self._observer = observer
+        if observer is not None:
+            self._watch_sends()
 
     def _add(self, rule: Rule) -> Rule:
         self._rules.append(rule)
@@ -165,6 +175,8 @@ class Interception(Runtime):
             apply = self._apply
 
             def watched(member: Member, effects: list[Effect]) -> None:
+                if self._observer is not None:
+                    self._observer(member.id, effects)
                 if member.crash_after is None:
                     member.crash_after = self._crash_point(member, effects)
                 apply(member, effects)

@@ -25,7 +25,7 @@ from labkit.nodes.system import System, sides_of
 from labkit.runs.interception import CRASH, INTERCEPTION, Delivery, Rule
 from labkit.runs.network import Channel, Link, Network
 from labkit.runs.runtime import Derive, Member
-from labkit.runs.simulation import CONTROL, Simulation
+from labkit.runs.simulation import CONTROL, LATE_COPY, Simulation
 
 Omission = tuple[str, int, int]
 """A set of events to omit: (FAULTS, OPERATIONS or a single kind, first microsecond, last microsecond)."""
@@ -41,7 +41,7 @@ Each group has several *kinds*: a fault's key in ``Simulation.faults``, or "oper
 MESSAGE_FAULTS = ("loss", "duplication", "late", "corruption")
 FAULT_OF = {
     "crash": "crash", "pause": "pause", "partition": "partition", "cut": "partition", "slow": "slow",
-    "set_clock": "clock",
+    "set_clock": "clock", "deliver_copy": LATE_COPY,
 }  # fmt: skip
 """The kind of fault that each method injects. Repairs such as ``heal`` are never omitted."""
 METHODS = (*FAULT_OF, "crash_within", "restart", "resume", "set_link", "heal", "invoke")

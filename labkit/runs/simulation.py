@@ -23,13 +23,15 @@ from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Node
 from labkit.nodes.program import Program
 from labkit.nodes.system import System, sides_of
-from labkit.nodes.trace import DATA, ID, Event
+from labkit.nodes.trace import DATA, ID, KIND, Event
 from labkit.runs.disk import Damage
 from labkit.runs.interception import Interception
 from labkit.runs.network import Link, Network, Stream
 from labkit.runs.runtime import Derive, Ends, Member
 
 CONTROL, DELIVER, TIMER, INVOKE = range(4)
+LATE_COPY = "late copy"
+"""The key in ``Simulation.faults`` for the calls of ``deliver_copy``."""
 
 
 class Simulation(Interception):
@@ -58,6 +60,8 @@ class Simulation(Interception):
         self._cuts, self._channels = self.network.cut_links, self.network.channels
         self._heap: list[tuple[Any, ...]] = []
         self._controls: Counter[str] = Counter()
+        self._sends: list[tuple[Any, ...]] = []
+        self._sends_read = 0
         for id, member in self._members.items():
             member.timer_bits = Stream(seed, f"timers of {id}").bits
             self._push(0, CONTROL, "", id, 0, (self._boot, id))
@@ -178,6 +182,24 @@ class Simulation(Interception):
         member.skew_us, member.drift_ppm = round(skew_ms * 1000), drift_ppm
         member.is_on_time = not (skew_ms or drift_ppm)
         self._fault("clock", NetworkChange(f"{id}'s clock: {skew_ms:+g} ms, {drift_ppm:+d} ppm"))
+
+    def deliver_copy(self, id: int) -> None:
+        """Deliver a late copy of the message that has this `id` in the trace, at once.
+
+        Cut links and rules do not stop it: the copy was already on its way. A stopped node does not get it.
+        """
+        if self.system.fifo:
+            raise ValueError("FIFO links never reorder or duplicate messages; use drop or slow instead")
+        self._sends += [row for row in self._rows[self._sends_read :] if row[KIND] == "send"]
+        self._sends_read = len(self._rows)
+        if not 0 < id <= len(self._sends):  # a replay on changed code may have sent fewer messages
+            return
+        _, _, source, destination, message, _ = self._sends[id - 1]
+        member = self._members[destination]
+        if member.up and not member.paused and self.violation is None:
+            self.faults[LATE_COPY] += 1
+            self._log("deliver", destination, message, source, id)
+            self._apply(member, member.handle.deliver(source, message, member.clock_us(self.now_us)))
 
     def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> None:
         """Add an operation to the end of a client's workload."""

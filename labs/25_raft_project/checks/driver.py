@@ -20,7 +20,7 @@ from checks.log_view import known_logs
 from checks.service_invariants import MachineMonitor, SessionMonitor
 from checks.uptime import MajorityUptime
 from labkit import Link, NodeId, Operation, Simulation, System, expect, linearizable, reach
-from labkit.judging.driver import Condition
+from labkit.judging.driver import Condition, Series
 from labkit.judging.verdict import NotExercised
 from labkit.nodes.program import Program
 from labkit.runs.interception import Predicate, Rule
@@ -106,6 +106,15 @@ class Driver(labkit.Driver):
             if self._restarts:
                 run.restart(id)
 
+    def end_faults(self, group: Sequence[NodeId]) -> None:
+        """Lift all rules, restore all links, and let the servers of `group` run with accurate clocks."""
+        for rule in list(self.run._rules):
+            rule.lift()
+        self.run.heal()
+        for id in group:
+            self.run.resume(id)
+            self.set_clock_rate(id, 1)
+
     # -- faults ----------------------------------------------------------------------------------
 
     def others(self, *ids: NodeId) -> list[NodeId]:
@@ -176,6 +185,11 @@ class Driver(labkit.Driver):
 
     def elect(self, id: NodeId) -> None:
         """Help a server that hears no leader to win a new term, up to its first AppendEntries."""
+        has_won = self.try_to_elect(id, 3_000)
+        self.reach("a chosen server wins an election", lambda: has_won, 0)
+
+    def try_to_elect(self, id: NodeId, within_ms: float) -> bool:
+        """Like `elect`, but return whether the server has won."""
         monitor, last = self.monitor, max(self.monitor.leaders, default=0)
 
         def helps_a_rival(source: NodeId, to: NodeId, message: Any) -> bool:
@@ -187,12 +201,13 @@ class Driver(labkit.Driver):
 
         rivals = self.run.drop(helps_a_rival, f"RequestVotes and votes that help a rival of {id}")
         self.set_clock_rate(id, 3)
-        self.reach(
-            "a chosen server wins an election",
+        has_won = self.until(
             lambda: (term := max(monitor.leaders, default=0)) > last and monitor.leaders[term] == id,
+            within_ms,
         )
         self.set_clock_rate(id, 1)
         rivals.lift()
+        return has_won
 
     # -- clients ---------------------------------------------------------------------------------
 
@@ -281,7 +296,7 @@ class Driver(labkit.Driver):
 def drive(
     program: Program,
     milestone: int,
-    scenario: Callable[[Driver], None],
+    scenario: Callable[[Driver], None] | Series,
     *,
     servers: Sequence[int] = (3,),
     clients: str = "c1",

@@ -192,6 +192,9 @@ class ElectionMonitor:
             )
             self.fail("one vote per term", what, node, earlier, candidate)
 
+    def has_restarted(self, node: NodeId) -> bool:
+        return node in self._restarted
+
     def after_restart(self, node: NodeId) -> str:
         return f" ({node} has restarted during this run)" if node in self._restarted else ""
 

@@ -9,6 +9,7 @@ from given import RequestVote, RequestVoteReply
 from checks.driver import Driver, drive
 from checks.election_invariants import FROM_LEADER, TO_LEADER
 from checks.faults import random_faults
+from checks.sweeps import sweep_elections
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 
@@ -220,3 +221,4 @@ def votes_and_terms(program: Program) -> None:
 )
 def elections_under_faults(program: Program) -> None:
     drive(program, 1, lambda driver: random_faults(driver, 8, restarts=False), servers=(3, 4, 5), runs=12)
+    sweep_elections(program)

@@ -12,6 +12,7 @@ from checks.election_invariants import FROM_LEADER, TO_LEADER
 from checks.faults import random_faults
 from checks.leader_changes import bare_majority_after_faults
 from checks.milestone2_replication import WRITES
+from checks.sweeps import sweep_replication
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 
@@ -189,3 +190,4 @@ def replication_under_faults(program: Program) -> None:
     scenario = partial(random_faults, rounds=8, restarts=False, operations=WRITES)
     drive(program, 2, scenario, servers=(3, 5), clients="c1 c2 o1", runs=16)
     drive(program, 2, partial(bare_majority_after_faults, restarts=False), clients="c1 o1", runs=8)
+    sweep_replication(program)

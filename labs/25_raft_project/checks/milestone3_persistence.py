@@ -14,6 +14,7 @@ from checks.leader_changes import bare_majority_after_faults
 from checks.limits import TIMEOUT_MS
 from checks.milestone2_replication import WRITES
 from checks.milestone2_safety import LONG, figure_8
+from checks.sweeps import sweep_restarts
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 
@@ -410,3 +411,4 @@ def persistence_under_faults(program: Program) -> None:
     drive(program, 3, scenario, servers=(3, 5), clients="c1 c2 o1", runs=18)
     drive(program, 3, scenario, servers=(1,), clients="c1 c2", runs=2)
     drive(program, 3, partial(bare_majority_after_faults, restarts=True), clients="c1 o1", runs=8)
+    sweep_restarts(program)

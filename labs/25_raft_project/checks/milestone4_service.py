@@ -12,6 +12,7 @@ from checks.election_invariants import TO_LEADER
 from checks.faults import random_faults
 from checks.leader_changes import overtaken_write, read_in_a_second_term
 from checks.milestone2_replication import FAST, cheap_commands, concurrent_commands
+from checks.sweeps import sweep_service
 from labkit import Link, NodeId, checks
 from labkit.nodes.program import Program
 
@@ -244,3 +245,4 @@ def service_under_faults(program: Program) -> None:
     for restarts, servers, runs in (False, (3, 5), 5), (True, (3, 5), 9), (True, (7,), 2):
         scenario = partial(random_faults, rounds=8, restarts=restarts, operations=OPERATIONS)
         drive(program, 4, scenario, servers=servers, clients="c1 c2 c3 p1", runs=runs)
+    sweep_service(program)

@@ -17,6 +17,7 @@ from checks.milestone5_snapshots import (
     require_restored,
     set_threshold,
 )
+from checks.sweeps import sweep_snapshots
 from labkit import checks
 from labkit.nodes.program import Program
 
@@ -193,3 +194,4 @@ def faults_with_snapshots(driver: Driver, rounds: int = 8) -> None:
 )
 def snapshots_under_faults(program: Program) -> None:
     drive(program, 5, faults_with_snapshots, servers=(3, 5), clients="c1 c2 c3 o1", runs=14)
+    sweep_snapshots(program)

@@ -1,0 +1,150 @@
+"""``Sweep``: repeat a short run many times, with a fault at a different moment each time.
+
+Many bugs need a late message, a restart or a long outage at one particular moment, which random faults rarely
+hit. A lab divides a run of its protocol into *phases*, and a sweep tries each fault in each of them. After
+the fault, an *ending* requires progress from the state that the run is in.
+
+    sweep = Sweep([elect, replicate, fail_over], targets=["n1", "n2", "n3"], endings=[with_a_bare_majority])
+    drive(program, system, sweep.late_messages().restarts().outages())
+
+A sweep knows only what nodes send and save, so it fits every design. A phase must not require anything, and
+must limit its waits, because an earlier fault may keep it from its goal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import permutations, product
+
+from labkit.judging.driver import Driver, Series
+from labkit.judging.sweep_runs import Case, Ending, Phase, SweepRun, suspects
+from labkit.judging.verdict import BUDGETS, trial
+from labkit.runs.network import Stream
+from labkit.runs.runtime import Runtime
+
+KINDS_MAX = 20
+"""A case is repeated for at most this many kinds of step or message."""
+
+
+@dataclass
+class Sweep(Series):
+    """A run in `phases`, and the cases in which to run it. The methods that add cases return a new sweep.
+
+    `targets` are the nodes to disturb, as ``Driver.members`` accepts them. The first of the `endings` should
+    reveal what the target has forgotten, and the last one whether the others can still work with it.
+    `outage_ms` is long enough for many timeouts, and `glitch_ms` for a retransmission.
+    """
+
+    phases: Sequence[Phase]
+    targets: Sequence[str]
+    endings: Sequence[Ending]
+    outage_ms: float = 1_500
+    glitch_ms: float = 100
+    cases: tuple[Case, ...] = ()
+    _finished: set[int] = field(default_factory=set, init=False)
+
+    # -- the cases ------------------------------------------------------------------------------
+
+    def late_messages(self) -> Sweep:
+        """After each phase, deliver late copies of what a target has been sent so far, in both orders."""
+        newest_first = self._everywhere(SweepRun.deliver_newest_first, self.endings[0])
+        oldest_first = self._everywhere(SweepRun.deliver_oldest_first, self.endings[-1])
+        return self._with([*newest_first, *oldest_first])
+
+    def late_kinds(self) -> Sweep:
+        """Like ``late_messages``, but with one class of message in each run, so that none masks another."""
+        return self._with(self._everywhere(SweepRun.deliver_newest_first, self.endings[0], each="class"))
+
+    def late_at_steps(self) -> Sweep:
+        """Like ``late_messages``, but after each kind of step of the target."""
+        return self._with(self._everywhere(SweepRun.deliver_newest_first, self.endings[0], each="step"))
+
+    def restarts(self) -> Sweep:
+        """Restart a target after each kind of step, and before each save in it."""
+        return self._with(self._everywhere(SweepRun.restart, self.endings[0], each="crash point"))
+
+    def late_after_restarts(self) -> Sweep:
+        """After each phase, restart a target and deliver late copies to it."""
+        return self._with(self._everywhere(SweepRun.restart_and_deliver, self.endings[0]))
+
+    def glitches(self) -> Sweep:
+        """Cut a target off briefly after each kind of step, so that what it has just sent is lost."""
+        return self._with(self._everywhere(self._glitch, self.endings[-1], each="step"))
+
+    def held_links(self) -> Sweep:
+        """Let nothing through one link for a phase, and deliver its messages in order after the next one."""
+        cases = []
+        for phase, link in product(range(len(self.phases)), permutations(self.targets, 2)):
+            ending = self.endings[phase % len(self.endings)]
+            case = Case(SweepRun.deliver_oldest_first, link[1], self._after(phase), ending)
+            cases.append(replace(case, lost=(link,), lost_in=range(phase, phase + 1)))
+        return self._with(cases)
+
+    def outages(self) -> Sweep:
+        """Isolate a target after each phase, for many timeouts. The others go through the next phase."""
+        cases = []
+        for phase, target, ending in product(range(len(self.phases)), self.targets, self.endings):
+            case = Case(self._outage, target, self._after(phase), ending)
+            cases.append(replace(case, lost=self._links_of(target), lost_in=range(phase + 1, phase + 2)))
+        return self._with(cases)
+
+    def combinations(self, count: int) -> Sweep:
+        """Add `count` variations of the cases so far, in which a link also fails for one or two phases."""
+        random = Stream(count, "combinations")  # the same for every seed, so that the grader runs them too
+        simple = [case for case in self.cases if not case.lost]
+        links: list[tuple[tuple[str, str], ...]] = [(link,) for link in permutations(self.targets, 2)]
+        links += map(self._links_of, self.targets)
+
+        def variation(case: Case) -> Case:
+            first = random.between(max(0, case.phase - 2), case.phase)
+            lost_in = range(first, first + random.between(1, 2))
+            return replace(case, lost=random.choice(links), lost_in=lost_in, only=random.below(4))
+
+        return self._with(variation(random.choice(simple)) for _ in range(count))
+
+    def _everywhere(self, fault: Callable[[SweepRun], None], ending: Ending, each: str = "") -> list[Case]:
+        places = product(range(len(self.phases)), self.targets)
+        return [Case(fault, target, phase, ending, each) for phase, target in places]
+
+    def _after(self, phase: int) -> int:
+        return min(phase + 1, len(self.phases) - 1)
+
+    def _links_of(self, target: str) -> tuple[tuple[str, str], ...]:
+        return tuple(link for link in permutations(self.targets, 2) if target in link)
+
+    def _glitch(self, run: SweepRun) -> None:
+        run.isolate(self._links_of(run.case.target), self.glitch_ms)
+
+    def _outage(self, run: SweepRun) -> None:
+        run.isolate(self._links_of(run.case.target), self.outage_ms)
+
+    def _with(self, cases: Iterable[Case]) -> Sweep:
+        return replace(self, cases=(*self.cases, *cases))
+
+    # -- running them ---------------------------------------------------------------------------
+
+    def numbers(self) -> Iterator[int]:
+        """Yield a number for each run. The grader runs them all; a small budget runs a random sample."""
+        current = trial()
+        share = 1.0 if current.budget == "hidden" else BUDGETS[current.budget]
+        random = Stream(current.seed, f"{current.check.name}/{current.experiments}")
+        self._finished.clear()
+        for place, case in enumerate(self.cases):
+            for kind in range(KINDS_MAX if case.each and case.only is None else 1):
+                if place not in self._finished and random.chance(share):
+                    yield place * KINDS_MAX + kind
+
+    def run(self, driver: Driver, number: int) -> None:
+        """Run the case with this number."""
+        place, kind = divmod(number, KINDS_MAX)
+        case = self.cases[place]
+        run = SweepRun(driver, case, kind if case.only is None else case.only)
+        run.disturb(self.phases)
+        if run.is_last_kind:
+            self._finished.add(place)
+        case.ending(driver, case.target)
+
+    def context(self, run: Runtime) -> str:
+        """Name the late messages and the restarts of a run that has failed."""
+        return suspects(run)

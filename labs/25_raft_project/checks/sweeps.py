@@ -1,0 +1,116 @@
+"""Sweeps: the runs in `phases`, with a late message, a restart or an outage at each moment in turn.
+
+Each run ends with only a bare majority up, which must make progress. If that majority is the disturbed server
+and the most outdated other one, its election reveals any entry or vote that the disturbed server has lost.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+
+from given import ClientRequest, RequestVote, RequestVoteReply
+
+from checks.driver import Driver, drive
+from checks.election_invariants import FROM_LEADER
+from checks.limits import TIMEOUT_MS
+from checks.phases import ELECTIONS, FIVE_SERVERS, PREFIX, RIVALS, SERVICE, Phase, replication, sent_to
+from labkit import Link, NodeId
+from labkit.judging.sweeps import Sweep
+from labkit.nodes.program import Program
+from labkit.nodes.trace import DATA, ID, KIND, NODE
+
+STEADY = Link(delay_ms=(2, 2))
+ASK_AGAIN_MS = 25
+
+
+def bare_majority(driver: Driver, target: NodeId, *, outdated: bool) -> None:
+    """Stop all servers but `target` and the most or least `outdated` others. Require progress from these."""
+    monitor, has_clients = driver.monitor, bool(driver.run.system.client_ids)
+    leader = monitor.leaders.get(max(monitor.leaders, default=0))
+    others = [id for id in driver.servers if id != target]
+    others.sort(key=lambda id: (id == leader, has_clients and monitor.holds[id]), reverse=not outdated)
+    group = [target, *others[: monitor.majority - 1]]
+    stopped = others[monitor.majority - 1 :]
+    driver.crash(*stopped)
+    driver.end_faults(group)
+    if monitor.has_restarted(target):
+        tempt(driver, target)
+    when = f"after {' and '.join(stopped)} stopped"
+    if not has_clients:
+        driver.require_leader(group, when.removeprefix("after "))
+        return
+    driver.require_progress(group, when)
+    if "c2" in driver.run.system.client_ids:
+        repeat_requests(driver, monitor.leaders[max(monitor.leaders)])
+        driver.call("get", when=when)
+
+
+def tempt(driver: Driver, server: NodeId) -> None:
+    """Deliver the requests that a restarted server must refuse if it remembers its term and its vote.
+
+    It may ignore candidates for a while, so a rival's request is repeated until it replies or campaigns.
+    """
+    run, monitor = driver.run, driver.monitor
+    term = monitor.term[server]
+    for row in [row for row in sent_to(driver, server, FROM_LEADER) if row[DATA].term < term][-1:]:
+        run.deliver_copy(row[ID])
+    chosen = monitor.votes.get((server, term))
+    requests = [row for row in sent_to(driver, server, RequestVote) if row[DATA].term == term]
+    rivals = {row[NODE]: row[ID] for row in requests if chosen not in (None, row[NODE])}
+    if not rivals:
+        return
+    driver.connect()
+    for _ in range(TIMEOUT_MS[1] // ASK_AGAIN_MS + 2):
+        start = len(run.trace)
+        for id in rivals.values():
+            run.deliver_copy(id)
+        driver.wait(ASK_AGAIN_MS)
+        sent = [row[DATA] for row in run.trace.rows[start:] if (row[KIND], row[NODE]) == ("send", server)]
+        if any(isinstance(message, RequestVote | RequestVoteReply) for message in sent):
+            break
+    run.heal()
+
+
+def repeat_requests(driver: Driver, leader: NodeId) -> None:
+    """Deliver a late copy of each client's last request to the leader, which must not execute it again."""
+    for id in {row[NODE]: row[ID] for row in sent_to(driver, leader, ClientRequest)}.values():
+        driver.run.deliver_copy(id)
+
+
+def sweep_of(phases: Sequence[Phase], targets: Sequence[NodeId] = ("n1", "n2", "n3")) -> Sweep:
+    endings = partial(bare_majority, outdated=True), partial(bare_majority, outdated=False)
+    return Sweep(phases, targets, endings)
+
+
+def sweep_elections(program: Program) -> None:
+    drive(program, 1, sweep_of(ELECTIONS).late_at_steps().held_links(), link=STEADY)
+
+
+def sweep_replication(program: Program) -> None:
+    for sweep in (
+        sweep_of(replication()).late_messages().late_kinds().glitches().held_links(),
+        sweep_of(ELECTIONS).late_messages().outages(),
+    ):
+        drive(program, 2, sweep, clients="c1 o1", link=STEADY)
+    sweep = sweep_of(FIVE_SERVERS, ["n1", "n2", "n4"]).late_messages()
+    drive(program, 2, sweep, servers=(5,), clients="c1 o1", link=STEADY)
+
+
+def sweep_restarts(program: Program) -> None:
+    for phases in RIVALS, ELECTIONS, replication():
+        drive(program, 3, sweep_of(phases).restarts(), clients="c1 o1", link=STEADY)
+
+
+def sweep_service(program: Program) -> None:
+    sweep = sweep_of(SERVICE).late_messages().late_after_restarts().held_links()
+    drive(program, 4, sweep, clients="c1 c2 p1 p2", link=STEADY)
+
+
+def sweep_snapshots(program: Program) -> None:
+    for sweep in (
+        sweep_of(PREFIX).late_kinds().restarts(),
+        sweep_of(replication(threshold=1)).late_kinds().late_after_restarts().glitches(),
+        sweep_of(replication(threshold=3)).late_at_steps().restarts().held_links().combinations(40),
+    ):
+        drive(program, 5, sweep, clients="c1 c2 o1", link=STEADY)
