@@ -324,7 +324,8 @@ check("25.1")
 #   within another 5 s, even if no more commands arrive. (A new leader without a no-op entry may wait for the next command.)
 # - **Log repair.** A leader finds the point where a follower's log diverges from its own by lowering
 #   `prev_log_index` at most 10 times, even if the follower has 60 conflicting entries from one term, or lacks 60 entries.
-#   Only a value below all that it has sent to that follower in its term counts as lowering.
+#   A value counts as lowering if it is below all that the leader has sent to that follower in its term. A value that does not match the follower's log
+#   also counts if it is below all earlier ones that did not match, so a heartbeat at index 0 hides no step.
 # - **Cost.** With one client, no faults and a delay of 2 ms on every link, a command takes at most 30 ms on average. It costs at most 6 messages
 #   per follower, on top of the 100 per follower per second that an idle cluster may send. A put of 5,000 characters costs at most 10,000 bytes per follower. These limits are averages too.
 #

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import permutations, product
+from itertools import chain, permutations, product
 
 from labkit.judging.driver import Driver, Series
 from labkit.judging.sweep_runs import Case, Ending, Phase, SweepRun, suspects
@@ -62,7 +62,8 @@ class Sweep(Series):
 
     def restarts(self) -> Sweep:
         """Restart a target after each kind of step, and before each save in it."""
-        return self._with(self._everywhere(SweepRun.restart, self.endings[0], each="crash point"))
+        cases = (self._everywhere(SweepRun.restart, ending, each="crash point") for ending in self.endings)
+        return self._with(chain(*cases))
 
     def late_after_restarts(self) -> Sweep:
         """After each phase, restart a target and deliver late copies to it."""
@@ -139,6 +140,7 @@ class Sweep(Series):
         """Run the case with this number."""
         place, kind = divmod(number, KINDS_MAX)
         case = self.cases[place]
+        driver.random = Stream(number, "sweep")  # a case is the same under every seed
         run = SweepRun(driver, case, kind if case.only is None else case.only)
         run.disturb(self.phases)
         if run.is_last_kind:

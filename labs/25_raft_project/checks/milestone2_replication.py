@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
 from statistics import mean
 from typing import Any, NamedTuple
@@ -148,7 +149,7 @@ def repair_steps(
         driver.flood(old, shared)
         driver.wait(80)
         lost.lift()
-    others = driver.others(old)
+    others, old_term = driver.others(old), driver.monitor.term[old]
     driver.connect(others)
     driver.flood(old, conflicting)
     second = driver.require_leader(others, after="the leader was cut off")
@@ -158,14 +159,30 @@ def repair_steps(
     driver.run.crash(second)
     driver.run.heal()
     driver.require_progress(group, f"after {old} returned with a divergent log")
-    lowest: dict[int, int] = {}
-    steps = dict.fromkeys(driver.monitor.leaders, 0)
-    for event in sent_between_servers(driver, row):
-        if event.peer == old and isinstance(request := event.data, AppendEntries):
-            previous = lowest.get(request.term, request.prev_log_index)
-            lowest[request.term] = min(previous, request.prev_log_index)
-            steps[request.term] += request.prev_log_index < previous
-    return max(steps.values())
+    sent = [event.data for event in sent_between_servers(driver, row) if event.peer == old]
+    requests = [message for message in sent if isinstance(message, AppendEntries)]
+    by_term = ([one for one in requests if one.term == term] for term in driver.monitor.leaders)
+    return max(lowerings(of_term, old_term) for of_term in by_term)
+
+
+def lowerings(requests: Sequence[AppendEntries], old_term: int) -> int:
+    """Count how often these requests lower `prev_log_index`, for a follower whose log ends in `old_term`.
+
+    The requests that do not match are also compared among themselves. Otherwise one early heartbeat at index
+    0 would hide every step after it.
+    """
+    if not requests:
+        return 0
+    count, lowest, lowest_mismatch, is_repaired = 0, requests[0].prev_log_index, None, False
+    for request in requests:
+        index, mismatches = request.prev_log_index, request.prev_log_term > old_term and not is_repaired
+        count += index < lowest or (mismatches and lowest_mismatch is not None and index < lowest_mismatch)
+        lowest = min(lowest, index)
+        if mismatches:
+            lowest_mismatch = min(index, lowest_mismatch or index)
+        elif request.entries and request.entries[-1].term > old_term:
+            is_repaired = True
+    return count
 
 
 def log_repair(driver: Driver, **lengths: Any) -> None:

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from given import THRESHOLD_KEY, AppendEntries, ClientReply, RequestVote, RequestVoteReply
+from given import THRESHOLD_KEY, AppendEntries, ClientReply, ClientRequest, InstallSnapshot, RequestVote, RequestVoteReply
 
 from checks.driver import Driver
 from checks.election_invariants import FROM_LEADER, TO_LEADER
@@ -45,6 +45,14 @@ def ask(driver: Driver, client: NodeId, f: str, key: str = "x", value: str | Non
     """Invoke an operation, and give it time to complete."""
     driver.invoke(client, f, key, value)
     driver.until(lambda: not driver.pending(client), 3 * HEARTBEAT_MS)
+
+
+def leave_a_retry_pending(driver: Driver) -> None:
+    """An append of c2 is executed, but its reply is lost. Its retries are lost too, until the run's ending."""
+    replies = driver.drop(to="c2", kinds=ClientReply)
+    driver.invoke("c2", "append")
+    driver.until(lambda: replies.messages, 3 * HEARTBEAT_MS)
+    driver.drop("c2", kinds=ClientRequest)
 
 
 def lose_acknowledgements(driver: Driver) -> Rule:
@@ -150,6 +158,8 @@ RIVALS = [first_leader, contest_with_a_longer_log]
 
 def n3_falls_behind(driver: Driver) -> None:
     driver.connect(["n1", "n2"])
+    if "c2" in driver.run.system.client_ids:
+        leave_a_retry_pending(driver)
     write(driver, "n1", 3)
     ask(driver, "c1", "append")
 
@@ -157,18 +167,17 @@ def n3_falls_behind(driver: Driver) -> None:
 def unacknowledged_entries(driver: Driver) -> None:
     """Entries reach n2, but the leader does not learn that. Then it is cut off, and appends more."""
     lost = lose_acknowledgements(driver)
-    write(driver, "n1", 2, apart_ms=1)
+    write(driver, "n1", driver.random.between(1, 2), apart_ms=1)
     driver.wait(HEARTBEAT_MS)
     driver.connect()
     lost.lift()
-    write(driver, "n1", 6, apart_ms=1)
+    write(driver, "n1", driver.random.choice((1, 2, 3, 8)), apart_ms=1)
 
 
 def n2_brings_n3_up_to_date(driver: Driver) -> None:
     elect(driver, "n2", "n3")
     driver.wait(30)
-    write(driver, "n2")
-    ask(driver, "c1", "append")
+    write(driver, "n2", driver.random.choice((0, 1, 2, 4)))
 
 
 def n2_repairs_n1(driver: Driver) -> None:
@@ -197,20 +206,26 @@ def replication(threshold: int | None = None) -> list[Phase]:
 
 
 def commit_a_prefix(driver: Driver) -> None:
-    """n2 holds five new entries and n3 two. The leader commits the two, and n2 hears nothing more."""
-    lost = lose_acknowledgements(driver)
+    """n2 holds five new entries and n3 two. The leader commits the two, and n2 does not learn that."""
+    lost, known = lose_acknowledgements(driver), driver.monitor.committed.place
     write(driver, "n1", 2, apart_ms=1)
     driver.wait(HEARTBEAT_MS)
     later = driver.drop("n1", "n3", kinds=FROM_LEADER, where=has_data, what="further entries for n3")
     write(driver, "n1", 3, apart_ms=1)
     driver.wait(HEARTBEAT_MS)
-    driver.connect(["n1", "n3"])
+    snapshots = driver.drop(to="n2", kinds=InstallSnapshot)
+    news = driver.drop(
+        to="n2",
+        kinds=AppendEntries,
+        where=lambda _source, _to, request: request.leader_commit > known,
+        what="the new commit index for n2",
+    )
     for row in sent_to(driver, "n1", TO_LEADER):
         if row[NODE] == "n3" and ("n3", "n1", row[DATA]) in lost.messages:
             driver.run.deliver_copy(row[ID])
-    driver.wait(2 * HEARTBEAT_MS)
-    lost.lift()
-    later.lift()
+    driver.until(lambda: snapshots.messages, 3 * HEARTBEAT_MS)
+    for rule in lost, later, snapshots, news:
+        rule.lift()
 
 
 def has_data(_source: NodeId, _to: NodeId, message: Any) -> bool:
@@ -218,6 +233,31 @@ def has_data(_source: NodeId, _to: NodeId, message: Any) -> bool:
 
 
 PREFIX = [partial(first_leader, threshold=1), commit_a_prefix]
+
+
+def n3_misses_two_snapshots(driver: Driver) -> None:
+    """n3 is down while the log grows, twice. The snapshots that it is then sent are lost."""
+    lost = driver.drop(kinds=InstallSnapshot)
+    leave_a_retry_pending(driver)
+    for _ in range(2):
+        driver.crash("n3")
+        ask(driver, "c1", "append")
+        write(driver, "n1", 4)
+        driver.restart("n3")
+        driver.wait(HEARTBEAT_MS + 40)
+    driver.reboot("n3")
+    lost.lift()
+
+
+def n3_replaces_n2(driver: Driver) -> None:
+    """The leader needs n3 for a majority, so n3 catches up while new entries wait."""
+    driver.connect(["n1", "n3"])
+    write(driver, "n1", 2, apart_ms=1)
+    driver.wait(HEARTBEAT_MS + 20)
+    ask(driver, "c1", "append")
+
+
+CATCHING_UP = [partial(first_leader, threshold=2), n3_misses_two_snapshots, n3_replaces_n2]
 
 
 def minority_acknowledges(driver: Driver) -> None:
@@ -247,15 +287,13 @@ FIVE_SERVERS = [first_leader, minority_acknowledges, majority_overwrites_n1, n1_
 
 
 def reads_and_a_lost_reply(driver: Driver) -> None:
-    """n1 serves reads. It then confirms an append, commits one whose reply is lost, and freezes."""
+    """n1 serves reads. It then commits an append whose reply is lost, confirms another, and freezes."""
     for _ in range(2):
         ask(driver, "c1", "get")
     driver.connect(["n1", "n2"])
-    replies = driver.drop(to="c2", kinds=ClientReply)
-    driver.invoke("c2", "append")
+    leave_a_retry_pending(driver)
     ask(driver, "c1", "append")
     driver.run.pause("n1")
-    replies.lift()
 
 
 def read_at_a_new_leader(driver: Driver) -> None:

@@ -14,7 +14,7 @@ from given import ClientRequest, RequestVote, RequestVoteReply
 from checks.driver import Driver, drive
 from checks.election_invariants import FROM_LEADER
 from checks.limits import TIMEOUT_MS
-from checks.phases import ELECTIONS, FIVE_SERVERS, PREFIX, RIVALS, SERVICE, Phase, replication, sent_to
+from checks.phases import CATCHING_UP, ELECTIONS, FIVE_SERVERS, PREFIX, RIVALS, SERVICE, Phase, replication, sent_to
 from labkit import Link, NodeId
 from labkit.judging.sweeps import Sweep
 from labkit.nodes.program import Program
@@ -33,9 +33,12 @@ def bare_majority(driver: Driver, target: NodeId, *, outdated: bool) -> None:
     group = [target, *others[: monitor.majority - 1]]
     stopped = others[monitor.majority - 1 :]
     driver.crash(*stopped)
+    driver.restart(*group)
     driver.end_faults(group)
     if monitor.has_restarted(target):
         tempt(driver, target)
+    if outdated and has_clients and target != leader:
+        let_campaign(driver, target)
     when = f"after {' and '.join(stopped)} stopped"
     if not has_clients:
         driver.require_leader(group, when.removeprefix("after "))
@@ -70,6 +73,14 @@ def tempt(driver: Driver, server: NodeId) -> None:
         if any(isinstance(message, RequestVote | RequestVoteReply) for message in sent):
             break
     run.heal()
+
+
+def let_campaign(driver: Driver, server: NodeId) -> None:
+    """Give a server the first turn to campaign, since its RequestVote says where its log ends."""
+    candidates, known = driver.monitor.candidates, len(driver.monitor.candidates)
+    rivals = driver.drop(driver.others(server), server, kinds=RequestVote)
+    driver.until(lambda: len(candidates) > known and next(reversed(candidates))[0] == server, TIMEOUT_MS[1])
+    rivals.lift()
 
 
 def repeat_requests(driver: Driver, leader: NodeId) -> None:
@@ -109,8 +120,9 @@ def sweep_service(program: Program) -> None:
 
 def sweep_snapshots(program: Program) -> None:
     for sweep in (
-        sweep_of(PREFIX).late_kinds().restarts(),
-        sweep_of(replication(threshold=1)).late_kinds().late_after_restarts().glitches(),
-        sweep_of(replication(threshold=3)).late_at_steps().restarts().held_links().combinations(40),
+        sweep_of(PREFIX, ["n2"]).late_kinds().restarts(),
+        sweep_of(CATCHING_UP, ["n1", "n3"]).late_at_steps().glitches().restarts(),
+        sweep_of(replication(threshold=1)).late_kinds().late_after_restarts(),
+        sweep_of(replication(threshold=3)).late_messages().restarts().combinations(40),
     ):
         drive(program, 5, sweep, clients="c1 c2 o1", link=STEADY)
