@@ -360,8 +360,10 @@ class Series(ABC):
         """Return a sentence to add to the message of a failure in `run`, or ""."""
 
     def explained(self, what: str, run: Runtime) -> str:
-        """Return a failure's message with its ``context``."""
-        return f"{what.removesuffix('.')}. {context}" if (context := self.context(run)) else what
+        """Return a failure's message with the ``context`` at the end of its first line."""
+        first, newline, rest = what.partition("\n")
+        context = self.context(run)
+        return f"{first.removesuffix('.')}. {context}{newline}{rest}" if context else what
 
 
 def _violated_invariant(failure: CheckViolation) -> Requirement | None:

@@ -32,6 +32,7 @@ class Case:
 
     With `each`, the case is run once for each "step" or "crash point" of a new kind in that phase, or for each
     "class" of message; `only` selects one of them. The links in `lost` fail during the phases in `lost_in`.
+    The fault of the case `first` strikes at the end of an earlier phase, and the run continues.
     """
 
     fault: Callable[[SweepRun], None]
@@ -42,6 +43,7 @@ class Case:
     only: int | None = None
     lost: tuple[tuple[str, str], ...] = ()
     lost_in: range = range(0)
+    first: Case | None = None
 
 
 class _MomentReached(Exception):
@@ -90,12 +92,20 @@ class SweepRun:
                 elif not rules:
                     rules = [self.driver.drop(*link) for link in case.lost]
                 phase(self.driver)
+                if case.first and case.first.phase == number:
+                    self._inject_first(case.first)
             self.driver.wait(0)
         except _MomentReached:
             self.is_last_kind = False
         self.run.observe_steps(None)
         case.fault(self)
         self._lift(rules)
+        self.driver.wait(0)  # lets the monitor see the fault
+
+    def _inject_first(self, case: Case) -> None:
+        earlier = SweepRun(self.driver, case, case.only or 0)
+        earlier._phase_starts = self._phase_starts
+        case.fault(earlier)
 
     @staticmethod
     def _lift(rules: list[Rule]) -> None:

@@ -91,18 +91,20 @@ class Sweep(Series):
         return self._with(cases)
 
     def combinations(self, count: int) -> Sweep:
-        """Add `count` variations of the cases so far, in which a link also fails for one or two phases."""
+        """Add `count` of the cases so far, each after another one's fault or with a link that fails."""
         random = Stream(count, "combinations")  # the same for every seed, so that the grader runs them too
         simple = [case for case in self.cases if not case.lost]
         links: list[tuple[tuple[str, str], ...]] = [(link,) for link in permutations(self.targets, 2)]
         links += map(self._links_of, self.targets)
 
         def variation(case: Case) -> Case:
-            first = random.between(max(0, case.phase - 2), case.phase)
-            lost_in = range(first, first + random.between(1, 2))
-            return replace(case, lost=random.choice(links), lost_in=lost_in, only=random.below(4))
+            phase, case = max(0, case.phase - random.between(1, 2)), replace(case, only=random.below(4))
+            if random.chance(0.4):
+                return replace(case, lost=random.choice(links), lost_in=range(phase, phase + 2))
+            return replace(case, first=replace(random.choice(simple), phase=phase, only=random.below(3)))
 
-        return self._with(variation(random.choice(simple)) for _ in range(count))
+        later = [case for case in simple if case.phase]
+        return self._with(variation(random.choice(later)) for _ in range(count))
 
     def _everywhere(self, fault: Callable[[SweepRun], None], ending: Ending, each: str = "") -> list[Case]:
         places = product(range(len(self.phases)), self.targets)

@@ -267,21 +267,27 @@ class Driver(labkit.Driver):
 
         A new leader without a no-op cannot commit that put, so each change of leader brings another one.
         """
-        group, monitor = sorted(group or self.servers), self.monitor
-        applied = monitor.last_applied
+        group = sorted(group or self.servers)
         self.finish(*(id for id in self.run.system.client_ids if id[0] == "c"), when=when)
-        for _ in range(LEADER_CHANGES_MAX):
+        for attempt in range(1, LEADER_CHANGES_MAX + 1):
             self.call("put", "z", when=when)
-            index, term = max(monitor.first_report, default=0), monitor.committed.term
-
-            def is_applied(index: int = index) -> bool:
-                return all(applied[id] >= index for id in group)
-
-            self.within_limit(lambda: is_applied() or max(monitor.leaders, default=0) > term, group)  # noqa: B023
-            if is_applied() or max(monitor.leaders, default=0) <= term:
+            if self.require_applied(group, when, while_leader_stays=attempt < LEADER_CHANGES_MAX):
                 break
-        else:
-            self.within_limit(is_applied, group)
+
+    def require_applied(self, group: Sequence[NodeId], when: str, *, while_leader_stays: bool) -> bool:
+        """Require that `group` applies what is committed. Return False if a new leader excuses it."""
+        monitor, applied = self.monitor, self.monitor.last_applied
+        index, term = max(monitor.first_report, default=0), monitor.committed.term
+
+        def is_applied() -> bool:
+            return all(applied[id] >= index for id in group)
+
+        def is_excused() -> bool:
+            return while_leader_stays and max(monitor.leaders, default=0) > term
+
+        self.within_limit(lambda: is_applied() or is_excused(), group)
+        if is_excused() and not is_applied():
+            return False
         for id in group:
             expect(
                 applied[id] >= index,
@@ -291,6 +297,7 @@ class Driver(labkit.Driver):
                 "how a leader brings a follower up to date, and how the follower learns the commit index",
                 about=[id],
             )
+        return True
 
 
 def drive(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from itertools import pairwise
 from statistics import median
 
@@ -37,11 +38,11 @@ def idle_messages(driver: Driver, duration_ms: float) -> float:
     return len(sent_between_servers(driver, row)) / (len(driver.servers) - 1) / (duration_ms / 1000)
 
 
-def failover_times(driver: Driver, count: int) -> list[float]:
-    """Cut off the leader `count` times, and return how long each next leader took."""
+def failover_times(driver: Driver, count: int, survivors: int | None = None) -> list[float]:
+    """Cut off the leader `count` times, or all but so many `survivors`. Return the times to a new leader."""
     times = []
     for _ in range(count):
-        others = driver.others(driver.require_leader(after="the old leader was reconnected"))
+        others = driver.others(driver.require_leader(after="the old leader was reconnected"))[:survivors]
         driver.connect(others)
         start_ms = driver.run.now_ms
         driver.require_leader(others, after="the leader was cut off")
@@ -80,8 +81,8 @@ def initial_election(program: Program) -> None:
     drive(program, 1, stable_leader, link=Link(delay_ms=(5, 5)))  # only random timeouts break this symmetry
 
 
-def repeated_failover(driver: Driver) -> None:
-    typical = median(failover_times(driver, 5))
+def repeated_failover(driver: Driver, count: int = 5, survivors: int | None = None) -> None:
+    typical = median(failover_times(driver, count, survivors))
     expect(
         typical <= FAILOVER_MEDIAN_MS,
         f"the median failover took {typical:,.0f} ms; the limit is {FAILOVER_MEDIAN_MS:,} ms",
@@ -107,6 +108,7 @@ def changing_majorities(driver: Driver) -> None:
 def reelection(program: Program) -> None:
     drive(program, 1, repeated_failover, servers=(3, 5))
     drive(program, 1, changing_majorities, servers=(3, 4, 7))
+    drive(program, 1, partial(repeated_failover, count=15, survivors=3), servers=(5,))
 
 
 def lonely_candidates(driver: Driver) -> None:

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from given import THRESHOLD_KEY, AppendEntries, ClientReply, ClientRequest, InstallSnapshot, RequestVote, RequestVoteReply
+from given import THRESHOLD_KEY, AppendEntries, AppendEntriesReply, ClientReply, ClientRequest, InstallSnapshot, RequestVote, RequestVoteReply
 
 from checks.driver import Driver
 from checks.election_invariants import FROM_LEADER, TO_LEADER
@@ -26,9 +26,9 @@ HEARTBEAT_MS = 80
 """Within this time, a leader sends a heartbeat and gets the reply."""
 
 
-def sent_to(driver: Driver, receiver: NodeId, kinds: Any) -> list[tuple[Any, ...]]:
+def sent_to(driver: Driver, receiver: NodeId, kinds: Any, since: int = 0) -> list[tuple[Any, ...]]:
     """Return the "send" rows of the messages of these classes that were addressed to `receiver`."""
-    rows = driver.run.trace.rows
+    rows = driver.run.trace.rows[since:]
     return [
         row for row in rows if row[KIND] == "send" and row[PEER] == receiver and isinstance(row[DATA], kinds)
     ]
@@ -205,34 +205,52 @@ def replication(threshold: int | None = None) -> list[Phase]:
     ]
 
 
-def commit_a_prefix(driver: Driver) -> None:
-    """n2 holds five new entries and n3 two. The leader commits the two, and n2 does not learn that."""
-    lost, known = lose_acknowledgements(driver), driver.monitor.committed.place
-    write(driver, "n1", 2, apart_ms=1)
-    driver.wait(HEARTBEAT_MS)
-    later = driver.drop("n1", "n3", kinds=FROM_LEADER, where=has_data, what="further entries for n3")
+def reorder_entries(driver: Driver) -> None:
+    """n3 gets two new entries and n2 five, of which the first is late. The leader hears nothing of this."""
+    known, start = driver.monitor.committed.place, len(driver.run.trace)
+    driver.drop(
+        kinds=TO_LEADER,
+        where=lambda _source, _to, reply: reply.match_index > known or not getattr(reply, "success", True),
+        what=f"rejections, and acknowledgements beyond index {known}",
+    )
+    first = driver.drop(to="n2", kinds=AppendEntries)
+    write(driver, "n1", apart_ms=5)
+    first.lift()
+    write(driver, "n1", apart_ms=HEARTBEAT_MS)
+    driver.drop(to="n3", kinds=FROM_LEADER, where=has_data, what="further entries for n3")
     write(driver, "n1", 3, apart_ms=1)
     driver.wait(HEARTBEAT_MS)
+    for row in sent_to(driver, "n2", AppendEntries, since=start):
+        if row[DATA].entries:
+            driver.run.deliver_copy(row[ID])
+
+
+def commit_a_prefix(driver: Driver) -> None:
+    """n3's acknowledgements and n2's rejections arrive. The leader's snapshot for n2 is lost.
+
+    That snapshot ends before n2's log does, and beyond n2's commit index.
+    """
+    known = driver.monitor.committed.place
     snapshots = driver.drop(to="n2", kinds=InstallSnapshot)
-    news = driver.drop(
+    driver.drop(
         to="n2",
         kinds=AppendEntries,
         where=lambda _source, _to, request: request.leader_commit > known,
         what="the new commit index for n2",
     )
-    for row in sent_to(driver, "n1", TO_LEADER):
-        if row[NODE] == "n3" and ("n3", "n1", row[DATA]) in lost.messages:
-            driver.run.deliver_copy(row[ID])
-    driver.until(lambda: snapshots.messages, 3 * HEARTBEAT_MS)
-    for rule in lost, later, snapshots, news:
-        rule.lift()
+    replies = sent_to(driver, "n1", AppendEntriesReply)
+    acknowledgements = [row for row in replies if row[NODE] == "n3" and row[DATA].match_index > known]
+    rejections = [row for row in replies if row[NODE] == "n2" and not row[DATA].success]
+    for row in acknowledgements + rejections:
+        driver.run.deliver_copy(row[ID])
+    driver.until(lambda: snapshots.messages, HEARTBEAT_MS + 40)
 
 
 def has_data(_source: NodeId, _to: NodeId, message: Any) -> bool:
     return not isinstance(message, AppendEntries) or bool(message.entries)
 
 
-PREFIX = [partial(first_leader, threshold=1), commit_a_prefix]
+PREFIX = [partial(first_leader, threshold=1), reorder_entries, commit_a_prefix]
 
 
 def n3_misses_two_snapshots(driver: Driver) -> None:

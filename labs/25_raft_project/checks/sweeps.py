@@ -43,6 +43,9 @@ def bare_majority(driver: Driver, target: NodeId, *, outdated: bool) -> None:
     if not has_clients:
         driver.require_leader(group, when.removeprefix("after "))
         return
+    last = monitor.first_report.get(monitor.committed.place)
+    if leader in group and last and last[1].command:  # no further command may be needed for this
+        driver.require_applied(group, when, while_leader_stays=True)
     driver.require_progress(group, when)
     if "c2" in driver.run.system.client_ids:
         repeat_requests(driver, monitor.leaders[max(monitor.leaders)])
