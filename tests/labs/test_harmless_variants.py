@@ -28,6 +28,8 @@ SAMPLE = {
         "reference+replies_repeated+votes_late+long_timers+stale_answers",
         "reference+entries_twice",
         "read_index+silent_refusals+stale_answers+votes_repeated+more_saves+shuffled+short_timers",
+        "progress_tracker+pre_vote+chunked_snapshots+small_window+volatile_commit",
+        "progress_tracker+check_quorum+reads_bypass_log+catch_up_entries+long_timers",
     ],
     "26": [
         "reference+no_not_leader+stale_answers+answers_repeated+messages_twice+more_saves+long_timers",
