@@ -33,7 +33,7 @@ from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
 from grading.untrusted.limits import NOT_LOADED
 from labkit.command.update.cells import cell_digest
-from labkit.judging.explanation import fix_first, look_at, problem, reference
+from labkit.judging.explanation import fix_first, look_at, problem, reference, safety_first
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
@@ -179,7 +179,9 @@ class Grading:
         return not self._examiner.is_no_better_than_nothing(lab, verdicts)
 
     def _question(self, lab: CourseLab, verdicts: Iterable[Verdict], earns_points: bool) -> QuestionResult:
-        checks = [self._check(lab, verdict, rank) for rank, verdict in enumerate(verdicts)]
+        checks = [
+            self._check(lab, verdict, rank) for rank, verdict in enumerate(safety_first(list(verdicts)))
+        ]
         checks.sort(key=lambda check: lab.column_order.index(check["name"]))
         for check in checks:
             if check["status"] == "passed" and not earns_points:

@@ -12,7 +12,7 @@ other state: if a design avoids that state, the run ends without a failure.
 
     drive(program, system, scenario)
 
-A lab adds the steps of its own protocol, such as waiting for a leader, in a subclass.
+A lab adds the steps of its own protocol, such as moving a shard, in a subclass.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ from labkit.judging.verdict import CheckViolation, Requirement, expect, trial
 from labkit.nodes.facts import RAISED, STORM, Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
+from labkit.nodes.node_state import display_of
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.runs.explorer import Judge
@@ -66,6 +67,7 @@ class Driver:
 
     def __init__(self, run: Simulation, monitor: Any = None) -> None:
         self.run, self.monitor = run, monitor
+        run.is_directed = True
         self.servers = list(run.system.node_ids)
         self.random = Stream(run.seed, "scenario")
         self.healthy_delay_ms = run.network.default_link.delay_ms
@@ -110,6 +112,27 @@ class Driver:
         _require_text(goal)
         self.until(condition, within_ms)
         reach(self.run, goal, condition, within_ms=0)
+
+    def wait_for_leader(self, among: Parties = None, *, within_ms: float | None = None) -> NodeId:
+        """Run until exactly one running server of `among`, by default of all, leads. Return it, or else fail.
+
+        A server leads if its ``__display__`` says so with ``show.leads(...)``. A leader that is cut off may
+        not know that it was replaced, so pass the servers of the majority during a partition.
+        """
+        ids = [id for id in self.members(among) if id in self.servers]
+        limit_ms = self.progress_ms if within_ms is None else within_ms
+
+        def leaders() -> list[NodeId]:
+            nodes = {id: getattr(self.run.handle(id), "node", None) for id in ids if self.run.is_up(id)}
+            return [id for id, node in nodes.items() if display_of(node).leads]
+
+        self.until(lambda: len(leaders()) == 1, limit_ms)
+        found = leaders()
+        several = f"{' and '.join(found)} each claim to lead; pass only servers that can reach each other"
+        none = "none of them leads. A leader must say so in its __display__, with show.leads(True)"
+        waited = f"waited {limit_ms:,.0f} ms for one leader among {', '.join(ids)}"
+        expect(len(found) == 1, f"{waited}, but {several if found else none}", about=ids)
+        return found[0]
 
     def _is_violated(self) -> bool:
         if self.run.violation is None and self.monitor is not None:
@@ -246,12 +269,19 @@ class Driver:
             self.run.partition(inside, outside)
 
     def drop(self, source: Parties = None, to: Parties = None, **filters: Any) -> Rule:
-        """Drop the messages of a ``selection`` until the rule's ``lift()``. Its ``messages`` lists them."""
+        """Drop the messages of a ``selection`` until the rule's ``lift()``.
+
+        The rule's ``messages`` lists them, each as (source, destination, message).
+        """
         return self.track(self.run.drop(*self.selection(source, to, **filters)))
 
     def hold(self, source: Parties = None, to: Parties = None, *, copy: bool = False, **filters: Any) -> Rule:
         """Like ``drop``, but the rule's ``release()`` delivers them late. `copy` also delivers them now."""
         return self.track(self.run.hold(*self.selection(source, to, **filters), copy=copy))
+
+    def watch(self, source: Parties = None, to: Parties = None, **filters: Any) -> Rule:
+        """Like ``drop``, but only list the messages that are delivered. ``repair`` does not lift it."""
+        return self.run.watch(*self.selection(source, to, **filters))
 
     def selection(
         self,
@@ -405,6 +435,7 @@ def drive(
     except CheckViolation as failure:
         if own is None and failure.rule is None:
             failure.rule = _violated_invariant(failure)
+        failure.what += own.note if own else ""
         raise
     if own and trial().replaying is None:
         own.report_unused_steps()

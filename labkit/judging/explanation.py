@@ -7,6 +7,7 @@ stopped for another reason, such as an exception, because the code may well obey
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
 from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Verdict, main_cause
@@ -21,6 +22,10 @@ STOPPED_BY = {
     Cause.MALFORMED_RESULT: "the check could not use a result of your code",
 }
 HEADLINE_MAX = 160
+STORM_ADVICE = (
+    "the handlers in the cycle: what should change in each round, so that it ends? "
+    "If it is a retry, make it wait for a timer"
+)
 
 
 def broken_rule(verdict: Verdict) -> str:
@@ -41,6 +46,8 @@ def look_at(verdict: Verdict) -> str:
         return verdict.blame
     if not problem(verdict):
         return verdict.check.look_at
+    if is_storm(verdict) and "\n" in verdict.what:  # the further lines show the cycle
+        return STORM_ADVICE
     exercise, frames = verdict.check.exercise, _frames(verdict)
     # A frame is in a file, or in a section such as "exercise 1.2, cell 7".
     sections = [file.partition(",")[0] for file, _ in frames]
@@ -68,9 +75,39 @@ def problem(verdict: Verdict) -> str:
         return reasons[0]
     if _frames(verdict):
         return "an exception was raised"
-    if verdict.counterexample and verdict.counterexample.rule == STORM:
+    if is_storm(verdict):
         return "the nodes send too many messages"
     return ""
+
+
+def is_storm(verdict: Verdict) -> bool:
+    """Whether the check was stopped by a message storm."""
+    return verdict.counterexample is not None and verdict.counterexample.rule == STORM
+
+
+def _is_unsafe(verdict: Verdict) -> bool:
+    """Whether the check found a run that violates a safety property. Every untimed schedule does."""
+    example = verdict.counterexample
+    if example is None or is_storm(verdict):
+        return False
+    return example.is_unsafe or example.setup.get("kind") == "schedule"
+
+
+def seeks_cause_of_storm(verdicts: Sequence[Verdict]) -> bool:
+    """Whether the first failure is a storm, and a later check may yet find a safety violation."""
+    failed = [verdict for verdict in verdicts if verdict.status == "failed"]
+    is_over = any(_is_unsafe(one) or Cause.NEVER_RETURNED in one.causes for one in failed)
+    return bool(failed) and is_storm(failed[0]) and not is_over
+
+
+def safety_first(verdicts: Sequence[Verdict]) -> list[Verdict]:
+    """Return the verdicts in order, but if the first failure is a storm, put a safety violation before it."""
+    ordered = list(verdicts)
+    failed = [place for place, verdict in enumerate(verdicts) if verdict.status == "failed"]
+    unsafe = [place for place in failed if _is_unsafe(verdicts[place])]
+    if unsafe and is_storm(verdicts[failed[0]]):
+        ordered.insert(failed[0], ordered.pop(unsafe[0]))
+    return ordered
 
 
 def headline(message: str) -> str:

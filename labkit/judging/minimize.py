@@ -11,6 +11,10 @@ in any of these cases:
 - A safety property is violated.
 - The run passes without any faults.
 - The check declares itself *reducible*: a correct program passes it with any subset of the faults.
+
+The second case does not apply to the faults of a *directed* run (``Simulation.is_directed``), except those
+that its links draw at random. They are the premise of its assertions. With only some of them, a correct
+program may fail too, and the message would mention a fault that the run no longer has.
 """
 
 from __future__ import annotations
@@ -23,7 +27,15 @@ from typing import Any, NamedTuple
 
 from labkit.judging.watchdog import NeverReturned
 from labkit.nodes.facts import Violation
-from labkit.runs.scripted import FAULTS, FOREVER, OPERATIONS, Injected, Omission, ScriptedSimulation
+from labkit.runs.scripted import (
+    FAULTS,
+    FOREVER,
+    MESSAGE_FAULTS,
+    OPERATIONS,
+    Injected,
+    Omission,
+    ScriptedSimulation,
+)
 
 EVENTS = {"public": 400_000, "small": 6_000, "hidden": 0, "soak": 0}
 """The number of events (``ScriptedSimulation.cost``) to spend on minimizing a failure, by budget name."""
@@ -73,7 +85,9 @@ class Minimizer:
 
     def minimize(self) -> Outcome:
         """Return the smallest failing run found. Faults are minimized first, as they explain the failure."""
-        groups = [group for group in (FAULTS, OPERATIONS) if self._may_omit(group)]
+        has_premise = self.best.run.is_directed and not (self.best.is_unsafe or self._reducible)
+        candidates = MESSAGE_FAULTS if has_premise else (FAULTS, OPERATIONS)
+        groups = [group for group in candidates if self._may_omit(group)]
         before = None
         while self.best is not before:
             before = self.best

@@ -17,6 +17,7 @@ from labkit.runs.simulation import Simulation
 
 CALLER = 3
 """The stack level of the test that called ``drive``, for warnings."""
+RELEASE_ADVICE = "end that fault before release(), and wait before you inject the next one"
 
 
 class OwnScenario:
@@ -28,6 +29,9 @@ class OwnScenario:
         # Rules are identified by their position, because their descriptions can differ between runs.
         self._rules: dict[int, str] = {}
         self._used_rules: set[int] = set()
+        self._lost_releases: list[str] = []
+        self.note = ""
+        """What a failure of the latest run should add to its message."""
 
     def play(self, scenario: Callable[[], object], run: Simulation, rules: Sequence[Rule]) -> None:
         """Call `scenario`, which advances `run` and appends to `rules`."""
@@ -41,6 +45,8 @@ class OwnScenario:
             self._record(run, rules)
 
     def _record(self, run: Simulation, rules: Sequence[Rule]) -> None:
+        self._lost_releases = self._lost_releases or run.lost_releases
+        self.note = "".join(f"\nNote: {text}; {RELEASE_ADVICE}" for text in run.lost_releases[:1])
         self._has_queued |= any(map(run.queued, run.system.client_ids))
         self._has_started |= bool(run.history.operations)
         for position, rule in enumerate(rules):
@@ -59,6 +65,8 @@ class OwnScenario:
         for position, what in self._rules.items():
             if position not in self._used_rules:
                 warn(f"this rule had no effect in any run: {what}", stacklevel=CALLER)
+        for text in self._lost_releases[:1]:
+            warn(f"{text}; {RELEASE_ADVICE}", stacklevel=CALLER)
         if self._has_queued and not self._has_started:
             warn("no operation started in any run; call driver.finish() after invoke", stacklevel=CALLER)
 

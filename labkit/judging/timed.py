@@ -21,7 +21,7 @@ from labkit.judging.minimize import EVENTS, Minimizer, Outcome
 from labkit.judging.replayed import Replayed
 from labkit.judging.verdict import CheckViolation, NotExercised, Trial, failure_of
 from labkit.nodes import printing, stops
-from labkit.nodes.counterexample import Counterexample, Step
+from labkit.nodes.counterexample import STATE_THEN, Counterexample, Step
 from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import explain, origin
@@ -38,8 +38,9 @@ from labkit.runs.scripted import FAULTS, OPERATIONS, Omission, ScriptedSimulatio
 from labkit.runs.shrink import STEPS_MAX, counterexample
 from labkit.runs.simulation import Simulation
 from labkit.runs.step_recorder import Watched, steps_of
+from labkit.runs.storm import storm_in
 from labkit.runs.subjects import Subjects
-from labkit.runs.summary import formatted_step, progress_line, state_lines
+from labkit.runs.summary import formatted_step, progress_line, state_lines, storm_state_lines
 from labkit.runs.timing_feasibility import pace_of
 from labkit.state.conflicts import Moment
 
@@ -74,8 +75,13 @@ class _Scenario:
     random_state: tuple[Any, ...]
     """The state of the ``random`` module before the run, in case a handler uses it."""
 
-    def attempt(self, omitted: Sequence[Omission], program: Program | None = None) -> Outcome:
-        """Repeat the run without the `omitted` faults and operations.
+    def attempt(
+        self,
+        omitted: Sequence[Omission],
+        program: Program | None = None,
+        stop: tuple[int, Violation] | None = None,
+    ) -> Outcome:
+        """Repeat the run without the `omitted` faults and operations. ``ScriptedSimulation`` explains `stop`.
 
         If the scenario raises an unexpected exception, the outcome's ``cause`` is None.
         """
@@ -88,6 +94,7 @@ class _Scenario:
             link=self.link,
             derive=experiment.derive,
             omitted=omitted,
+            stop=stop,
         )
         token = printing.sample.set(None)
         try:
@@ -114,8 +121,16 @@ class _Scenario:
                 frames = traceback.walk_tb(error.__traceback__)
                 lines = [(frame.f_code, line) for frame, line in frames if not _is_simulator(frame)]
                 return self._violation(error), lines
-        violation = self.experiment.verdict(run)
+        violation = self._hidden_by_storm(run) or self.experiment.verdict(run)
         return violation, violation and (violation.rule, origin(violation.what))
+
+    def _hidden_by_storm(self, run: Simulation) -> Violation | None:
+        """If a message storm ended the run, return a safety violation that the judge finds in it."""
+        if run.violation and run.violation.rule == STORM and self.experiment.judge:
+            with suppress(Exception):  # a judge may expect a complete run
+                found = self.experiment.judge(run)
+                return found if found and found.safety else None
+        return None
 
     def _violation(self, error: AssertionError) -> Violation:
         """Convert a failed assertion. In a learner's own test, the message also shows the failing line."""
@@ -197,9 +212,14 @@ def _shrink_and_fail(scenario: _Scenario, run: Simulation, violation: Violation,
     found = _shrunk(
         current, replace(experiment, gaps=gaps, pace=pace, duplicates=duplicates), violation, schedule
     )
-    if found.setup["kind"] != "run" or violation.rule == STORM or isinstance(experiment.program, type):
-        raise failure_of(violation, found)
     outcome = Outcome(run, violation, cause, ())  # type: ignore[arg-type]
+    found = replace(found, is_unsafe=outcome.is_unsafe and violation.rule != STORM)
+    if found.setup["kind"] != "run" or isinstance(experiment.program, type):
+        raise failure_of(violation, found)
+    if violation.rule == STORM:
+        with suppress(Exception):  # a value that cannot be formatted must not change the verdict
+            found = _described_storm(scenario, found, run, violation)
+        raise failure_of(violation, found)
     is_done = current.replaying is not None and "omitted" in current.replaying.setup
     events = EVENTS[current.budget] if current.minimizes and _is_local(scenario) else 0
     if events > 3 * len(run.trace) and (first := scenario.attempt(())).cause == cause:
@@ -216,11 +236,29 @@ def _is_local(scenario: _Scenario) -> bool:
     return isinstance(scenario.current.program or scenario.experiment.program, LocalProgram)
 
 
+def _watched(scenario: _Scenario, events: int) -> Watched:
+    """Wrap the program to record a run of `events` events."""
+    limit = WATCHED_MAX if scenario.current.budget == "public" and _is_local(scenario) else STEPS_MAX
+    return Watched(scenario.experiment.program, with_states=events <= limit)  # type: ignore[arg-type]
+
+
+def _described_storm(
+    scenario: _Scenario, found: Counterexample, run: Simulation, violation: Violation
+) -> Counterexample:
+    """Repeat the run up to the first round of the storm's cycle, and describe that part of it."""
+    if (storm := storm_in(run.trace)) is None:
+        return found
+    violation, last = storm.described(violation, run.events, run.now_ms), storm.round[-1]
+    watched = _watched(scenario, last.number)
+    again = scenario.attempt((), watched, (last.number, violation))
+    if again.run.events != last.number:  # the program is nondeterministic
+        return replace(found, what=violation.what)
+    return replace(_described(scenario, found, again, violation, watched, storm.numbers), events=run.events)
+
+
 def _record_and_fail(scenario: _Scenario, found: Counterexample, outcome: Outcome) -> NoReturn:
     """Repeat the run to record the node states, and raise CheckViolation with the counterexample."""
-    current, program = scenario.current, scenario.experiment.program
-    limit = WATCHED_MAX if current.budget == "public" and _is_local(scenario) else STEPS_MAX
-    watched = Watched(program, with_states=outcome.run.events <= limit)  # type: ignore[arg-type]
+    current, watched = scenario.current, _watched(scenario, outcome.run.events)
     again = scenario.attempt(outcome.omitted, watched)
     violation = again.violation
     # If the failure does not recur, the program is nondeterministic.
@@ -234,26 +272,36 @@ def _record_and_fail(scenario: _Scenario, found: Counterexample, outcome: Outcom
 
 
 def _described(
-    scenario: _Scenario, found: Counterexample, outcome: Outcome, violation: Violation, watched: Watched
+    scenario: _Scenario,
+    found: Counterexample,
+    outcome: Outcome,
+    violation: Violation,
+    watched: Watched,
+    cycle: Sequence[int] = (),
 ) -> Counterexample:
-    """Return `found` with an excerpt of the recorded run, a summary, and a script that repeats the run."""
+    """Return `found` with an excerpt of the recorded run, a summary, and a script that repeats the run.
+
+    The recorded run of a storm ends with the steps of its `cycle`, so its script would not repeat the storm.
+    """
     run = outcome.run
-    excerpt = Excerpt(run, steps_of(run.trace, watched), Subjects(run, violation))
+    excerpt = Excerpt(run, steps_of(run.trace, watched), Subjects(run, violation), cycle)
     setup = {key: value for key, value in found.setup.items() if key != "script"}
     setup["broke"] = excerpt.steps[-1:] == [excerpt.violating]
     setup["summary"] = {
         "minimized": _reduction(setup.get("original", {}), run),
         "faults": fault_lines(run, excerpt),
         "progress": progress_line(run, excerpt),
-        "state": state_lines(run, excerpt, watched.final),
+        "state": [] if cycle else state_lines(run, excerpt, watched.final),
         "focus": excerpt.focus.number,
         "ranking": [step.number for step in excerpt.ranked],
     }
+    if cycle:
+        setup["summary"][STATE_THEN] = storm_state_lines(excerpt, watched.final)
     if outcome.omitted:
         setup["omitted"] = [list(omission) for omission in outcome.omitted]
     # A script cannot recreate a wrapper around the program, such as Byzantine.
     is_wrapped = scenario.experiment.program is not scenario.current.program
-    if not is_wrapped and run.calls <= CALLS_MAX:
+    if not (is_wrapped or cycle) and run.calls <= CALLS_MAX:
         with suppress(NotPlainData):
             setup["script"] = run.script()
     steps = tuple(formatted_step(step, excerpt) for step in excerpt.steps)
@@ -266,6 +314,8 @@ def _described(
     last = (steps[-1].step, excerpt.all[-1].state_before) if excerpt.all[-1] is excerpt.violating else None
     moments = (Moment(step.number, step.row, step.node, step.state) for step in excerpt.all)
     replicas = final_comparison(run, scenario.experiment.judge, violation, watched.final, moments, last)
+    if replicas and cycle:
+        replicas = replicas._replace(title="Replicas after the first round of the cycle")
     return replace(found, replicas=replicas)
 
 

@@ -32,6 +32,8 @@ HEAD_MAX = 120
 """The width at which the first line of a step is wrapped."""
 MINIMIZED, FAULTS, LAST_PROGRESS, FINAL_STATE = "minimized", "faults", "last progress", "final state"
 """The labels of the rows in a counterexample's summary."""
+STATE_THEN = "state then"
+"""The label of the row that replaces FINAL_STATE for a message storm: the state when its cycle began."""
 NODE_HARNESS = "by hand"
 """The ``kind`` in the setup of a counterexample that comes from a single-node unit test."""
 
@@ -110,10 +112,20 @@ class FormattedStep:
         return [change for change in self.changes if not _is_repeated(change[2], shown)]
 
     @property
+    def only_counts(self) -> bool:
+        """Whether the step has no other result than a change of numbers."""
+        is_silent = not (self.sent or self.note or self.printed)
+        return (
+            is_silent
+            and bool(self.changes)
+            and all(old.isdigit() and new.isdigit() for _, old, new in self.changes)
+        )
+
+    @property
     def details(self) -> list[str]:
         """The step's results as text: state changes, sent messages and the note."""
         results, note = [*map(as_words, self.news), *self.sent], [self.note] if self.note else []
-        # In a timed run, the note describes faults. Put it first, because long text is truncated at the end.
+        # In a timed run, the note describes faults, which explain the other results.
         return results + note if self.number is None else note + results
 
     def encoded(self) -> list[Any]:
@@ -150,7 +162,8 @@ class Counterexample:
     ``rule`` names the invariant, and ``what`` describes the violation. ``events`` is the length of the
     schedule before minimization. ``setup`` holds the JSON values that a replay needs to rebuild the system
     (nodes, clients, options). ``replicas`` compares the servers' state at the failure. It is stored with the
-    counterexample, but is not part of its hash.
+    counterexample, but is not part of its hash. Neither is ``is_unsafe``, which marks a timed run that
+    violates a safety property.
     """
 
     check: str
@@ -161,6 +174,7 @@ class Counterexample:
     seed: str
     setup: Mapping[str, Any]
     replicas: Comparison | None = field(default=None, compare=False)
+    is_unsafe: bool = field(default=False, compare=False)
 
     @property
     def schedule(self) -> tuple[Step, ...]:
@@ -182,6 +196,8 @@ class Counterexample:
         raw = self._hashed_part()
         if self.replicas:
             raw["replicas"] = self.replicas.encoded()
+        if self.is_unsafe:
+            raw["unsafe"] = True
         if any(step.leaders_before or step.leaders_after for step in self.steps):
             raw["leaders"] = [[list(step.leaders_before), list(step.leaders_after)] for step in self.steps]
         return raw
@@ -203,7 +219,7 @@ class Counterexample:
             replicas = Comparison.from_encoded(raw["replicas"]) if "replicas" in raw else None
         except (KeyError, TypeError, ValueError) as error:
             raise ValueError(f"this is not a counterexample for this lab: {error}") from error
-        return cls(steps=steps, replicas=replicas, **rest)
+        return cls(steps=steps, replicas=replicas, is_unsafe="unsafe" in raw, **rest)
 
     def save(self, folder: Path) -> Path:
         """Atomically write the counterexample to ``<name>.json`` in `folder`."""
@@ -223,7 +239,7 @@ class Counterexample:
     def steps_text(self, last: int | None = None, details: int = DETAILS_MAX) -> str:
         """Format all steps, or only the final `last` steps.
 
-        Each step's results take up at most `details` extra lines.
+        A step's state changes are shortened if its results take up more than `details` extra lines.
         """
         heads = self.heads(last)
         width = min(40, max(map(len, heads), default=0))
@@ -264,6 +280,7 @@ class Counterexample:
             (FAULTS, "\n".join(map(str, known.get("faults", ()))) or "none"),
             (LAST_PROGRESS, known.get("progress")),
             (FINAL_STATE, "\n".join(map(str, known.get("state", ())))),
+            (STATE_THEN, "\n".join(map(str, known.get(STATE_THEN, ())))),
         ]
         return [(label, str(text)) for label, text in rows if text]
 
@@ -271,11 +288,21 @@ class Counterexample:
         """Return (number, step) pairs for all steps, or for only the final `last` steps.
 
         If the steps have a ``ranking``, the `last` most relevant steps are returned instead, in order.
+        Otherwise, ticks that only count are not among the final steps.
         """
         numbered = list(enumerate(self.steps, 1))
         if relevant := self.ranking[: last or None]:
             return [(number, step) for number, step in numbered if step.number in relevant]
-        return numbered[-(last or 0) :]
+        ticks = self._counting_ticks(last)
+        return [(number, step) for number, step in numbered if number not in ticks][-(last or 0) :]
+
+    def _counting_ticks(self, last: int | None) -> set[int]:
+        """If only `last` steps fit, return the numbers of the ticks that count towards a later timeout."""
+        if not last or last >= len(self.steps) or self.ranking:
+            return set()
+        timers = [(number, one) for number, one in enumerate(self.steps, 1) if one.step.kind == "timer"]
+        latest = {one.step: number for number, one in timers}
+        return {number for number, one in timers if one.only_counts and number < latest[one.step]}
 
     def position_of(self, step: int | str) -> int | None:
         """Return the number in ``numbered`` of the step that the debugger calls `step`, if it is included."""
@@ -296,6 +323,10 @@ class Counterexample:
             how = "shrunk from" if self.setup.get("kind", "schedule") == "schedule" else "an excerpt of"
             heading += f" ({how} {self.events:,})"
         shown = f"the {last} most relevant" if self.ranking else f"the last {last}"
+        if ticks := self._counting_ticks(last):
+            shown = (
+                f"the last {len(self.numbered(last))}, without {counted(len(ticks), 'tick')} that only count"
+            )
         return f"{heading}, showing {shown}" if last and last < len(self.steps) else heading
 
 
@@ -320,18 +351,21 @@ def _with_references(formatted: FormattedStep, later: list[tuple[int, FormattedS
 
 
 def _lines(head: str, formatted: FormattedStep, width: int, details: int) -> list[str]:
-    """Format a step on one line if it fits; otherwise wrap its results onto up to `details` more lines."""
+    """Format a step on one line if it fits; otherwise wrap its results onto more lines.
+
+    The last state changes are left out if the results need more than `details` lines. Messages never are.
+    """
     joined = "; ".join(formatted.details)
     if len(head) <= width + 7 and len(joined) + width <= LINE_MAX:
         return [f"{head:<{width + 9}}{joined}".rstrip()]
-    margin = " " * 9
-    return [
-        *textwrap.wrap(head, HEAD_MAX, subsequent_indent=margin + "    ", break_on_hyphens=False),
-        *textwrap.wrap(
-            joined, LINE_MAX, initial_indent=margin, subsequent_indent=margin,
-            max_lines=details, placeholder=" …",
-        ),
-    ]  # fmt: skip
+    margin, news = " " * 9, formatted.news
+    for count in range(len(news), -1, -1):
+        more = [("…", "", counted(len(news) - count, "more change"))] if count < len(news) else []
+        joined = "; ".join(replace(formatted, changes=(*news[:count], *more)).details)
+        lines = textwrap.wrap(joined, LINE_MAX, initial_indent=margin, subsequent_indent=margin)
+        if len(lines) <= details or count <= 1:
+            break
+    return [*textwrap.wrap(head, HEAD_MAX, subsequent_indent=margin + "    ", break_on_hyphens=False), *lines]
 
 
 # Released names.

@@ -77,6 +77,25 @@ def set_link(ends: Iterable[NodeId], settings: Mapping[str, Any]) -> NetworkChan
     return NetworkChange(f"{' → '.join(ends) or 'all links'}: {what}")
 
 
+def set_clock(id: NodeId, ahead_ms: float, drift_ppm: int) -> NetworkChange:
+    """Describe a clock that is `ahead_ms` ahead at the moment, and gains `drift_ppm`.
+
+    >>> set_clock("n1", 0, 5_000_000), set_clock("n2", -200, -45_000)
+    ("n1's clock runs 6 times as fast", "n2's clock runs 4.5% slow, and is 200 ms behind")
+    """
+    rate = 1 + drift_ppm / 1_000_000
+    if rate >= 2:
+        speed = f"{rate:.3g} times as fast"
+    elif rate <= 0.5:
+        speed = f"at {100 * rate:.3g}% of the normal rate"
+    elif drift_ppm:
+        speed = f"{abs(drift_ppm) / 10_000:.3g}% {'fast' if drift_ppm > 0 else 'slow'}"
+    else:
+        speed = "at the normal rate"
+    offset = f", and is {abs(ahead_ms):,.0f} ms {'ahead' if ahead_ms > 0 else 'behind'}"
+    return NetworkChange(f"{id}'s clock runs {speed}{offset if abs(ahead_ms) >= 1 else ''}")
+
+
 def heal(*ids: NodeId) -> NetworkChange:
     """Describe the repair of all links of the given nodes, or of the whole network."""
     return NetworkChange(f"{' '.join(ids)} healed".strip(), "heal", nodes=ids)

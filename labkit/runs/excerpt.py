@@ -21,9 +21,12 @@ from labkit.runs.scripted import FAULTS, MESSAGE_FAULTS, Injected, ScriptedSimul
 from labkit.runs.step_recorder import RunStep, interleaved
 from labkit.runs.subjects import NOTHING, Subjects
 from labkit.runs.suspicion import Suspicion
+from labkit.state.diff import differences
 
 EXCERPT_MAX = 25
 """The maximum number of steps in an excerpt."""
+BEFORE_CYCLE_MAX = 6
+"""The maximum number of steps that an excerpt shows besides the cycle of a message storm."""
 NODES_MAX = 7
 """The maximum number of nodes in the SHOWN most relevant steps. A diagram with more nodes is unreadable."""
 PATH_MAX = 60
@@ -39,16 +42,21 @@ class Excerpt:
 
     ``ranked`` lists the same steps with the most relevant first, for a report that cannot show all of them.
     ``focus`` is the step to look at first, and ``moves`` lists every step that moves a subject value.
+    For a message storm, `cycle` has the numbers of the steps in its first round.
     """
 
-    def __init__(self, run: ScriptedSimulation, steps: Sequence[RunStep], subjects: Subjects) -> None:
+    def __init__(
+        self, run: ScriptedSimulation, steps: Sequence[RunStep], subjects: Subjects, cycle: Sequence[int] = ()
+    ) -> None:
         self._run, self.all, self.subjects = run, steps, subjects
+        self.cycle = [steps[number - 1] for number in cycle]
         self._rows, self.servers = [step.row for step in steps], frozenset(run.system.node_ids)
         # If the servers did nothing but boot, analyze the clients' states too.
         if not any(step.previous for step in steps if step.node in self.servers):
             self.servers = frozenset(run.trace.nodes)
         self.moves = self._moves()
         self.violating = self.step_at(run.violation.at) if run.violation else None
+        self.is_unsafe = bool(self.violating or subjects.is_safety)
         self.operations = subjects.operations or ([] if run.violation or self.moves else self._stalled())
         self._paths = [path for operation in self.operations if (path := self.path_of(operation))]
         faults = list({one.time_us: one for one in run.injected_of(FAULTS)}.values())
@@ -56,8 +64,8 @@ class Excerpt:
         self._decisive = self._around_last_fault()
         self._symptom = self._find_symptom()
         after_boot = [step for step in self._decisive[:1] if step.previous]  # a first boot shows nothing
-        self.focus = self.violating or next(iter(after_boot), self._symptom)
-        self.ranked: list[RunStep] = []
+        self.focus = next(iter(self.cycle), self.violating or next(iter(after_boot), self._symptom))
+        self.ranked = list(self.cycle)
         self._choose()
         self.steps = sorted(self.ranked, key=lambda step: step.number)
 
@@ -102,6 +110,11 @@ class Excerpt:
         """Fill ``ranked``. Each line takes a few steps from one source, in order of priority."""
         suspicion = Suspicion(self.all, self.servers, self._suspects(), self.subjects, self._horizon())
         suspicious = suspicion.ranked(self.ranked)
+        if self.cycle:
+            self._add(interleaved(map(_changes_about_peer, self.cycle)), BEFORE_CYCLE_MAX - 2)
+            self._add(self._restarts(), 1)
+            self._add(suspicious, len(self.cycle) + BEFORE_CYCLE_MAX - len(self.ranked))
+            return
         # The symptom, and the likeliest causes. Most reports show at least these.
         self._add([self.focus, *self._violation(), *self._decisive[:2]], 4)
         self._add(self._path_steps(), 2)
@@ -110,7 +123,8 @@ class Excerpt:
         self._add(self._path_steps(), 1)
         self._add(self._restarts(), 1)
         self._add(self._final_loop(suspicion), 2)
-        self._add(self._symptom.causes() if self.violating else (), 3)
+        causes = (step for step in self._symptom.causes() if step.previous or step.deliveries)
+        self._add(causes if self.violating else (), 3)
         # More from the same sources.
         self._add(suspicious, 3)
         self._add(self._near_faults(), 2)
@@ -131,8 +145,16 @@ class Excerpt:
 
     def _fits(self, step: RunStep) -> bool:
         """Whether `step` is new and, if the diagram would show it, leaves the diagram readable."""
+        if step.only_counts and not self._needs_tick(step):
+            return False
         lanes = {node for one in (*self.ranked, step) for node in (one.node, one.event.peer) if node}
         return step not in self.ranked and (len(self.ranked) >= SHOWN or len(lanes) <= NODES_MAX)
+
+    def _needs_tick(self, step: RunStep) -> bool:
+        """Whether to show a tick that only counts. One is enough to show that a stalled node is running."""
+        if self.is_unsafe:
+            return step in self._violation()
+        return not any(one.only_counts for one in self.ranked)
 
     def _varied(self, steps: Iterable[RunStep], limit: int) -> Iterator[RunStep]:
         """Yield `steps`, but skip a step if `limit` similar ones are already chosen."""
@@ -214,7 +236,7 @@ class Excerpt:
 
     def _final_loop(self, suspicion: Suspicion) -> Iterable[RunStep]:
         """If the run did not make progress, return what the servers kept doing instead."""
-        return () if self.violating or self.subjects.is_safety else suspicion.final_loop()
+        return () if self.is_unsafe else suspicion.final_loop()
 
     def _restarts(self) -> list[RunStep]:
         """Return the restarts of the nodes involved, sorted by their relevance to the chosen steps."""
@@ -310,6 +332,21 @@ class Excerpt:
 
     def _carried(self, events: Iterable[Event]) -> frozenset[object]:
         return NOTHING.union(*(self.subjects.within(event.data) for event in events))
+
+
+def _changes_about_peer(delivery: RunStep) -> Iterator[RunStep]:
+    """Yield the steps that last changed each value that a message's receiver stores under its sender's id.
+
+    If such a step handles a message, the step that sent the message follows.
+    """
+    step, seen = delivery.previous, set[object]()
+    while step and step.previous:
+        paths = {
+            one.path for one in differences(step.state_before, step.state) if delivery.event.peer in one.path
+        }
+        if paths - seen:
+            yield from islice(step.causes(), 2 if step.event.kind == "deliver" else 1)
+        step, seen = step.previous, seen | paths
 
 
 def _around_crash(node: str, earlier: Sequence[RunStep], later: Sequence[RunStep]) -> list[RunStep]:

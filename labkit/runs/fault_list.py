@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 
+from labkit.nodes.facts import STORM
 from labkit.nodes.formatting import brief, cut
 from labkit.nodes.network_change import Ends, NetworkChange
 from labkit.nodes.trace import ID, KIND, NODE, TIME, Event
@@ -153,4 +154,7 @@ def _outage(run: ScriptedSimulation, fault: Injected) -> str:
         how = DAMAGE.get(run.fault_details.get(fault.row, ""), "")
     else:
         how = f" while handling {type(event.data).__name__ if event.kind == 'deliver' else 'a ' + event.kind}"
-    return f"{how}, permanently" if time_us is None else f"{how}, until {milliseconds(time_us)}"
+    if time_us is not None:
+        return f"{how}, until {milliseconds(time_us)}"
+    is_cut_short = run.violation and run.violation.rule == STORM  # the report omits the rest of a storm
+    return how if is_cut_short else f"{how}, permanently"

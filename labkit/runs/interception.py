@@ -14,7 +14,7 @@ from typing import Any
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Effect
-from labkit.nodes.trace import DATA, ID
+from labkit.nodes.trace import DATA, ID, NODE, PEER
 from labkit.runs.runtime import Member, Runtime
 
 Predicate = Callable[[NodeId, NodeId, Any], object]
@@ -23,7 +23,7 @@ Predicate = Callable[[NodeId, NodeId, Any], object]
 Delivery = tuple[NodeId, NodeId, int]
 """One arrival of a message: its source, its destination, and its sequence number on that link."""
 
-DROP, HOLD, COPY, CRASH = "drop", "hold", "copy", "crash"
+DROP, HOLD, COPY, CRASH, WATCH = "drop", "hold", "copy", "crash", "watch"
 INTERCEPTION = "interception"
 """The key in ``Simulation.faults`` for the number of messages dropped, held or copied by rules."""
 
@@ -32,8 +32,10 @@ INTERCEPTION = "interception"
 class Rule:
     """A fault that affects every message selected by a predicate, until ``lift`` is called.
 
-    ``messages`` lists the (source, destination, message) triples selected so far. For a rule that crashes a
-    node, ``node`` is the id of the crashed node, or None before the crash.
+    ``messages`` lists the (source, destination, message) triples selected so far, oldest first. A message is
+    added when it is due to arrive, not when it is sent, and stays in the list after ``lift`` and ``release``.
+    A rule that crashes a node adds the message as it is sent. Its ``node`` is the id of the crashed node, or
+    None before the crash.
     """
 
     _run: Interception = field(repr=False)
@@ -47,7 +49,9 @@ class Rule:
 
     def lift(self) -> None:
         """Stop selecting messages. Messages that are already held remain so until ``release`` is called."""
-        if self in self._run._rules:
+        if self in self._run._watchers:
+            self._run._watchers.remove(self)
+        elif self in self._run._rules:
             self._run._rules.remove(self)
             if self._action != CRASH:
                 self._run._announce(NetworkChange(f"no longer {self.what}", "lift", rule=self.what))
@@ -70,8 +74,15 @@ class Interception(Runtime):
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self.goals: list[tuple[str, bool]] = []
+        self.is_directed = False
+        """Whether the scenario's assertions presuppose its faults, so that minimizing must keep them."""
+        self.lost_releases: list[str] = []
+        """A sentence for each message that a rule released, and that was then dropped."""
         self._rules: list[Rule] = []
+        self._watchers: list[Rule] = []
+        self._released: set[int] = set()  # the ids of rows in ``_held_rows``
         self._held_rows: dict[Delivery, Any] = {}
+        self._last_rule = ""  # the description of the rule that last dropped or held a message
         self._is_intercepting = False
 
     def drop(self, selects: Predicate, what: str = "selected messages") -> Rule:
@@ -91,6 +102,12 @@ class Interception(Runtime):
         if copy:
             return self._add(Rule(self, COPY, selects, f"copying {what} for later delivery"))
         return self._add(Rule(self, HOLD, selects, f"holding back {what}"))
+
+    def watch(self, selects: Predicate, what: str = "selected messages") -> Rule:
+        """Record the selected messages that are delivered from now on. This is not a fault."""
+        self._watchers.append(rule := Rule(self, WATCH, selects, f"watching {what}"))
+        self._is_intercepting = True
+        return rule
 
     def crash_after_sending(self, id: NodeId | None, selects: Predicate) -> Rule:
         """Crash node `id`, or any server if `id` is None, right after the node sends a selected message.
@@ -128,11 +145,16 @@ class Interception(Runtime):
         `send_row` is the message's "send" row, in the format of the trace.
         """
         action = self._action_for(delivery, send_row[DATA])
+        if self._watchers and action in (None, COPY):
+            for rule in self._watchers:
+                if rule._selects(*(sent := (delivery[0], delivery[1], send_row[DATA]))):
+                    rule.messages.append(sent)
         if action is None:
             return False
         self.faults[INTERCEPTION] += 1
         if action == DROP:
             self._log("drop", delivery[1], send_row[DATA], delivery[0], send_row[ID])
+            self._note_loss(send_row, f"a rule is {self._last_rule}")
         else:
             self._held_rows[delivery] = send_row
         return action != COPY
@@ -154,7 +176,14 @@ class Interception(Runtime):
             one.messages.append((source, destination, message))
             if one._action != DROP:
                 one._held.append(delivery)
+        self._last_rule = rule.what if rule else ""
         return rule._action if rule else COPY
+
+    def _note_loss(self, send_row: Any, reason: str) -> None:
+        """Add a dropped message to ``lost_releases`` if a rule had released it."""
+        if id(send_row) in self._released:
+            message = f"{type(send_row[DATA]).__name__} from {send_row[NODE]} to {send_row[PEER]}"
+            self.lost_releases.append(f"a released {message} was not delivered, because {reason}")
 
     def _watch_sends(self) -> None:
         """Wrap ``_apply`` to check each handler's sends and saves against the crash rules.
@@ -196,6 +225,7 @@ class Interception(Runtime):
         if send_row := self._held_rows.get(
             (source, destination, count)
         ):  # a replay on changed code may try to release a message that was never held
+            self._released.add(id(send_row))
             self._deliver_now(source, destination, send_row)
 
     def _deliver_now(self, source: NodeId, destination: NodeId, send_row: Any) -> None:

@@ -13,9 +13,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
 from heapq import heappop
 from typing import Any, NamedTuple
 
+from labkit.nodes.facts import Violation
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId, canonical, decode, encode
 from labkit.nodes.network_change import Ends, NetworkChange
@@ -62,7 +64,10 @@ class Injected(NamedTuple):
 
 
 class ScriptedSimulation(Simulation):
-    """A ``Simulation`` that records a script, and skips the faults and operations in `omitted`."""
+    """A ``Simulation`` that records a script, and skips the faults and operations in `omitted`.
+
+    If `stop` is (a number of events, a violation), the run ends with that violation after those events.
+    """
 
     def __init__(
         self,
@@ -73,6 +78,7 @@ class ScriptedSimulation(Simulation):
         link: Link | None = None,
         derive: Iterable[Derive] = (),
         omitted: Iterable[Sequence[Any]] = (),
+        stop: tuple[int, Violation] | None = None,
     ) -> None:
         super().__init__(program, system, seed=seed, link=link, derive=derive)
         self.injected: list[Injected] = []
@@ -80,7 +86,7 @@ class ScriptedSimulation(Simulation):
         """By time, the partitions that were made through ``network``. They are never omitted."""
         self.cuts_at: dict[int, frozenset[Ends]] = {}
         """By time, the links that were cut after the scenario's last call at that time."""
-        self._work = 0
+        self._work, self._stop = 0, stop
         self._link = link or Link()
         self._calls: list[tuple[Any, ...]] = []
         self._omitted: dict[str, list[tuple[int, int]]] = {}
@@ -112,8 +118,8 @@ class ScriptedSimulation(Simulation):
         return super().run(until_ms)
 
     def injected_of(self, group: str) -> list[Injected]:
-        """Return the injected events that belong to `group`, which is FAULTS or OPERATIONS."""
-        return [one for one in self.injected if group_of(one.kind) == group]
+        """Return the injected events that belong to `group`: FAULTS, OPERATIONS or a single kind."""
+        return [one for one in self.injected if group in (one.kind, group_of(one.kind))]
 
     def timers(self, id: NodeId) -> list[Any]:
         """Return the names of the pending timers of node `id`."""
@@ -159,6 +165,8 @@ class ScriptedSimulation(Simulation):
         def record(*arguments: Any, **options: Any) -> None:
             if self._is_nested:
                 return method(*arguments, **options)
+            if self.violation:  # the run has ended, so a report must not show a later fault
+                return None
             if name.endswith("partition"):
                 arguments = tuple(sides_of(arguments))
             kind = f"{OPERATIONS} of {arguments[0]}" if name == "invoke" and arguments else FAULT_OF.get(name)
@@ -192,7 +200,9 @@ class ScriptedSimulation(Simulation):
 
     def _add(self, rule: Rule) -> Rule:
         """Install a rule unless it is omitted. Crash rules are omitted later, in ``_crash_point``."""
-        is_kept = rule._action == CRASH or self._injects(INTERCEPTION, len(self._rows))
+        is_kept = rule._action == CRASH or (
+            not self.violation and self._injects(INTERCEPTION, len(self._rows))
+        )
         return super()._add(rule) if is_kept else rule
 
     def _action_for(self, delivery: Delivery, message: Any) -> str | None:
@@ -225,6 +235,8 @@ class ScriptedSimulation(Simulation):
         if member.crash_after is not None and not self._injects("crash", len(self._rows) - 1):
             member.crash_after = None
         super()._apply(member, effects)
+        if self._stop and self.events == self._stop[0]:
+            self.violation = replace(self._stop[1], at=len(self._rows) - 1)
 
     def _arrivals(self, channel: Channel, message: Any) -> list[tuple[int, Any]]:
         """Like ``Network.arrivals``, but without the omitted faults.

@@ -177,7 +177,8 @@ class Simulation(Interception):
         member = self._members[id]
         member.skew_us, member.drift_ppm = round(skew_ms * 1000), drift_ppm
         member.is_on_time = not (skew_ms or drift_ppm)
-        self._fault("clock", NetworkChange(f"{id}'s clock: {skew_ms:+g} ms, {drift_ppm:+d} ppm"))
+        ahead_ms = (member.clock_us(self.now_us) - self.now_us) / 1000
+        self._fault("clock", network_change.set_clock(id, ahead_ms, drift_ppm))
 
     def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> None:
         """Add an operation to the end of a client's workload."""
@@ -217,6 +218,8 @@ class Simulation(Interception):
             else:
                 self.faults["cut" if member.up else "sent to a crashed node"] += 1
                 self._rows.append((now, "drop", id, source, message, number))
+                if self._released:
+                    self._note_loss(data, "the link is cut" if member.up else f"{id} is down")
         elif kind == TIMER:
             self._fire(member, data)
         elif member.up:

@@ -18,7 +18,7 @@ from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.program import Program
 from labkit.nodes.trace import HANDLERS, Event, Trace, event_of
 from labkit.state.declaration import Snapshot
-from labkit.state.diff import changed_keys
+from labkit.state.diff import changed_keys, differences
 
 State = Mapping[str, Any]
 
@@ -85,7 +85,7 @@ class RunStep:
     the node crashed in this step, only the first `cut` effects were applied. `state` is the node's
     state after the step, or is empty if it was not recorded. `deliveries` and `timeouts` are the
     steps that this step caused. `lost` lists the drop events of messages that were sent in this step and
-    never arrived.
+    never arrived. `only_counts` marks a periodic timer that does nothing but change numbers, as a tick does.
     """
 
     number: int
@@ -100,6 +100,7 @@ class RunStep:
     timeouts: list[RunStep] = field(default_factory=list)
     lost: list[Event] = field(default_factory=list)
     is_duplicate: bool = False
+    only_counts: bool = False
     cut: int | None = None
     leaders_before: tuple[NodeId, ...] = ()
     leaders_after: tuple[NodeId, ...] = ()
@@ -136,7 +137,9 @@ class RunStep:
 
     @property
     def changes_state(self) -> bool:
-        """Whether this step changed an attribute or wrote to stable storage."""
+        """Whether this step changed an attribute or wrote to stable storage. Counting ticks is no change."""
+        if self.only_counts:
+            return False
         return not self.keeps_state or any(effect.kind == "save" for effect in self.effects)
 
     @property
@@ -208,8 +211,19 @@ def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
                 causes[event.id if kind == "send" else (node, event.data[0])] = latest[node]
     for step in steps:
         step.lost = [event for event in step.lost if event.id not in delivered]
+        step.only_counts = _only_counts(step)
     _add_leaders(steps, trace)
     return steps
+
+
+def _only_counts(step: RunStep) -> bool:
+    if step.event.kind != "timer" or step.cut is not None or len(step.effects) != 1:
+        return False
+    repeats = step.effects[0].kind == "set_timer" and step.effects[0].data[0] == step.event.data
+    return repeats and all(
+        {type(change.old), type(change.new)} <= {int, float}
+        for change in differences(step.state_before, step.state)
+    )
 
 
 def _add_leaders(steps: list[RunStep], trace: Trace) -> None:

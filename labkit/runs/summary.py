@@ -6,6 +6,7 @@ key.
 
 from __future__ import annotations
 
+import textwrap
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -22,10 +23,12 @@ from labkit.runs.fault_list import milliseconds
 from labkit.runs.scripted import ScriptedSimulation
 from labkit.runs.step_recorder import RunStep, State
 from labkit.state.declaration import Snapshot
-from labkit.state.text import VALUE_MAX, listed, readable
+from labkit.state.text import SHORT_MAX, VALUE_MAX, listed, readable
 from labkit.state.values import Text, is_same, public
 
 SENDS_SHOWN, NODES_SHOWN, STATE_MAX = 2, 3, 150
+STORM_STATE_LINES, STORM_STATE_COLUMNS = 4, 100
+"""The space for one node's state at the beginning of a message storm."""
 
 
 def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
@@ -41,14 +44,19 @@ def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
     return FormattedStep(
         Step(event.kind, step.node, event.peer, data, step.cut),
         (*gone, *news),
-        tuple(_results(step)),
-        "; ".join(_fault_notes(step)),
+        tuple(_results(step, excerpt)),
+        "; ".join([*_cycle_note(step, excerpt), *_fault_notes(step)]),
         round((event.time_us or 0) / 1000, 1),
         printed_by(step.intended),
         step.number,
         step.leaders_before,
         step.leaders_after,
     )
+
+
+def _cycle_note(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
+    if step in excerpt.cycle:
+        yield f"CYCLE {excerpt.cycle.index(step) + 1} of {len(excerpt.cycle)}"
 
 
 def _fault_notes(step: RunStep) -> Iterator[str]:
@@ -64,15 +72,19 @@ def _fault_notes(step: RunStep) -> Iterator[str]:
         yield f"NOT DONE: {', '.join(texts[:3])}"
 
 
-def _results(step: RunStep) -> Iterator[str]:
+def _results(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
     sent = sendings((one.peer or "", one.data) for one in step.effects if one.kind == "send")
-    yield from sent[:SENDS_SHOWN]
+    awaited = {step.event.peer, *(one.node for one in step.deliveries if one in excerpt.steps)}
+    shown = sorted(sent, key=lambda one: awaited.isdisjoint(one.peers))[:SENDS_SHOWN]
+    yield from (one for one in sent if one in shown)  # prefer a reply, and messages that the excerpt delivers
     if sent[SENDS_SHOWN:]:
         yield f"sends {counted(len(sent) - SENDS_SHOWN, 'other message')}"
     if saved := _saved([one.data for one in step.effects if one.kind == "save"]):
         yield f"saves {saved}"
-    if step.is_restart:
-        timers = [brief(one.data[0]) for one in step.effects if one.kind == "set_timer"]
+    timers = [brief(one.data[0]) for one in step.effects if one.kind == "set_timer"]
+    # A run can stall because messages keep postponing a timeout.
+    postpones = step.event.kind == "deliver" and timers and not (step.timeouts or excerpt.is_unsafe)
+    if step.is_restart or postpones:
         yield f"sets timer {', '.join(timers[:3])}" if timers else "sets no timer"
     for one in step.effects:
         if one.kind in ("ok", "fail", "info"):
@@ -106,7 +118,7 @@ def progress_line(run: ScriptedSimulation, excerpt: Excerpt) -> str:
 
     Return "" if the failure is a safety violation, or if the run made progress until near its end.
     """
-    if excerpt.violating or excerpt.subjects.is_safety:
+    if excerpt.is_unsafe:
         return ""
     for operation in excerpt.operations[:1]:
         if operation.outcome != "ok" and (path := excerpt.path_of(operation)):
@@ -168,6 +180,24 @@ def state_lines(run: ScriptedSimulation, excerpt: Excerpt, states: dict[str, Sna
     return lines
 
 
+def storm_state_lines(excerpt: Excerpt, states: dict[str, Snapshot]) -> list[str]:
+    """Format the states of the nodes in a storm's cycle, starting with what each stores about the others."""
+    nodes = list(dict.fromkeys(step.node for step in excerpt.cycle))[:NODES_SHOWN]
+    lines = [f"after the first round of the cycle (step {excerpt.cycle[-1].number})"]
+    for id in nodes:
+        state, about_peers, others = public(states[id].attributes), list[str](), list[str]()
+        for name in (name for name in _by_relevance(state, excerpt) if name in state):
+            value = state[name]
+            peers = [peer for peer in nodes if peer != id and type(value) is dict and peer in value]
+            about_peers += [f"{name}[{peer!r}] = {brief(value[peer], STATE_MAX)}" for peer in peers]
+            others += [] if peers else [f"{name} = {brief(value, STORM_STATE_COLUMNS)}"]
+        text = f"{id}: {'; '.join(about_peers + sorted(others, key=lambda one: len(one) > SHORT_MAX))}"
+        lines += textwrap.wrap(
+            text, STORM_STATE_COLUMNS, subsequent_indent="    ", max_lines=STORM_STATE_LINES, placeholder=" …"
+        )
+    return lines
+
+
 def _state_line(run: ScriptedSimulation, excerpt: Excerpt, id: str, state: State) -> str:
     """Format as many of one node's attributes as fit on a line, and then its timers."""
     shown = public(state)
@@ -186,7 +216,7 @@ def _by_relevance(state: State, excerpt: Excerpt) -> list[str]:
     """Order attribute names: those with a subject value, then those that the excerpt changes, then others."""
     names = list(excerpt.subjects.held_in(state))
     for step in excerpt.ranked:
-        if step.previous:
+        if step.previous and not step.only_counts:
             names += [name for name in step.after if not is_same(step.before.get(name), step.after[name])]
     return list(dict.fromkeys([*names, *state]))
 

@@ -37,9 +37,18 @@ def cut(text: str, limit: int) -> str:
 
 def brief(value: Any, limit: int | None = None) -> str:
     """Like ``readable``, but without quotes around a simple string, and with a default limit of one line."""
-    limit = limit or (MESSAGE_MAX if is_message(value) else VALUE_MAX)
+    limit = limit or (_message_limit(value) if is_message(value) else VALUE_MAX)
     is_bare = type(value) is str and _BARE.fullmatch(value)
     return cut(_abbreviated(value), limit) if is_bare else readable(value, limit)
+
+
+def _message_limit(message: Any) -> int:
+    """Return MESSAGE_MAX, or more if a field would be omitted otherwise. Any field may be the wrong one."""
+    if short_form_of(message):
+        return MESSAGE_MAX
+    shown = _shown_fields(message, is_exact=False)
+    lengths = (len(label) + min(FIELD_MIN, len(_prefix(part, FIELD_MIN))) + 2 for label, part in shown)
+    return min(2 * MESSAGE_MAX, max(MESSAGE_MAX, len(type(message).__name__) + sum(lengths)))
 
 
 def readable(value: Any, limit: int = UNLIMITED, *, is_exact: bool = False) -> str:

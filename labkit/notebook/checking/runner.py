@@ -14,7 +14,7 @@ from typing import Any
 
 from labkit.judging import parallel
 from labkit.judging.evidence import Cause
-from labkit.judging.explanation import headline
+from labkit.judging.explanation import headline, safety_first, seeks_cause_of_storm
 from labkit.judging.inspector import EXPLAIN, ONLY_WARN
 from labkit.judging.load_errors import with_load_error
 from labkit.judging.verdict import Check, Verdict, main_cause
@@ -46,7 +46,9 @@ def run_job(job: Job, executor: Executor, ticker: Ticker | None = None) -> Repor
     suite = Suite(job)
     report = executor(suite, ticker or Ticker())
     problems, sections = suite.loaded.problems, job.bundle.sections
-    verdicts = tuple(with_load_error(verdict, problems, sections) for verdict in report.verdicts)
+    verdicts = tuple(
+        with_load_error(verdict, problems, sections) for verdict in safety_first(report.verdicts)
+    )
     for verdict in verdicts:
         if verdict.status == "failed":
             failures.save(job.lab, verdict)
@@ -84,7 +86,7 @@ def is_part(exercise: str) -> bool:
 
 
 def in_process(suite: Suite, ticker: Ticker) -> Report:
-    """Run the checks in this process. Only the first counterexample is minimized.
+    """Run the checks in this process. Only the counterexample that the report explains is minimized.
 
     If a call never returns, the remaining checks are skipped, because each could wait for the watchdog again.
     """
@@ -92,7 +94,7 @@ def in_process(suite: Suite, ticker: Ticker) -> Report:
     for number, check in enumerate(suite.checks, 1):
         ticker.running(number, len(suite.checks), check.title)
         is_first = not any(verdict.counterexample for verdict in report.verdicts)
-        verdict = suite.run(check, minimize=is_first)
+        verdict = suite.run(check, minimize=is_first or seeks_cause_of_storm(report.verdicts))
         report = replace(report, verdicts=(*report.verdicts, verdict), left=report.left - 1)
         if report.never_returned:
             break
@@ -107,10 +109,12 @@ def in_workers(suite: Suite, ticker: Ticker) -> Report:
     for verdict, output in workers.verdicts(suite, [(check, suite.job.seed) for check in checks]):
         report = replace(report, verdicts=(*report.verdicts, verdict), left=report.left - 1)
         printed += output
-        if report.left and verdict.status != "failed":
+        seeks_cause = seeks_cause_of_storm(report.verdicts)
+        if report.left and (verdict.status != "failed" or seeks_cause):
             done = len(report.verdicts)
             ticker.running(done + 1, len(checks), checks[done].title)
-        ticker.show(report)
+        if not seeks_cause:  # a later failure may replace the storm
+            ticker.show(report)
     sys.stdout.write(printed)
     return report
 

@@ -20,6 +20,7 @@ from selectors import EVENT_READ, DefaultSelector
 from typing import Any
 
 from labkit.judging import minimize
+from labkit.judging.explanation import seeks_cause_of_storm
 from labkit.judging.parallel import decoded, encoded
 from labkit.judging.verdict import Check, Verdict
 from labkit.notebook.checking.suite import Job, Suite
@@ -42,12 +43,15 @@ def verdicts(
 ) -> Iterator[tuple[Verdict, str]]:
     """Yield each task's verdict and printed output, in order, up to and including the first failure.
 
+    If that is a message storm, continue up to the first violation of a safety property.
+
     On Windows, in a browser, or if a check needs a real cluster (which this process must manage), no workers
     are started, and the checks run in this process.
     """
     if sys.platform in ("win32", "emscripten") or any(check.runtime != "simulation" for check, _ in tasks):
         processes = 0
     requests = [(suite.checks.index(check), seed) for check, seed in tasks]
+    failed: list[Verdict] = []
     with ExitStack() as stack:
         pool = _WorkerPool(suite.job, requests, stack, PROCESSES if processes is None else processes)
         for index, (check, seed) in enumerate(tasks):
@@ -58,7 +62,9 @@ def verdicts(
                 verdict, printed = decoded(check, result, suite.program.classes), result["printed"]
             yield verdict, printed
             if verdict.status == "failed":
-                return
+                failed.append(verdict)
+                if not seeks_cause_of_storm(failed):
+                    return
 
 
 def with_output(run: Callable[[], Verdict]) -> tuple[Verdict, str]:

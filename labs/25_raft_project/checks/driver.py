@@ -166,9 +166,8 @@ class Driver(labkit.Driver):
         terms = ", ".join(f"{id} in term {self.monitor.term[id]}" for id in group)
         expect(
             leader,
-            f"{', '.join(group)} are a connected majority, "
-            f"but {PROGRESS_MS:,} ms after {after} they have no leader "
-            f"whose AppendEntries reach the others. They last sent messages as follows: {terms}",
+            f"{', '.join(group)} are a connected majority, but have no leader whose AppendEntries reach "
+            f"the others {PROGRESS_MS:,} ms after {after}. They last sent messages as follows: {terms}",
             "the election timer: is it random, and always running on followers and candidates?",
             about=group,
         )

@@ -24,6 +24,7 @@ class Faults:
         self.driver, self.run, self.random = driver, driver.run, driver.random
         self._rules: list[tuple[int, Any]] = []
         self._round = 0
+        self.run.is_directed = False
         network = [self.cut_off_leader, self.partition, self.cut_one_way, self.delay, self.pause, self.hurry]
         crashes = [self.crash_leader, self.crash_some, self.crash_after_send, self.crash_in_handler]
         self.kinds: list[Callable[[], None]] = [self.cut_off_leader, *self.random.some(network)]

@@ -25,6 +25,7 @@ OPERATIONS = ("get", "get", "append", "append", "put")
 def random_fault(driver: Driver) -> None:
     """Inject one fault of the fault model, in a random group or the controller."""
     run, random = driver.run, driver.random
+    run.is_directed = False
     groups = [CONTROLLER, *driver.groups]
     group = random.choice(groups)
     leader, server = driver.leader(group), random.choice(driver.members(group))
