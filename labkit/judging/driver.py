@@ -17,10 +17,9 @@ A lab adds the steps of its own protocol, such as moving a shard, in a subclass.
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field
 from inspect import isroutine
 from types import ModuleType
 from typing import Any, Protocol, TypeVar
@@ -29,8 +28,9 @@ from weakref import WeakKeyDictionary
 from labkit.judging.goals import reach
 from labkit.judging.own_scenarios import OwnScenario, require_own_classes, violation_from
 from labkit.judging.randomized_testing import numbered_scenarios, scenarios
+from labkit.judging.series import Series
 from labkit.judging.verdict import CheckViolation, Requirement, expect, trial
-from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, Violation
+from labkit.nodes.facts import RAISED, STORM, Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node_state import display_of
@@ -51,6 +51,8 @@ Parties = str | Sequence[str] | None
 
 START_MS = 10
 """How long ``finish`` waits for a client to start its next operation, in addition to ``System.gap_ms``."""
+INSTANT_MS = 0.002
+"""A wait that only separates two faults. The minimizer tells faults apart by their times."""
 
 
 class Monitor(Protocol):
@@ -285,6 +287,13 @@ class Driver:
         """Like ``drop``, but only list the messages that are delivered. ``repair`` does not lift it."""
         return self.run.watch(*self.selection(source, to, **filters))
 
+    def deliver_copies(self, ids: Iterable[int]) -> None:
+        """Deliver late copies of the messages with these ids in the trace, in order, despite any fault."""
+        for id in ids:
+            self.wait(INSTANT_MS)
+            self.run.deliver_copy(id)
+        self.wait(INSTANT_MS)
+
     def selection(
         self,
         source: Parties = None,
@@ -374,28 +383,6 @@ def _require_text(goal: object) -> None:
 D = TypeVar("D", bound=Driver)
 
 
-class Series(ABC):
-    """Numbered scenarios that ``drive`` runs once each, such as the cases of a ``Sweep``."""
-
-    @abstractmethod
-    def numbers(self) -> Iterator[int]:
-        """Yield the numbers to run. Each run ends before the next number is asked for."""
-
-    @abstractmethod
-    def run(self, driver: Driver, number: int) -> None:
-        """Run one scenario. It must depend only on `number` and the run, so that it can be replayed."""
-
-    @abstractmethod
-    def context(self, run: Runtime) -> str:
-        """Return a sentence to add to the message of a failure in `run`, or ""."""
-
-    def explained(self, what: str, run: Runtime) -> str:
-        """Return a failure's message with the ``context`` at the end of its first line."""
-        first, newline, rest = what.partition("\n")
-        context = self.context(run)
-        return f"{first.removesuffix('.')}. {context}{newline}{rest}" if context else what
-
-
 def _violated_invariant(failure: CheckViolation) -> Requirement | None:
     """Return the invariant as the broken rule, since the title of a scripted check describes its scenario."""
     check, example = trial().check, failure.counterexample
@@ -404,18 +391,27 @@ def _violated_invariant(failure: CheckViolation) -> Requirement | None:
     return Requirement(example.rule, look_at=check.look_at)
 
 
-def _run_explained(series: Series, driver: Driver, number: int) -> None:
-    """Run one scenario of a series, and add its context to a failed assertion or the monitor's violation."""
-    run = driver.run
-    try:
-        series.run(driver, number)
-    except CheckViolation as failure:
-        if run.violation is None:
-            failure.what = series.explained(failure.what, run)
-            failure.args = (failure.what,)
-        elif run.violation.rule not in (RAISED, STORM, UNWRITTEN):
-            run.violation = replace(run.violation, what=series.explained(run.violation.what, run))
-        raise
+@dataclass
+class _Judges:
+    """The monitor and the judge of ``drive``. Each run gets a monitor of its own."""
+
+    monitor: Callable[[Any], Monitor] | None
+    judge: Judge | None
+    series: Series | None
+    _monitors: WeakKeyDictionary[Runtime, Monitor] = field(default_factory=WeakKeyDictionary)
+
+    def monitor_of(self, run: Runtime) -> Monitor | None:
+        if self.monitor is not None and run not in self._monitors:
+            if not hasattr(created := self.monitor(run), "scan"):
+                raise TypeError(f"monitor(run) must return an object with a scan method, not {created!r}")
+            self._monitors[run] = created
+        return self._monitors.get(run)
+
+    def verdict(self, run: Runtime) -> Violation | None:
+        watching = self.monitor_of(run)
+        found = None if watching is None else violation_from("a monitor's scan()", watching.scan())
+        found = found or (violation_from("the judge", self.judge(run)) if self.judge else None)
+        return self.series.explained(found, run) if found and self.series else found
 
 
 def drive(
@@ -445,37 +441,23 @@ def drive(
             "drive needs the program that verify passes to a check, as in "
             "verify(lambda program: drive(program, system, scenario), load_project())"
         )
-    own = OwnScenario() if trial().is_own_test and not isinstance(scenario, Series) else None
-    monitors: WeakKeyDictionary[Runtime, Monitor] = WeakKeyDictionary()
-
-    def monitor_of(run: Runtime) -> Monitor | None:
-        if monitor is not None and run not in monitors:
-            if not hasattr(created := monitor(run), "scan"):
-                raise TypeError(f"monitor(run) must return an object with a scan method, not {created!r}")
-            monitors[run] = created
-        return monitors.get(run)
+    series = scenario if isinstance(scenario, Series) else None
+    own = OwnScenario() if trial().is_own_test and not series else None
+    judges = _Judges(monitor, judge, series)
 
     def play(run: Simulation, number: int = 0) -> None:
-        driving = driver(run, monitor_of(run))
+        driving = driver(run, judges.monitor_of(run))
         if isinstance(scenario, Series):
-            _run_explained(scenario, driving, number)
+            scenario.play(driving, number)
         elif own:
             own.play(lambda: scenario(driving), run, driving.tracked)
         else:
             scenario(driving)
 
-    def verdict(run: Runtime) -> Violation | None:
-        watching = monitor_of(run)
-        found = None if watching is None else violation_from("a monitor's scan()", watching.scan())
-        found = found or (violation_from("the judge", judge(run)) if judge else None)
-        if found and isinstance(scenario, Series):
-            return replace(found, what=scenario.explained(found.what, run))
-        return found
-
-    full_judge = JudgeWithView(verdict, view) if view else verdict
+    full_judge = JudgeWithView(judges.verdict, view) if view else judges.verdict
     try:
-        if isinstance(scenario, Series):
-            numbered_scenarios(program, system, play, scenario.numbers(), link=link, judge=full_judge)
+        if series:
+            numbered_scenarios(program, system, play, series.numbers(), link=link, judge=full_judge)
         else:
             scenarios(program, system, play, runs=runs, link=link, judge=full_judge)
     except CheckViolation as failure:

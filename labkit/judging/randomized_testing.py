@@ -147,9 +147,8 @@ def numbered_scenarios(
         seeded = experiment.seeded(_seed(current, number))
         faults += play_one(current, seeded, lambda run: play(run, number), link).faults  # noqa: B023
         played += 1
-    current.evidence.append(
-        f"a sweep of {counted(played, 'run')}" + f" ({fault_counts(faults)})" * bool(faults)
-    )
+    listed = f" ({fault_counts(faults)})" if faults else ""
+    current.evidence.append(f"a sweep of {counted(played, 'run')}{listed}")
 
 
 def walks(

@@ -7,7 +7,7 @@ from dataclasses import dataclass, fields
 from enum import Enum
 from typing import Any
 
-from labkit.judging.driver import Driver
+from labkit.judging.driver import INSTANT_MS, Driver
 from labkit.nodes.formatting import brief
 from labkit.nodes.message import NodeId, is_message
 from labkit.nodes.node import Effect
@@ -18,10 +18,8 @@ from labkit.runs.runtime import Runtime
 Phase = Callable[[Any], object]
 """A function of the driver that takes a run one stage further."""
 Ending = Callable[[Any, str], object]
-"""A function of the driver and the fault's target. It ends the faults of the phases, and requires progress."""
+"""A function of the driver and the fault's target. It ends the phases' faults, and requires progress."""
 
-COPY_GAP_MS = 0.002
-"""The time between two late copies. The minimizer tells faults apart by their times."""
 LATE_US = 10_000
 """A message that arrives after more than this is late."""
 
@@ -30,7 +28,7 @@ LATE_US = 10_000
 class Case:
     """The faults of a run: `fault` strikes `target` at the end of phase `phase`, and `ending` follows.
 
-    With `each`, the case is run once for each "step" or "crash point" of a new kind in that phase, or for each
+    With `each`, the case is run once for each new kind of "step" or "crash point" in that phase, or for each
     "class" of message; `only` selects one of them. The links in `lost` fail during the phases in `lost_in`.
     The fault of the case `first` strikes at the end of an earlier phase, and the run continues.
     """
@@ -66,18 +64,19 @@ def kind_of(value: Any, depth: int = 3) -> Hashable:
 
 
 class SweepRun:
-    """Runs the phases of `case` up to its fault. `kind` counts the steps or classes that `case.each` means."""
+    """Runs the phases of `case` up to its fault. `kind` selects one of what `case.each` names."""
 
     def __init__(self, driver: Driver, case: Case, kind: int) -> None:
         self.driver, self.case, self.run = driver, case, driver.run
         self.is_last_kind = True
         """Whether a run with a higher `kind` would find nothing new."""
+        self.fault_row: int | None = None
+        """The length of the trace when the first of the case's faults struck."""
         self._kind = kind
         self._victims = driver.members(case.target)
         self._phase_starts: list[int] = []
         self._seen: set[Hashable] = set()
         self._moments = 0
-        self._crash: Rule | None = None
 
     def disturb(self, phases: Sequence[Phase]) -> None:
         """Run the phases until the case's moment, and inject its fault."""
@@ -98,14 +97,19 @@ class SweepRun:
         except _MomentReached:
             self.is_last_kind = False
         self.run.observe_steps(None)
-        case.fault(self)
+        self._strike(case.fault, self)
         self._lift(rules)
-        self.driver.wait(0)  # lets the monitor see the fault
+        self.driver.wait(INSTANT_MS)  # lets the monitor see the fault
 
     def _inject_first(self, case: Case) -> None:
         earlier = SweepRun(self.driver, case, case.only or 0)
         earlier._phase_starts = self._phase_starts
-        case.fault(earlier)
+        self._strike(case.fault, earlier)
+
+    def _strike(self, fault: Callable[[SweepRun], None], run: SweepRun) -> None:
+        if self.fault_row is None:
+            self.fault_row = len(self.run.trace)
+        fault(run)
 
     @staticmethod
     def _lift(rules: list[Rule]) -> None:
@@ -140,20 +144,20 @@ class SweepRun:
         """End the phase after this step. If only some of its sends and saves are to be `done`, crash it."""
         self._victims = [node]
         if done and done[-1][0] == "save":
-            self._crash = self.run.crash_between_saves(node, sum(one[0] == "save" for one in done))
+            self.run.crash_between_saves(node, sum(one[0] == "save" for one in done))
         elif done:
-            self._crash = self.run.crash_after_sending(node, lambda _, *sent: sent == done[-1][1:])
+            self.run.crash_after_sending(node, lambda _, *sent: sent == done[-1][1:])
         self.run.at(self.run.now_ms, _raise, _MomentReached)
 
     # -- the faults -----------------------------------------------------------------------------
 
     def deliver_newest_first(self) -> None:
         """Deliver late copies to the target. In this order, none restores what an earlier one has undone."""
-        self._deliver(self._copies()[::-1])
+        self.driver.deliver_copies(self._copies()[::-1])
 
     def deliver_oldest_first(self) -> None:
         """Deliver late copies to the target, in the order in which they were sent."""
-        self._deliver(self._copies())
+        self.driver.deliver_copies(self._copies())
 
     def restart(self) -> None:
         """Restart the target. It gets no late copies, which could restore what it has forgotten."""
@@ -164,6 +168,11 @@ class SweepRun:
         self.restart()
         self.deliver_newest_first()
 
+    def deliver_and_restart(self) -> None:
+        """Deliver late copies to the target, and restart it, in case they have damaged only its storage."""
+        self.deliver_newest_first()
+        self.restart()
+
     def isolate(self, links: Sequence[tuple[str, str]], duration_ms: float) -> None:
         """Drop the messages on these links for a while."""
         rules = [self.driver.drop(*link) for link in links]
@@ -171,7 +180,7 @@ class SweepRun:
         self._lift(rules)
 
     def _copies(self) -> list[int]:
-        """Return the ids of the first and the last message of each kind that each phase sent to the target."""
+        """Return the ids of each phase's first and last message of each kind to the target."""
         rows, starts = self.run.trace.rows, self._phase_starts
         groups: dict[tuple[str, Hashable], list[int]] = {}
         for start, end in zip(starts, [*starts[1:], len(rows)], strict=True):
@@ -185,36 +194,31 @@ class SweepRun:
             classes = classes[self._kind : self._kind + 1]
         return sorted({ids[end] for (name, _), ids in groups.items() if name in classes for end in (0, -1)})
 
-    def _deliver(self, ids: Sequence[int]) -> None:
-        for id in ids:
-            self.run.deliver_copy(id)
-            self.driver.wait(COPY_GAP_MS)
-
 
 def _raise(error: type[Exception]) -> None:
     raise error
 
 
-def suspects(run: Runtime) -> str:
-    """Name the restarts and the late messages of a run in one sentence, or return "" if it has none."""
+def suspects(run: Runtime, start: int) -> str:
+    """Name the restarts and the late messages from row `start` on in a sentence, or return "" for none."""
     rows = run.trace.rows
-    restarted = dict.fromkeys(row[NODE] for row in rows if row[KIND] == "start" and row[ID] > 1)
-    late = list(_late_deliveries(rows))
+    restarted = dict.fromkeys(row[NODE] for row in rows[start:] if row[KIND] == "start" and row[ID] > 1)
+    late = list({row[ID]: row for row in _late_deliveries(rows, start)}.values())
     parts = [f"{' and '.join(restarted)} restarted"] if restarted else []
     if len(late) > 2:
         classes = ", ".join(sorted({type(row[DATA]).__name__ for row in late}))
         parts.append(f"{len(late)} messages arrived late ({classes})")
     else:
-        parts += [f"{row[NODE]} received {brief(row[DATA], 80)} from {row[PEER]} late" for row in late]
-    return f"In this run, {', and '.join(parts)}" if parts else ""
+        parts += [f"{row[PEER]}'s {brief(row[DATA], 100)} reached {row[NODE]} late" for row in late]
+    return f"Before that, {', and '.join(parts)}" if parts else ""
 
 
-def _late_deliveries(rows: Sequence[tuple[Any, ...]]) -> Iterator[tuple[Any, ...]]:
-    """Yield the deliveries that are late or repeated. In an untimed run, a late message has been overtaken."""
+def _late_deliveries(rows: Sequence[tuple[Any, ...]], start: int) -> Iterator[tuple[Any, ...]]:
+    """Yield the late or repeated deliveries from `start` on. Without time, late means overtaken."""
     sent_us: dict[int, int | None] = {}
     newest: dict[tuple[NodeId, NodeId], int] = {}
     delivered: set[int] = set()
-    for row in rows:
+    for place, row in enumerate(rows):
         if row[KIND] == "send":
             sent_us[row[ID]] = row[TIME]
         elif row[KIND] == "drop":
@@ -222,7 +226,7 @@ def _late_deliveries(rows: Sequence[tuple[Any, ...]]) -> Iterator[tuple[Any, ...
         elif row[KIND] == "deliver":
             link, since_us = (row[PEER], row[NODE]), sent_us.get(row[ID])
             is_late = row[ID] < newest.get(link, 0) if since_us is None else row[TIME] - since_us > LATE_US
-            if is_late or row[ID] in delivered:
+            if place >= start and (is_late or row[ID] in delivered):
                 yield row
             newest[link] = max(newest.get(link, 0), row[ID])
             delivered.add(row[ID])

@@ -17,7 +17,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain, permutations, product
 
-from labkit.judging.driver import Driver, Series
+from labkit.judging.driver import Driver
+from labkit.judging.series import Series
 from labkit.judging.sweep_runs import Case, Ending, Phase, SweepRun, suspects
 from labkit.judging.verdict import BUDGETS, trial
 from labkit.runs.network import Stream
@@ -43,6 +44,7 @@ class Sweep(Series):
     glitch_ms: float = 100
     cases: tuple[Case, ...] = ()
     _finished: set[int] = field(default_factory=set, init=False)
+    _current: SweepRun | None = field(default=None, init=False)
 
     # -- the cases ------------------------------------------------------------------------------
 
@@ -66,8 +68,9 @@ class Sweep(Series):
         return self._with(chain(*cases))
 
     def late_after_restarts(self) -> Sweep:
-        """After each phase, restart a target and deliver late copies to it."""
-        return self._with(self._everywhere(SweepRun.restart_and_deliver, self.endings[0]))
+        """After each phase, restart a target and deliver late copies to it, and also the other way round."""
+        faults = SweepRun.restart_and_deliver, SweepRun.deliver_and_restart
+        return self._with(chain(*(self._everywhere(fault, self.endings[0]) for fault in faults)))
 
     def glitches(self) -> Sweep:
         """Cut a target off briefly after each kind of step, so that what it has just sent is lost."""
@@ -143,12 +146,14 @@ class Sweep(Series):
         place, kind = divmod(number, KINDS_MAX)
         case = self.cases[place]
         driver.random = Stream(number, "sweep")  # a case is the same under every seed
-        run = SweepRun(driver, case, kind if case.only is None else case.only)
+        self._current = run = SweepRun(driver, case, kind if case.only is None else case.only)
         run.disturb(self.phases)
         if run.is_last_kind:
             self._finished.add(place)
         case.ending(driver, case.target)
 
     def context(self, run: Runtime) -> str:
-        """Name the late messages and the restarts of a run that has failed."""
-        return suspects(run)
+        """Name the late messages and the restarts of a failed run, except those of its phases."""
+        if self._current is None or self._current.run is not run:  # an untimed run, which shrinks a failure
+            return suspects(run, 0)
+        return suspects(run, self._current.fault_row or 0)

@@ -20,7 +20,8 @@ from checks.log_view import known_logs
 from checks.service_invariants import MachineMonitor, SessionMonitor
 from checks.uptime import MajorityUptime
 from labkit import Link, NodeId, Operation, Simulation, System, expect, linearizable, reach
-from labkit.judging.driver import Condition, Series
+from labkit.judging.driver import Condition
+from labkit.judging.series import Series
 from labkit.judging.verdict import NotExercised
 from labkit.nodes.program import Program
 from labkit.runs.interception import Predicate, Rule

@@ -108,7 +108,7 @@ def changing_majorities(driver: Driver) -> None:
 def reelection(program: Program) -> None:
     drive(program, 1, repeated_failover, servers=(3, 5))
     drive(program, 1, changing_majorities, servers=(3, 4, 7))
-    drive(program, 1, partial(repeated_failover, count=15, survivors=3), servers=(5,))
+    drive(program, 1, partial(repeated_failover, count=15, survivors=4), servers=(7,))
 
 
 def lonely_candidates(driver: Driver) -> None:

@@ -11,7 +11,16 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from given import THRESHOLD_KEY, AppendEntries, AppendEntriesReply, ClientReply, ClientRequest, InstallSnapshot, RequestVote, RequestVoteReply
+from given import (
+    THRESHOLD_KEY,
+    AppendEntries,
+    AppendEntriesReply,
+    ClientReply,
+    ClientRequest,
+    InstallSnapshot,
+    RequestVote,
+    RequestVoteReply,
+)
 
 from checks.driver import Driver
 from checks.election_invariants import FROM_LEADER, TO_LEADER
@@ -48,7 +57,7 @@ def ask(driver: Driver, client: NodeId, f: str, key: str = "x", value: str | Non
 
 
 def leave_a_retry_pending(driver: Driver) -> None:
-    """An append of c2 is executed, but its reply is lost. Its retries are lost too, until the run's ending."""
+    """An append of c2 is executed, but its reply is lost. So are its retries, until the run's ending."""
     replies = driver.drop(to="c2", kinds=ClientReply)
     driver.invoke("c2", "append")
     driver.until(lambda: replies.messages, 3 * HEARTBEAT_MS)
@@ -85,8 +94,8 @@ def contest(driver: Driver) -> None:
         count = len(monitor.candidates)
         driver.until(lambda: len(monitor.candidates) > count, 300)  # noqa: B023
         if all((id, terms["n1"]) in monitor.candidates and terms[id] == terms["n1"] for id in ("n1", "n2")):
-            for row in [row for row in sent_to(driver, "n3", RequestVote) if row[NODE] == "n1"][-1:]:
-                driver.run.deliver_copy(row[ID])
+            requests = [row[ID] for row in sent_to(driver, "n3", RequestVote) if row[NODE] == "n1"]
+            driver.deliver_copies(requests[-1:])
             driver.until(lambda: len(monitor.leaders) > known, 10)
     for id in "n1", "n2":
         driver.set_clock_rate(id, 1)
@@ -193,7 +202,7 @@ def n1_leads_again(driver: Driver) -> None:
 
 
 def replication(threshold: int | None = None) -> list[Phase]:
-    """Two changes of leader, with a lagging log and a conflicting one. With a threshold, both need snapshots."""
+    """Two changes of leader, with a lagging and a conflicting log. With a threshold, both need snapshots."""
     start = partial(first_leader, threshold=threshold)
     return [
         start,
@@ -220,9 +229,7 @@ def reorder_entries(driver: Driver) -> None:
     driver.drop(to="n3", kinds=FROM_LEADER, where=has_data, what="further entries for n3")
     write(driver, "n1", 3, apart_ms=1)
     driver.wait(HEARTBEAT_MS)
-    for row in sent_to(driver, "n2", AppendEntries, since=start):
-        if row[DATA].entries:
-            driver.run.deliver_copy(row[ID])
+    driver.deliver_copies(row[ID] for row in sent_to(driver, "n2", AppendEntries, start) if row[DATA].entries)
 
 
 def commit_a_prefix(driver: Driver) -> None:
@@ -241,8 +248,7 @@ def commit_a_prefix(driver: Driver) -> None:
     replies = sent_to(driver, "n1", AppendEntriesReply)
     acknowledgements = [row for row in replies if row[NODE] == "n3" and row[DATA].match_index > known]
     rejections = [row for row in replies if row[NODE] == "n2" and not row[DATA].success]
-    for row in acknowledgements + rejections:
-        driver.run.deliver_copy(row[ID])
+    driver.deliver_copies(row[ID] for row in acknowledgements + rejections)
     driver.until(lambda: snapshots.messages, HEARTBEAT_MS + 40)
 
 

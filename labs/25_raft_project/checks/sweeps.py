@@ -14,8 +14,18 @@ from given import ClientRequest, RequestVote, RequestVoteReply
 from checks.driver import Driver, drive
 from checks.election_invariants import FROM_LEADER
 from checks.limits import TIMEOUT_MS
-from checks.phases import CATCHING_UP, ELECTIONS, FIVE_SERVERS, PREFIX, RIVALS, SERVICE, Phase, replication, sent_to
-from labkit import Link, NodeId
+from checks.phases import (
+    CATCHING_UP,
+    ELECTIONS,
+    FIVE_SERVERS,
+    PREFIX,
+    RIVALS,
+    SERVICE,
+    Phase,
+    replication,
+    sent_to,
+)
+from labkit import Link, NodeId, Requirement
 from labkit.judging.sweeps import Sweep
 from labkit.nodes.program import Program
 from labkit.nodes.trace import DATA, ID, KIND, NODE
@@ -24,6 +34,7 @@ STEADY = Link(delay_ms=(2, 2))
 ASK_AGAIN_MS = 25
 
 
+@Requirement("a connected majority makes progress, whatever happened before")
 def bare_majority(driver: Driver, target: NodeId, *, outdated: bool) -> None:
     """Stop all servers but `target` and the most or least `outdated` others. Require progress from these."""
     monitor, has_clients = driver.monitor, bool(driver.run.system.client_ids)
@@ -59,8 +70,8 @@ def tempt(driver: Driver, server: NodeId) -> None:
     """
     run, monitor = driver.run, driver.monitor
     term = monitor.term[server]
-    for row in [row for row in sent_to(driver, server, FROM_LEADER) if row[DATA].term < term][-1:]:
-        run.deliver_copy(row[ID])
+    outdated = [row[ID] for row in sent_to(driver, server, FROM_LEADER) if row[DATA].term < term]
+    driver.deliver_copies(outdated[-1:])
     chosen = monitor.votes.get((server, term))
     requests = [row for row in sent_to(driver, server, RequestVote) if row[DATA].term == term]
     rivals = {row[NODE]: row[ID] for row in requests if chosen not in (None, row[NODE])}
@@ -69,8 +80,7 @@ def tempt(driver: Driver, server: NodeId) -> None:
     driver.connect()
     for _ in range(TIMEOUT_MS[1] // ASK_AGAIN_MS + 2):
         start = len(run.trace)
-        for id in rivals.values():
-            run.deliver_copy(id)
+        driver.deliver_copies(rivals.values())
         driver.wait(ASK_AGAIN_MS)
         sent = [row[DATA] for row in run.trace.rows[start:] if (row[KIND], row[NODE]) == ("send", server)]
         if any(isinstance(message, RequestVote | RequestVoteReply) for message in sent):
@@ -88,8 +98,7 @@ def let_campaign(driver: Driver, server: NodeId) -> None:
 
 def repeat_requests(driver: Driver, leader: NodeId) -> None:
     """Deliver a late copy of each client's last request to the leader, which must not execute it again."""
-    for id in {row[NODE]: row[ID] for row in sent_to(driver, leader, ClientRequest)}.values():
-        driver.run.deliver_copy(id)
+    driver.deliver_copies({row[NODE]: row[ID] for row in sent_to(driver, leader, ClientRequest)}.values())
 
 
 def sweep_of(phases: Sequence[Phase], targets: Sequence[NodeId] = ("n1", "n2", "n3")) -> Sweep:
@@ -117,15 +126,15 @@ def sweep_restarts(program: Program) -> None:
 
 
 def sweep_service(program: Program) -> None:
-    sweep = sweep_of(SERVICE).late_messages().late_after_restarts().held_links()
+    sweep = sweep_of(SERVICE).late_messages().late_after_restarts().held_links().combinations(20)
     drive(program, 4, sweep, clients="c1 c2 p1 p2", link=STEADY)
 
 
 def sweep_snapshots(program: Program) -> None:
     for sweep in (
         sweep_of(PREFIX, ["n2"]).late_kinds().restarts(),
-        sweep_of(CATCHING_UP, ["n1", "n3"]).late_at_steps().glitches().restarts(),
-        sweep_of(replication(threshold=1)).late_kinds().late_after_restarts(),
+        sweep_of(CATCHING_UP, ["n1", "n3"]).late_at_steps().glitches().restarts().late_after_restarts(),
+        sweep_of(replication(threshold=1)).late_kinds().late_after_restarts().held_links(),
         sweep_of(replication(threshold=3)).late_messages().restarts().combinations(40),
     ):
         drive(program, 5, sweep, clients="c1 c2 o1", link=STEADY)

@@ -1,0 +1,50 @@
+"""``Series``: numbered scenarios that ``drive`` runs once each, such as the cases of a ``Sweep``."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+from labkit.judging.verdict import CheckViolation
+from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, Violation
+from labkit.runs.runtime import Runtime
+
+
+class Series(ABC):
+    """Scenarios that are told apart by a number, and that add their context to a failure's message."""
+
+    @abstractmethod
+    def numbers(self) -> Iterator[int]:
+        """Yield the numbers to run. Each run ends before the next number is asked for."""
+
+    @abstractmethod
+    def run(self, driver: Any, number: int) -> None:
+        """Run one scenario. It must depend only on `number` and the run, so that it can be replayed."""
+
+    @abstractmethod
+    def context(self, run: Runtime) -> str:
+        """Return a sentence to add to the message of a failure in `run`, or ""."""
+
+    def play(self, driver: Any, number: int) -> None:
+        """Like ``run``, but add the context to a failed assertion or a violated invariant."""
+        run = driver.run
+        try:
+            self.run(driver, number)
+        except CheckViolation as failure:
+            if run.violation is None:
+                failure.what = self._with_context(failure.what, run)
+                failure.args = (failure.what,)
+            elif run.violation.rule not in (RAISED, STORM, UNWRITTEN):
+                run.violation = self.explained(run.violation, run)
+            raise
+
+    def explained(self, violation: Violation, run: Runtime) -> Violation:
+        """Return `violation` with the context in its message."""
+        return replace(violation, what=self._with_context(violation.what, run))
+
+    def _with_context(self, what: str, run: Runtime) -> str:
+        first, newline, rest = what.partition("\n")
+        context = self.context(run)
+        return f"{first.removesuffix('.')}. {context}{newline}{rest}" if context else what
