@@ -215,7 +215,7 @@ class Raft(Node):
     The milestones below state the requirements:
 
     1. Elect one leader per term.
-    2. Replicate the log, and apply committed entries to a StateMachine.
+    2. Replicate the log, repair it in a few round trips, and apply committed entries to a StateMachine.
     3. Survive crashes and restarts.
     4. Serve gets, puts and appends linearizably, and exactly once.
     5. Keep the log short with snapshots.
@@ -229,6 +229,7 @@ class Raft(Node):
 # ## Milestones
 # Each milestone has its own check and points, and uses no faults of a later one. A program that stops after milestone 2 gets the points for 1 and 2.
 # A check stops at its first failure, and the same code always gets the same verdict.
+# Besides scripted and random faults, each milestone has **sweeps**, which repeat a short run with a late message, a lost one, a restart or a long outage at each moment in turn.
 # The grader adds hidden checks, worth 14 of the 100 points. They have further cases and seeds, but no further requirements.
 #
 # ### How to test

@@ -292,6 +292,29 @@ bug(
 )
 bug(
     "25.2",
+    misconception="after a first heartbeat at index 0, the leader may back up one entry per rejection",
+    rejected_by="backtracking",
+    edits={
+        "reference": [
+            ("max(reply.conflict_index, self", "max(reply.rejected_index, self"),
+            (
+                "        self.send_heartbeats()\n        self.advance_commit_index()\n",
+                "        self.broadcast(AppendEntries(self.current_term, self.id, 0, 0, (), 0))\n"
+                "        self.send_heartbeats()\n        self.advance_commit_index()\n",
+            ),
+        ],
+        "stop_and_wait": [
+            ("            progress.step *= 2\n", ""),
+            (
+                "            self.progress = {peer:",
+                "            self.broadcast(AppendEntries(self.term, self.id, 0, 0, (), 0))\n"
+                "            self.progress = {peer:",
+            ),
+        ],
+    },
+)
+bug(
+    "25.2",
     misconception="the leader sends its whole log every time",
     rejected_by="replication_cost",
     edits={

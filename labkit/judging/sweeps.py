@@ -24,8 +24,8 @@ from labkit.judging.verdict import BUDGETS, trial
 from labkit.runs.network import Stream
 from labkit.runs.runtime import Runtime
 
-KINDS_MAX = 20
-"""A case is repeated for at most this many kinds of step or message."""
+KINDS_MAX = 23
+"""A case is repeated for at most this many kinds of step or message. A prime divides them among shares."""
 
 
 @dataclass
