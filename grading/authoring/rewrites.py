@@ -97,7 +97,7 @@ class SendLate(Rewrite):
                 yield effect
             if is_selected:
                 # The random number keeps the timer from replacing that of an equal message.
-                name = (LATE_SEND, effect, _highest_term(node), node.random.getrandbits(32))
+                name = (LATE_SEND, effect, _highest_terms(node), node.random.getrandbits(32))
                 yield "set_timer", name, round(self.delay_ms * 1000), round(self.delay_ms * 1000)
 
 
@@ -156,14 +156,23 @@ class ShuffleSends(Rewrite):
             yield from sends
 
 
-def _highest_term(node: Node) -> int:
-    """Return the highest `term` in any message that the node has sent or received since it started."""
-    return int(vars(node).get("_highest_term", 0))
+def _highest_terms(node: Node) -> tuple[int, int]:
+    """Return the highest `term` that the node has sent or received, and the highest that it has adopted.
+
+    They differ if it ignores a candidate, or if a pre-vote proposes a term.
+    """
+    seen, adopted = vars(node).get("_highest_terms", (0, 0))
+    return seen, adopted
 
 
-def _note_terms(node: Node, messages: list[Any]) -> None:
-    if terms := [message.term for message in messages if hasattr(message, "term")]:
-        vars(node)["_highest_term"] = max(_highest_term(node), *terms)
+def _note_terms(node: Node, received: Any, sent: list[Any]) -> None:
+    seen, adopted = _highest_terms(node)
+    for message in (one for one in (received, *sent) if hasattr(one, "term")):
+        name, seen = type(message).__name__, max(seen, message.term)
+        may_be_ignored = message is received and name == "RequestVote"
+        if not (may_be_ignored or name.startswith("PreVote")):
+            adopted = max(adopted, message.term)
+    vars(node)["_highest_terms"] = seen, adopted
 
 
 def rewriting(handler: Callable[..., None], rewrites: tuple[Rewrite, ...]) -> Callable[..., None]:
@@ -175,8 +184,8 @@ def rewriting(handler: Callable[..., None], rewrites: tuple[Rewrite, ...]) -> Ca
             return
         source, message = arguments if len(arguments) == 2 else (None, None)
         if len(arguments) == 1 and type(arguments[0]) is tuple and arguments[0][:1] == (LATE_SEND,):
-            _, send, term, _ = arguments[0]
-            add_effects(node, [send] if term == _highest_term(node) else [])
+            _, send, terms, _ = arguments[0]
+            add_effects(node, [send] if terms == _highest_terms(node) else [])
             return
         vars(node)["_is_in_handler"] = True
         try:
@@ -184,7 +193,7 @@ def rewriting(handler: Callable[..., None], rewrites: tuple[Rewrite, ...]) -> Ca
         finally:
             del vars(node)["_is_in_handler"]
         effects = take_effects(node)
-        _note_terms(node, [message, *(effect[2] for effect in effects if effect[0] == "send")])
+        _note_terms(node, message, [effect[2] for effect in effects if effect[0] == "send"])
         for rewrite in rewrites:
             effects = list(rewrite.apply(node, source, effects))
         add_effects(node, effects)
