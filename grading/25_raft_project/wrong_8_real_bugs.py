@@ -9,6 +9,7 @@ from grading.authoring.answers import bug
 bug(
     "25.5",
     misconception="a follower that has compacted its log accepts an AppendEntries that starts at index 0",
+    rejected_by="snapshots_under_faults",
     known_from=("WRaft PR 118", "https://github.com/willemt/raft/pull/118"),
     edits={
         "progress_tracker": [
@@ -27,6 +28,7 @@ bug(
 bug(
     "25.3",
     misconception="stepping down within a term clears the vote",
+    rejected_by="persistence_under_faults",
     known_from=("Zeebe issue 5356", "https://github.com/camunda/camunda/issues/5356"),
     edits={
         "progress_tracker": [
@@ -42,6 +44,7 @@ bug(
 bug(
     "25.2",
     misconception="a pre-vote request of an older term is dropped without a reply",
+    rejected_by="replication_under_faults",
     known_from=("etcd issue 8501", "https://github.com/etcd-io/etcd/issues/8501"),
     edits={
         "progress_tracker": [
@@ -55,6 +58,7 @@ bug(
 bug(
     "25.5",
     misconception="a snapshot drops the entries after it, although the log matches",
+    rejected_by="snapshots_under_faults",
     known_from=("etcd PR 1837", "https://github.com/etcd-io/etcd/pull/1837"),
     edits={
         "progress_tracker": [
@@ -83,6 +87,7 @@ bug(
 bug(
     "25.1",
     misconception="a pre-candidate remembers its old leader, so each of its timeouts renews the lease",
+    rejected_by="reelection",
     known_from=("raft-rs PR 84", "https://github.com/tikv/raft-rs/pull/84"),
     edits={
         "progress_tracker": [
@@ -153,6 +158,7 @@ bug(
 bug(
     "25.2",
     misconception="only a new command makes the leader send a lost AppendEntries again",
+    rejected_by="replication_under_faults",
     known_from=(
         "etcd commit 736ca39",
         "https://github.com/etcd-io/raft/commit/736ca39c4464fec0264acdd2a21ad78f31b5dca1",
@@ -225,6 +231,7 @@ bug(
 bug(
     "25.4",
     misconception="a retried get reuses its heartbeat ID, so late replies confirm the gets queued before it",
+    rejected_by="service_under_faults",
     known_from=("etcd issue 20418", "https://github.com/etcd-io/etcd/issues/20418"),
     edits={
         "progress_tracker": [

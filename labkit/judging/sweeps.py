@@ -34,7 +34,8 @@ class Sweep(Series):
 
     `targets` are the nodes to disturb, as ``Driver.members`` accepts them. The first of the `endings` should
     reveal what the target has forgotten, and the last one whether the others can still work with it.
-    `outage_ms` is long enough for many timeouts, and `glitch_ms` for a retransmission.
+    `outage_ms` is long enough for many timeouts, and `glitch_ms` for a retransmission. The phases before
+    `first_phase` only set the scene, as when another sweep covers them.
     """
 
     phases: Sequence[Phase]
@@ -42,6 +43,7 @@ class Sweep(Series):
     endings: Sequence[Ending]
     outage_ms: float = 1_500
     glitch_ms: float = 100
+    first_phase: int = 0
     cases: tuple[Case, ...] = ()
     _finished: set[int] = field(default_factory=set, init=False)
     _current: SweepRun | None = field(default=None, init=False)
@@ -62,10 +64,10 @@ class Sweep(Series):
         """Like ``late_messages``, but after each kind of step of the target."""
         return self._with(self._everywhere(SweepRun.deliver_newest_first, self.endings[0], each="step"))
 
-    def restarts(self) -> Sweep:
+    def restarts(self, *, every_ending: bool = True) -> Sweep:
         """Restart a target after each kind of step, and before each save in it."""
-        cases = (self._everywhere(SweepRun.restart, ending, each="crash point") for ending in self.endings)
-        return self._with(chain(*cases))
+        endings = self.endings if every_ending else self.endings[:1]
+        return self._with(chain(*(self._everywhere(SweepRun.restart, one, "crash point") for one in endings)))
 
     def late_after_restarts(self) -> Sweep:
         """After each phase, restart a target and deliver late copies to it, and also the other way round."""
@@ -79,7 +81,7 @@ class Sweep(Series):
     def held_links(self) -> Sweep:
         """Let nothing through one link for a phase, and deliver its messages in order after the next one."""
         cases = []
-        for phase, link in product(range(len(self.phases)), permutations(self.targets, 2)):
+        for phase, link in product(self._swept, permutations(self.targets, 2)):
             ending = self.endings[phase % len(self.endings)]
             case = Case(SweepRun.deliver_oldest_first, link[1], self._after(phase), ending)
             cases.append(replace(case, lost=(link,), lost_in=range(phase, phase + 1)))
@@ -88,7 +90,7 @@ class Sweep(Series):
     def outages(self) -> Sweep:
         """Isolate a target after each phase, for many timeouts. The others go through the next phase."""
         cases = []
-        for phase, target, ending in product(range(len(self.phases)), self.targets, self.endings):
+        for phase, target, ending in product(self._swept, self.targets, self.endings):
             case = Case(self._outage, target, self._after(phase), ending)
             cases.append(replace(case, lost=self._links_of(target), lost_in=range(phase + 1, phase + 2)))
         return self._with(cases)
@@ -109,8 +111,12 @@ class Sweep(Series):
         later = [case for case in simple if case.phase]
         return self._with(variation(random.choice(later)) for _ in range(count))
 
+    @property
+    def _swept(self) -> range:
+        return range(self.first_phase, len(self.phases))
+
     def _everywhere(self, fault: Callable[[SweepRun], None], ending: Ending, each: str = "") -> list[Case]:
-        places = product(range(len(self.phases)), self.targets)
+        places = product(self._swept, self.targets)
         return [Case(fault, target, phase, ending, each) for phase, target in places]
 
     def _after(self, phase: int) -> int:

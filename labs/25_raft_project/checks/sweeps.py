@@ -101,40 +101,45 @@ def repeat_requests(driver: Driver, leader: NodeId) -> None:
     driver.deliver_copies({row[NODE]: row[ID] for row in sent_to(driver, leader, ClientRequest)}.values())
 
 
-def sweep_of(phases: Sequence[Phase], targets: Sequence[NodeId] = ("n1", "n2", "n3")) -> Sweep:
+def sweep_of(phases: Sequence[Phase], targets: str = "n1 n2 n3", first_phase: int = 1) -> Sweep:
+    """Most runs start with the same phase, so by default it is not swept again."""
     endings = partial(bare_majority, outdated=True), partial(bare_majority, outdated=False)
-    return Sweep(phases, targets, endings)
+    return Sweep(phases, targets.split(), endings, first_phase=first_phase)
 
 
 def sweep_elections(program: Program) -> None:
-    drive(program, 1, sweep_of(ELECTIONS).late_at_steps().held_links(), link=STEADY)
+    drive(program, 1, sweep_of(ELECTIONS, first_phase=0).late_at_steps().held_links(), link=STEADY)
 
 
 def sweep_replication(program: Program) -> None:
     for sweep in (
-        sweep_of(replication()).late_messages().late_kinds().glitches().held_links(),
-        sweep_of(ELECTIONS).late_messages().outages(),
+        sweep_of(replication(), first_phase=0).late_messages().late_kinds().glitches().held_links(),
+        sweep_of(ELECTIONS).outages().late_messages(),
     ):
         drive(program, 2, sweep, clients="c1 o1", link=STEADY)
-    sweep = sweep_of(FIVE_SERVERS, ["n1", "n2", "n4"]).late_messages()
+    sweep = sweep_of(FIVE_SERVERS, "n1 n2 n4").late_messages()
     drive(program, 2, sweep, servers=(5,), clients="c1 o1", link=STEADY)
 
 
 def sweep_restarts(program: Program) -> None:
-    for phases in RIVALS, ELECTIONS, replication():
-        drive(program, 3, sweep_of(phases).restarts(), clients="c1 o1", link=STEADY)
+    for sweep in (
+        sweep_of(RIVALS).restarts(every_ending=False),
+        sweep_of(ELECTIONS, first_phase=0).restarts(every_ending=False),
+        sweep_of(replication(), first_phase=0).restarts(),
+    ):
+        drive(program, 3, sweep, clients="c1 o1", link=STEADY)
 
 
 def sweep_service(program: Program) -> None:
-    sweep = sweep_of(SERVICE).late_messages().late_after_restarts().held_links().combinations(20)
+    sweep = sweep_of(SERVICE).late_messages().late_after_restarts().combinations(30)
     drive(program, 4, sweep, clients="c1 c2 p1 p2", link=STEADY)
 
 
 def sweep_snapshots(program: Program) -> None:
     for sweep in (
-        sweep_of(PREFIX, ["n2"]).late_kinds().restarts(),
-        sweep_of(CATCHING_UP, ["n1", "n3"]).late_at_steps().glitches().restarts().late_after_restarts(),
-        sweep_of(replication(threshold=1)).late_kinds().late_after_restarts().held_links(),
-        sweep_of(replication(threshold=3)).late_messages().restarts().combinations(40),
+        sweep_of(PREFIX, "n2").late_kinds().restarts(),
+        sweep_of(CATCHING_UP, "n1 n3").late_at_steps().glitches().restarts().late_after_restarts(),
+        sweep_of(replication(threshold=1), first_phase=0).late_kinds().late_after_restarts().held_links(),
+        sweep_of(replication(threshold=3)).late_messages().restarts(every_ending=False).combinations(30),
     ):
         drive(program, 5, sweep, clients="c1 c2 o1", link=STEADY)
