@@ -25,6 +25,19 @@ from labkit.runs.runtime import Runtime
 
 KINDS_MAX = 20
 """A case is repeated for at most this many kinds of step or message."""
+PAUSE_MS = 600_000
+
+
+def long_pause(driver: Driver) -> None:
+    """A phase in which every node pauses for ten minutes, so that whatever is kept only for a time expires."""
+    run = driver.run
+    awake = [id for id in driver.members(None) if not run.is_paused(id)]
+    for id in awake:
+        run.pause(id)
+    driver.wait(PAUSE_MS)
+    for id in awake:
+        run.resume(id)
+    driver.wait(250)
 
 
 @dataclass

@@ -154,6 +154,10 @@ class Runtime:
         """Return True unless the node has crashed. A paused node counts as up."""
         return self._members[id].up
 
+    def is_paused(self, id: NodeId) -> bool:
+        """Return True if the node is paused."""
+        return self._members[id].paused
+
     def track_leaders(self) -> None:
         """From now on, record in ``trace.leadership`` when a node declares that it leads, for diagrams."""
         self._leading = {}
