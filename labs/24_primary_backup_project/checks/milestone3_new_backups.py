@@ -10,6 +10,7 @@ from given import Ping
 from checks.driver import WRITERS, Driver, run_scenario
 from checks.limits import busy_figures, expect_within_limits, idle_figures
 from checks.milestone2_backup import audit_before_retries, warm_up
+from checks.sweeps import sweep_crashes
 from labkit import checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -371,3 +372,4 @@ def repeated_crashes(program: Program) -> None:
     with_restarts(program, random_crashes, 7, 0, servers=3, runs=12)
     with_restarts(program, random_crashes, 6, 0.1, servers=2, runs=12)
     with_restarts(program, random_crashes, 6, 0.1, servers=4, runs=9)
+    sweep_crashes(program)

@@ -11,6 +11,7 @@ from given import ViewReply
 from checks.driver import WRITERS, Driver, run_scenario
 from checks.milestone2_backup import audit_before_retries, warm_up
 from checks.milestone3_new_backups import CAUSES, crash_on_acknowledgement, replace_server
+from checks.sweeps import sweep_old_messages
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -255,3 +256,4 @@ def old_messages(program: Program) -> None:
         )
     for replayed in "primary", "backup":
         with_partitions(program, same_pair_again, UNCONFIRMED, replayed, servers=2, runs=4)
+    sweep_old_messages(program)

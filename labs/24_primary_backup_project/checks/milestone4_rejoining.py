@@ -13,6 +13,7 @@ from checks.milestone2_backup import audit_before_retries, warm_up
 from checks.milestone4_diverged import SEQUELS, rejoin_diverged, rejoin_under_spare
 from checks.milestone4_fencing import BELIEVERS, suspect, with_partitions
 from checks.milestone4_leftovers import rejoin_after_gap
+from checks.sweeps import sweep_partitions
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -270,3 +271,4 @@ def rejoining(program: Program) -> None:
 def all_faults(program: Program) -> None:
     for servers, loss in (2, 0), (3, 0), (3, 0.1), (4, 0.05):
         with_partitions(program, chaos, 8, loss, servers=servers, runs=9)
+    sweep_partitions(program)

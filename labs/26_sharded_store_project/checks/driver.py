@@ -33,7 +33,7 @@ from checks.limits import ADMIN_OPERATIONS, HEALTHY, PROGRESS_MS, SETTLING_MS_PE
 from checks.monitor import Monitor, mentions
 from checks.shard_view import shard_table
 from labkit import Link, NodeId, Simulation, System, expect, reach
-from labkit.judging.driver import Condition, Parties
+from labkit.judging.driver import Condition, Parties, Series
 from labkit.judging.verdict import NotExercised, trial
 from labkit.nodes.program import Program
 from labkit.runs.interception import Predicate, Rule
@@ -315,7 +315,7 @@ def system_of(groups: Sequence[int], controller: int, clients: Sequence[NodeId])
 
 def drive(
     program: Program,
-    scenario: Callable[[Driver], None],
+    scenario: Callable[[Driver], None] | Series,
     *,
     groups: Sequence[int] = (1, 1),
     controller: int = 1,

@@ -11,6 +11,7 @@ from given import CONTROLLER, GroupId, group_of
 
 from checks.driver import Driver, drive
 from checks.milestone3_handover import CLIENTS, COMMIT_MS, NEW, OLD, Handover
+from checks.sweeps import sweep_migration_links
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
@@ -145,3 +146,4 @@ def lost_migration_messages(program: Program) -> None:
     for source, to in (OLD, NEW), (NEW, OLD):
         drive(program, partial(outage, source=source, to=to), clients=CLIENTS)
     drive(program, partial(outage, source=OLD, to=NEW, duration_ms=SHORTER_OUTAGE_MS), clients=CLIENTS)
+    sweep_migration_links(program)

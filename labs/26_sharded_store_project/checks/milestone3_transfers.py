@@ -41,6 +41,8 @@ from checks.milestone3_sweep_steps import (
     step_sweep,
 )
 from checks.slow_commits import Call, sweep_slow_commits, sweep_timeouts
+from checks.sweeps import sweep_old_migration_messages
+from checks.sweeps import sweep_new_leaders
 from labkit import checks
 from labkit.nodes.program import Program
 
@@ -142,6 +144,7 @@ def stale_migration_messages(program: Program) -> None:
     drive(program, partial(step_sweep, group=NEW, fault=replay, by_leave=True), clients=CLIENTS)
     route = "g2", "g3", "g2", "g1", "g3", "g1", "g2"
     drive(program, partial(tour_with_duplicates, route=route), groups=(1, 3, 1), clients=CLIENTS)
+    sweep_old_migration_messages(program)
 
 
 @checks(
@@ -186,3 +189,4 @@ def failover_during_migration(program: Program) -> None:
     drive(program, partial(step_sweep, group=CONTROLLER, fault=crash_leader), controller=3, clients=CLIENTS)
     for group, sizes in (OLD, (3, 1)), (NEW, (1, 3)):
         drive(program, partial(lost_migration_entries, group=group), groups=sizes, clients=CLIENTS)
+    sweep_new_leaders(program)

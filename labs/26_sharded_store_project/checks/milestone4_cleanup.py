@@ -30,7 +30,10 @@ from checks.milestone3_sweep_steps import (
     sweep_steps,
 )
 from checks.milestone3_under_faults import changes_under_faults
+from checks.phases import KEY, MOVE_BACK, MOVE_OUT, SHARD, end_move, join
+from checks.sweeps import STEADY, WHEN, recover
 from labkit import checks, expect
+from labkit.judging.sweeps import Sweep
 from labkit.nodes.program import Program
 
 
@@ -38,11 +41,13 @@ class MarkedShards:
     """Joins the first groups, puts a recognizable value in every shard, and finds its copies later.
 
     A session may hold a client's last command and result. So another write to the same shard follows each
-    marked value, and nobody reads one before the last search.
+    marked value, and nobody reads one before the last search. Without `members`, the caller writes the values.
     """
 
     def __init__(self, driver: Driver, *members: GroupId) -> None:
         self.driver = driver
+        if not members:
+            return
         driver.join(*members)
         for shard in range(SHARDS):
             driver.invoke("c1", "put", f"marked{shard}", self.value(shard))
@@ -188,6 +193,23 @@ def deletion_after_random_faults(driver: Driver) -> None:
     marked.expect_deleted("in the settled configuration after all faults were repaired")
 
 
+def join_and_mark(driver: Driver) -> None:
+    driver.invoke("c1", "put", f"marked{SHARD}", MarkedShards.value(SHARD))
+    driver.invoke("c1", "put", KEY)
+    join(driver)
+
+
+def require_cleanup(driver: Driver, _target: GroupId) -> None:
+    recover(driver)
+    driver.finish(when=WHEN)
+    MarkedShards(driver).require_deletion(WHEN)
+
+
+def sweep_cleanup(program: Program) -> None:
+    sweep = Sweep([join_and_mark, MOVE_OUT, end_move, MOVE_BACK, end_move], [OLD, NEW], [require_cleanup])
+    drive(program, sweep.late_messages().held_links(), clients="c1 c2", link=STEADY)
+
+
 @checks(
     "26.4",
     "moved shards are deleted despite lost messages, duplicates and crashes",
@@ -206,3 +228,4 @@ def deletion_under_faults(program: Program) -> None:
     drive(program, deletion_after_random_faults, groups=(1, 1, 1), clients="c1 c2")
     scenario = partial(deletion_after_steps, group=OLD, fault=depose_leader)
     drive(program, scenario, groups=(3, 1), clients=CLIENTS)
+    sweep_cleanup(program)

@@ -32,6 +32,7 @@ from checks.milestone5_steps import (
     sweep_messages,
     transact,
 )
+from checks.sweeps import sweep_old_commit_messages
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -248,3 +249,4 @@ def late_commit_messages(program: Program) -> None:
     drive(program, finished_out_of_order)
     drive(program, partial(old_read, restart=False))
     drive(program, refused_transfers)
+    sweep_old_commit_messages(program)

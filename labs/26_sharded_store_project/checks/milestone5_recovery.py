@@ -34,6 +34,7 @@ from checks.milestone5_steps import (
     sweep_messages,
     transact,
 )
+from checks.sweeps import sweep_commit_restarts
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -147,6 +148,7 @@ def commit_recovery(program: Program) -> None:
         drive(program, partial(lagging_successor, group=group), groups=sizes, clients="c1 c2 c3")
     drive(program, duplicates_after_restart, clients="c1 c2 c3")
     drive(program, partial(old_read, restart=True))
+    sweep_commit_restarts(program)
 
 
 def new_leader_at_each_entry(driver: Driver, *, groups: tuple[GroupId, ...], fault: str) -> None:

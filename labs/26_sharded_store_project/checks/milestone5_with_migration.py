@@ -41,6 +41,7 @@ from checks.milestone5_steps import (
     transact,
 )
 from checks.slow_commits import SLOW_MS, delay_later_commits
+from checks.sweeps import sweep_moving_locks
 from labkit import checks, expect
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -198,6 +199,7 @@ def transactions_across_moves(program: Program) -> None:
     drive(program, partial(move_during_first_steps, news_is_late=True), groups=groups)
     for first in 0, 1:
         drive(program, partial(transaction_before_configuration, first=first), groups=groups)
+    sweep_moving_locks(program)
 
 
 def leave_at_each_message(driver: Driver, *, group: GroupId) -> None:

@@ -1,0 +1,99 @@
+"""Lab 24: the runs in `phases`, with a late message, a restart or an outage at each moment in turn.
+
+Each run ends with failovers, which reveal what a backup lacks, and requires progress (property 1.2).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from given import VIEW_SERVICE
+
+import labkit
+from checks.consistency import judge_history
+from checks.driver import AUDITOR, WRITERS, Driver, system_of
+from checks.phases import CRASHES, LEARN_MS, OLD_AGE, PARTITIONS, ROUND_MS, VIEW_MS
+from labkit import Link, NodeId
+from labkit.judging.sweep_runs import Phase
+from labkit.judging.sweeps import Sweep
+from labkit.nodes.program import Program
+
+STEADY = Link(delay_ms=(2, 2))
+OUTAGE_MS = 6_000
+
+
+class SweepDriver(Driver):
+    """A driver whose waits are not rounded to milliseconds, because late copies follow each other closely."""
+
+    def wait(self, duration_ms: float, most_ms: int | None = None) -> None:
+        labkit.Driver.wait(self, duration_ms)
+
+
+def probe(driver: Driver) -> None:
+    """Let each idle client read at the server that it takes for the primary."""
+    for client in WRITERS:
+        if not driver.pending(client):
+            driver.invoke(client, "get", "x")
+    driver.wait(ROUND_MS)
+
+
+def fail_over_at_once(driver: Driver, target: NodeId) -> None:
+    """Promote the backup before anything repairs its state, and read that before any client retries."""
+    if target != driver.backup:
+        probe(driver)
+    driver.until(lambda: driver.state.can_fail_over(), LEARN_MS)
+    if driver.state.can_fail_over():
+        driver.reboot(driver.primary)
+    driver.run.heal()
+    driver.mute(*WRITERS)
+    driver.audit()
+    driver.until(lambda: not driver.pending(AUDITOR), VIEW_MS)
+    driver.recover_and_audit()
+
+
+def serve_then_fail_over(driver: Driver, _target: NodeId) -> None:
+    """Require that the servers go on as they are, and that the backup can then go on alone."""
+    probe(driver)
+    driver.run.heal()
+    driver.invoke("c1", "append", "x")
+    driver.recover()
+    if driver.state.can_fail_over():
+        driver.crash(*(id for id in driver.servers if id != driver.backup))
+    driver.recover_and_audit()
+
+
+def sweep_of(phases: Sequence[Phase], servers: int) -> Sweep:
+    targets = [f"n{number}" for number in range(1, servers + 1)]
+    return Sweep(phases, targets, (fail_over_at_once, serve_then_fail_over), outage_ms=OUTAGE_MS)
+
+
+def run_sweep(program: Program, sweep: Sweep, *, milestone: int) -> None:
+    labkit.drive(
+        program,
+        system_of(len(set(sweep.targets) - {VIEW_SERVICE})),
+        sweep,
+        link=STEADY,
+        judge=judge_history,
+        driver=lambda run, _monitor: SweepDriver(run, milestone),
+    )
+
+
+def sweep_crashes(program: Program) -> None:
+    run_sweep(program, sweep_of(CRASHES, 2).restarts().glitches(), milestone=3)
+
+
+def sweep_old_messages(program: Program) -> None:
+    for sweep in (
+        sweep_of(PARTITIONS, 2).late_messages().late_kinds().late_after_restarts(),
+        sweep_of(PARTITIONS, 3).late_messages(),
+        sweep_of(OLD_AGE, 2).late_messages(),
+    ):
+        run_sweep(program, sweep, milestone=4)
+
+
+def sweep_partitions(program: Program) -> None:
+    """The view service is a target only here, where no target restarts."""
+    sweep = sweep_of(PARTITIONS, 2)
+    sweep = replace(sweep, targets=[*sweep.targets, VIEW_SERVICE])
+    run_sweep(program, sweep.held_links().outages(), milestone=4)
