@@ -29,7 +29,7 @@ PAUSE_MS = 600_000
 
 
 def long_pause(driver: Driver) -> None:
-    """A phase in which every node pauses for ten minutes, so that whatever is kept only for a time expires."""
+    """A phase in which every node pauses for ten minutes, so that records with a time limit expire."""
     run = driver.run
     awake = [id for id in driver.members(None) if not run.is_paused(id)]
     for id in awake:

@@ -77,6 +77,14 @@ def primary_is_deposed(driver: Driver) -> None:
     block_transfer(driver)
 
 
+def backup_is_removed(driver: Driver) -> None:
+    """The backup loses contact with the view service. An idle server replaces it, if there is one."""
+    reconnect(driver)
+    driver.run.partition([VIEW_SERVICE], [driver.backup])
+    await_view(driver)
+    block_transfer(driver)
+
+
 def successor_serves(driver: Driver) -> None:
     """The state transfer ends, and a write completes. Then c2 reads at the old primary."""
     driver.run.heal(driver.primary)
@@ -151,4 +159,6 @@ PARTITIONS = [
     primary_restarts,
     more_writes,
 ]
+ROTATION = [forwarding, backup_is_removed, transfer_ends, primary_is_deposed, successor_serves]
+"""With three servers, the first backup later follows another primary."""
 OLD_AGE = [forwarding, more_writes, long_pause]

@@ -13,7 +13,7 @@ from given import VIEW_SERVICE
 import labkit
 from checks.consistency import judge_history
 from checks.driver import AUDITOR, WRITERS, Driver, system_of
-from checks.phases import CRASHES, LEARN_MS, OLD_AGE, PARTITIONS, ROUND_MS, VIEW_MS
+from checks.phases import CRASHES, LEARN_MS, OLD_AGE, PARTITIONS, ROTATION, ROUND_MS, VIEW_MS
 from labkit import Link, NodeId
 from labkit.judging.sweep_runs import Phase
 from labkit.judging.sweeps import Sweep
@@ -53,8 +53,13 @@ def fail_over_at_once(driver: Driver, target: NodeId) -> None:
 
 
 def serve_then_fail_over(driver: Driver, _target: NodeId) -> None:
-    """Require that the servers go on as they are, and that the backup can then go on alone."""
+    """Require that the view's servers go on without the others, and that the backup can then go on alone."""
     probe(driver)
+    view = driver.state.view
+    members = [server.id for server in (view.primary, view.backup) if server]
+    for id in driver.servers:
+        if members and id not in members:
+            driver.crash(id)
     driver.run.heal()
     driver.invoke("c1", "append", "x")
     driver.recover()
@@ -85,8 +90,10 @@ def sweep_crashes(program: Program) -> None:
 
 def sweep_old_messages(program: Program) -> None:
     for sweep in (
-        sweep_of(PARTITIONS, 2).late_messages().late_kinds().late_after_restarts(),
+        sweep_of(PARTITIONS, 2).late_messages().late_kinds().late_after_restarts().combinations(30),
         sweep_of(PARTITIONS, 3).late_messages(),
+        sweep_of(ROTATION, 2).late_messages(),
+        sweep_of(ROTATION, 3).late_messages(),
         sweep_of(OLD_AGE, 2).late_messages(),
     ):
         run_sweep(program, sweep, milestone=4)

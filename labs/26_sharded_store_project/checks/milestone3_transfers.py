@@ -41,8 +41,7 @@ from checks.milestone3_sweep_steps import (
     step_sweep,
 )
 from checks.slow_commits import Call, sweep_slow_commits, sweep_timeouts
-from checks.sweeps import sweep_old_migration_messages
-from checks.sweeps import sweep_new_leaders
+from checks.sweeps import sweep_new_leaders, sweep_old_migration_messages
 from labkit import checks
 from labkit.nodes.program import Program
 

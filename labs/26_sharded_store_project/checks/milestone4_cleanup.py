@@ -41,7 +41,8 @@ class MarkedShards:
     """Joins the first groups, puts a recognizable value in every shard, and finds its copies later.
 
     A session may hold a client's last command and result. So another write to the same shard follows each
-    marked value, and nobody reads one before the last search. Without `members`, the caller writes the values.
+    marked value, and nobody reads one before the last search.
+    Without `members`, it only searches, and the caller writes the values.
     """
 
     def __init__(self, driver: Driver, *members: GroupId) -> None:

@@ -1,7 +1,7 @@
 """Short runs through each phase of migration and two-phase commit, for the sweeps in `sweeps`.
 
-A phase requires only that the controller answers, and limits its other waits, because a sweep's fault may keep
-it from its goal. Many end in a delicate state: with a shard in transit, a lock, or a client that has stopped.
+A phase requires only that the controller answers, and limits its other waits, because a sweep's fault may
+keep it from its goal. Many end in a delicate state: with a shard in transit, a lock, or a stopped client.
 """
 
 from __future__ import annotations

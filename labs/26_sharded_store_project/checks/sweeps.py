@@ -84,9 +84,11 @@ def sweep_old_commit_messages(program: Program) -> None:
 
 
 def sweep_commit_restarts(program: Program) -> None:
-    drive(program, transaction_sweep(CONFLICTS[:4]).restarts(), groups=(1, 1, 1), clients=CLIENTS, link=STEADY)
+    drive(
+        program, transaction_sweep(CONFLICTS[:4]).restarts(), groups=(1, 1, 1), clients=CLIENTS, link=STEADY
+    )
 
 
 def sweep_moving_locks(program: Program) -> None:
-    sweep = transaction_sweep(MOVING_LOCKS).late_messages()
+    sweep = transaction_sweep(MOVING_LOCKS).late_messages().held_links().combinations(20)
     drive(program, sweep, groups=(1, 1, 1), clients=CLIENTS, link=STEADY)
