@@ -1,0 +1,27 @@
+"""Labs 24 and 26: the sweeps reject real bugs that the scripted schedules of the same check let pass."""
+
+import pytest
+
+from grading.authoring.bugs import read_bugs
+from tests.labs.test_projects import project_of
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("id", "report", "sweep", "late_message"),
+    [
+        ("24", "Elasticsearch PR 28790", "sweep_old_messages", "Update"),
+        ("26", "TiKV 7364", "sweep_old_commit_messages", "Prepare"),
+    ],
+)
+def test_a_real_bug_needs_the_sweep_whose_failure_names_the_late_message(
+    id, report, sweep, late_message, monkeypatch
+):
+    lab = project_of(id)
+    (bug,) = (one for one in read_bugs(lab) if one.known_from and one.known_from[0] == report)
+    runner = bug.runner(lab)
+    verdict = runner.run(bug.rejected_by).verdict
+    assert verdict.rejects
+    assert late_message in verdict.what.partition("In this run")[2]
+    monkeypatch.setitem(runner._checks[bug.rejected_by].function.__globals__, sweep, lambda _: None)
+    assert runner.run(bug.rejected_by).verdict.passed
