@@ -22,6 +22,6 @@ def test_a_real_bug_needs_the_sweep_whose_failure_names_the_late_message(
     runner = bug.runner(lab)
     verdict = runner.run(bug.rejected_by).verdict
     assert verdict.rejects
-    assert late_message in verdict.what.partition("In this run")[2]
+    assert late_message in verdict.what.partition("Before that")[2]
     monkeypatch.setitem(runner._checks[bug.rejected_by].function.__globals__, sweep, lambda _: None)
     assert runner.run(bug.rejected_by).verdict.passed
