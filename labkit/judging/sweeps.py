@@ -26,6 +26,19 @@ from labkit.runs.runtime import Runtime
 
 KINDS_MAX = 23
 """A case is repeated for at most this many kinds of step or message. A prime divides them among shares."""
+PAUSE_MS = 600_000
+
+
+def long_pause(driver: Driver) -> None:
+    """A phase in which every node pauses for ten minutes, so that records with a time limit expire."""
+    run = driver.run
+    awake = [id for id in driver.members(None) if not run.is_paused(id)]
+    for id in awake:
+        run.pause(id)
+    driver.wait(PAUSE_MS)
+    for id in awake:
+        run.resume(id)
+    driver.wait(250)
 
 
 @dataclass
