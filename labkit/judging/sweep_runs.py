@@ -29,8 +29,9 @@ class Case:
     """The faults of a run: `fault` strikes `target` at the end of phase `phase`, and `ending` follows.
 
     With `each`, the case is run once for each new kind of "step" or "crash point" in that phase, or for each
-    "class" of message; `only` selects one of them. The links in `lost` fail during the phases in `lost_in`.
-    The fault of the case `first` strikes at the end of an earlier phase, and the run continues.
+    "class" or kind of "message" that the target was sent; `only` selects one of them. The links in `lost`
+    fail during the phases in `lost_in`. The fault of the case `first` strikes after an earlier phase, and the
+    run continues.
     """
 
     fault: Callable[[SweepRun], None]
@@ -188,11 +189,18 @@ class SweepRun:
                 if row[KIND] == "send" and row[PEER] in self._victims:
                     key = type(row[DATA]).__name__, (start, row[NODE], row[PEER], kind_of(row[DATA]))
                     groups.setdefault(key, []).append(row[ID])
-        classes = list(dict.fromkeys(name for name, _ in groups))
+        by_class: dict[str, set[int]] = {}
+        for (name, _), ids in groups.items():
+            by_class.setdefault(name, set()).update((ids[0], ids[-1]))
         if self.case.each == "class":
-            self.is_last_kind = self._kind + 1 >= len(classes)
-            classes = classes[self._kind : self._kind + 1]
-        return sorted({ids[end] for (name, _), ids in groups.items() if name in classes for end in (0, -1)})
+            return self._select(list(by_class.values()))
+        if self.case.each == "message":
+            return self._select([{ids[-1]} for ids in groups.values()])
+        return sorted(set().union(*by_class.values()))
+
+    def _select(self, options: Sequence[set[int]]) -> list[int]:
+        self.is_last_kind = self._kind + 1 >= len(options)
+        return sorted(options[self._kind]) if self._kind < len(options) else []
 
 
 def _raise(error: type[Exception]) -> None:

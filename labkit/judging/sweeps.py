@@ -87,6 +87,10 @@ class Sweep(Series):
         faults = SweepRun.restart_and_deliver, SweepRun.deliver_and_restart
         return self._with(chain(*(self._everywhere(fault, self.endings[0]) for fault in faults)))
 
+    def one_late_after_restarts(self) -> Sweep:
+        """After each phase, restart a target and deliver one late copy to it, of each kind in turn."""
+        return self._with(self._everywhere(SweepRun.restart_and_deliver, self.endings[0], each="message"))
+
     def glitches(self) -> Sweep:
         """Cut a target off briefly after each kind of step, so that what it has just sent is lost."""
         return self._with(self._everywhere(self._glitch, self.endings[-1], each="step"))

@@ -25,6 +25,7 @@ from given import (
 from checks.driver import Driver
 from checks.election_invariants import FROM_LEADER, TO_LEADER
 from labkit import NodeId
+from labkit.judging.sweeps import long_pause
 from labkit.nodes.trace import DATA, ID, KIND, NODE, PEER
 from labkit.runs.interception import Rule
 
@@ -355,3 +356,5 @@ SERVICE = [
     n1_leads_and_freezes_again,
     partial(read_at_a_deposed_leader, old="n1", new="n3"),
 ]
+MUCH_LATER = [first_leader, leave_a_retry_pending, long_pause]
+"""A session must not expire: its client may retry after any length of time."""

@@ -1,6 +1,6 @@
 """Sweeps: the runs in `phases`, with a late message, a restart or an outage at each moment in turn.
 
-Each run ends with only a bare majority up, which must make progress. If that majority is the disturbed server
+Most runs end with only a bare majority up, which must make progress. If that majority is the disturbed server
 and the most outdated other one, its election reveals any entry or vote that the disturbed server has lost.
 """
 
@@ -18,6 +18,7 @@ from checks.phases import (
     CATCHING_UP,
     ELECTIONS,
     FIVE_SERVERS,
+    MUCH_LATER,
     PREFIX,
     RIVALS,
     SERVICE,
@@ -32,9 +33,10 @@ from labkit.nodes.trace import DATA, ID, KIND, NODE
 
 STEADY = Link(delay_ms=(2, 2))
 ASK_AGAIN_MS = 25
+PROGRESS = Requirement("a connected majority makes progress, whatever happened before")
 
 
-@Requirement("a connected majority makes progress, whatever happened before")
+@PROGRESS
 def bare_majority(driver: Driver, target: NodeId, *, outdated: bool) -> None:
     """Stop all servers but `target` and the most or least `outdated` others. Require progress from these."""
     monitor, has_clients = driver.monitor, bool(driver.run.system.client_ids)
@@ -61,6 +63,13 @@ def bare_majority(driver: Driver, target: NodeId, *, outdated: bool) -> None:
     if "c2" in driver.run.system.client_ids:
         repeat_requests(driver, monitor.leaders[max(monitor.leaders)])
         driver.call("get", when=when)
+
+
+@PROGRESS
+def everyone(driver: Driver, _target: NodeId) -> None:
+    """Require that every server catches up, including those that the leader does not need for a majority."""
+    driver.end_faults(driver.servers)
+    driver.require_progress(when="after the last fault")
 
 
 def tempt(driver: Driver, server: NodeId) -> None:
@@ -131,13 +140,17 @@ def sweep_restarts(program: Program) -> None:
 
 
 def sweep_service(program: Program) -> None:
-    sweep = sweep_of(SERVICE).late_messages().late_after_restarts().combinations(30)
-    drive(program, 4, sweep, clients="c1 c2 p1 p2", link=STEADY)
+    for sweep in (
+        sweep_of(SERVICE).late_messages().late_after_restarts().combinations(30),
+        sweep_of(MUCH_LATER, "n1", first_phase=2).late_messages(),
+    ):
+        drive(program, 4, sweep, clients="c1 c2 p1 p2", link=STEADY)
 
 
 def sweep_snapshots(program: Program) -> None:
     for sweep in (
-        sweep_of(PREFIX, "n2").late_kinds().restarts(),
+        sweep_of(PREFIX, "n2").late_kinds().restarts().one_late_after_restarts(),
+        Sweep(replication(threshold=1)[:3], ["n1"], [everyone], first_phase=1).restarts(),
         sweep_of(CATCHING_UP, "n1 n3").late_at_steps().glitches().restarts().late_after_restarts(),
         sweep_of(replication(threshold=1), first_phase=0).late_kinds().late_after_restarts().held_links(),
         sweep_of(replication(threshold=3)).late_messages().restarts(every_ending=False).combinations(30),

@@ -148,6 +148,7 @@ def runs_of(sweep, **options):
         (Overwrites, SWEEP.late_kinds(), "n1's Copy(1) reached n2 late"),
         (Overwrites, SWEEP.late_at_steps(), "n1's Copy(1) reached n2 late"),
         (OverwritesItsStorage, SWEEP.late_after_restarts(), "n2 restarted, and n1's Copy(1) reached n2 late"),
+        (Overwrites, SWEEP.one_late_after_restarts(), "n2 restarted, and n1's Copy(1) reached n2 late"),
         (RepliesFirst, SWEEP.restarts(), "back to 0. Before that, n2 restarted"),
         (NeverRetries, SWEEP.glitches(), "did not complete"),
         (GivesUp, SWEEP.outages(), "did not complete"),
