@@ -71,6 +71,14 @@ class OverwritesItsStorage(Register):
         self.storage.save(value=value)
 
 
+class TrustsTheFirstCopy(Register):
+    has_heard = False
+
+    def on_copy(self, value):
+        self.value, self.has_heard = self.value if self.has_heard else 0, True
+        super().on_copy(value)
+
+
 class RepliesFirst(Register):
     def on_copy(self, value):
         self.send("n1", Stored(max(self.value, value)))
@@ -148,7 +156,11 @@ def runs_of(sweep, **options):
         (Overwrites, SWEEP.late_kinds(), "n1's Copy(1) reached n2 late"),
         (Overwrites, SWEEP.late_at_steps(), "n1's Copy(1) reached n2 late"),
         (OverwritesItsStorage, SWEEP.late_after_restarts(), "n2 restarted, and n1's Copy(1) reached n2 late"),
-        (Overwrites, SWEEP.one_late_after_restarts(), "n2 restarted, and n1's Copy(1) reached n2 late"),
+        (
+            TrustsTheFirstCopy,
+            SWEEP.one_late_after_restarts(),
+            "n2 restarted, and n1's Copy(1) reached n2 late",
+        ),
         (RepliesFirst, SWEEP.restarts(), "back to 0. Before that, n2 restarted"),
         (NeverRetries, SWEEP.glitches(), "did not complete"),
         (GivesUp, SWEEP.outages(), "did not complete"),
