@@ -498,6 +498,8 @@ assert "Violation at step" in output
 #
 # The test reads your saved program, and `drive` runs the schedule under ten seeds. It passes once you have finished milestone 1.
 # A failure shows a counterexample, and ends with a line that opens the run in the debugger.
+# `driver.wait_for_leader()` returns the primary, if your `__display__` calls `show.leads`.
+# `seen = driver.watch(to="c1")` only observes messages. Like the rules from `drop` and `hold`, it lists them in `seen.messages`, as `(source, destination, message)` tuples.
 # After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`, which delivers messages late.
 #
 # **Write a test of your own.** After milestone 2, use `roles(2)`, and wait until `driver.run.observe("vs")` shows an acknowledged view with a backup. Then drop all messages between the two servers, and invoke an append. May it complete? What must happen if the backup then crashes?

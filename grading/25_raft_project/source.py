@@ -578,6 +578,8 @@ assert "Violation at step" in output
 #
 # The test reads your saved program, and `drive` runs the schedule under ten seeds. It passes once you have finished milestone 2.
 # A failure shows a counterexample, and ends with a line that opens the run in the debugger.
+# `driver.wait_for_leader()` returns the leader, if your `__display__` calls `show.leads`.
+# `seen = driver.watch(to="c1")` only observes messages. Like the rules from `drop` and `hold`, it lists them in `seen.messages`, as `(source, destination, message)` tuples.
 # After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`, which delivers messages late.
 #
 # **Write a test of your own.** Keep copies of a client's requests with `copies = driver.hold("c1", copy=True)`, complete two appends, and then call `copies.release()`. What must a get return, and from which milestone on?

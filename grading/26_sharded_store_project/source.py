@@ -650,6 +650,8 @@ assert "Violation at step" in output
 #
 # The test reads your saved program, and `drive` runs the schedule under ten seeds. It passes once you have finished milestone 2.
 # A failure shows a counterexample, and ends with a line that opens the run in the debugger.
+# `driver.wait_for_leader(["g1a", "g1b", "g1c"])` returns that group's leader, if your `__display__` calls `show.leads`.
+# `seen = driver.watch(to="c1")` only observes messages. Like the rules from `drop` and `hold`, it lists them in `seen.messages`, as `(source, destination, message)` tuples.
 # After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`, which delivers messages late.
 #
 # **Write a test of your own.** After milestone 3, add a group g2, and let it join while `driver.hold(...)` delays all messages from g1's servers to g2's. Release them much later. Does every key still have its value?

@@ -1,20 +1,26 @@
-"""The projects' reports show the changed entry of a given store, and the steps of a transaction."""
+"""The projects' reports show a store's changed entry, a transaction's steps, and the cause of a stall."""
 
 from __future__ import annotations
 
 import json
+import re
 from contextlib import closing
 
 import pytest
 
 from grading.authoring.bugs import read_bugs
-from grading.authoring.programs import open_project
+from grading.authoring.edits import apply_edits
+from grading.authoring.programs import bundle_of, open_project
 from grading.untrusted.channel import Template
 from grading.untrusted.programs import TrustedProgram, remote_program
 from labkit import expect, node_harness
+from labkit.judging.explanation import is_storm
 from labkit.judging.verdict import Check, run_check
 from labkit.loading.bundle import Bundle, Section
-from labkit.nodes.counterexample import LAST_PROGRESS, Counterexample
+from labkit.nodes.counterexample import FAULTS, LAST_PROGRESS, STATE_THEN, Counterexample
+from labkit.notebook.checking.runner import in_process, in_workers, run_job
+from labkit.notebook.checking.suite import Job
+from tests.project_folders import program_of
 
 pytestmark = pytest.mark.slow
 
@@ -76,3 +82,54 @@ def test_a_stalled_transaction_is_shown_with_its_steps():
     example = bug.runner(lab).run(bug.rejected_by, shrink=True).verdict.counterexample
     assert " txn((('" in dict(example.summary)[LAST_PROGRESS]
     assert "txn()" not in example.text()
+
+
+@pytest.mark.lab("25")
+def test_a_failed_election_is_shown_with_its_one_way_partition():
+    lab, misconception = open_project("25"), "granting a pre-vote restarts the election timer"
+    bug = next(one for one in read_bugs(lab) if one.misconception == misconception)
+    example = bug.runner(lab).run(bug.rejected_by, shrink=True).verdict.counterexample
+    faults = dict(example.summary)[FAULTS]
+    assert "clock runs 6 times as fast" in faults
+    assert "and all but pre-votes from it" in faults
+    assert "sets timer election" in " ".join(example.text().split())
+    assert "AppendEntries" not in example.text()
+
+
+REFUSES_A_MATCHED_INDEX = [
+    (
+        "if not self._log.matches(previous, request.prev_log_term):",
+        "if not self._log.matches(previous, request.prev_log_term) or 2 < previous == self._commit:",
+    ),
+    ("rejected <= progress.match or ", ""),
+]
+VOTES_FOR_ANY_LOG = [("is_current and is_up_to_date and", "is_current and")]
+
+
+def report_on_replication(edits, executor, names):
+    lab = open_project("25")
+    bundle = bundle_of(lab, Section("raft.py", apply_edits(program_of(lab, "ticking"), edits)))
+    return run_job(Job(lab.lab, bundle, "25.2", "small", names=names), executor)
+
+
+@pytest.fixture
+def unsaved(monkeypatch):
+    monkeypatch.setattr("labkit.notebook.checking.failures.save", lambda *_: None)
+
+
+@pytest.mark.lab("25")
+@pytest.mark.usefixtures("unsaved")
+def test_a_storm_shows_the_refused_index_and_that_the_leader_counts_it_as_matched():
+    verdict = report_on_replication(REFUSES_A_MATCHED_INDEX, in_process, ("agreement",)).first
+    index = re.search(r"success=False, rejected_index=(\d+)", verdict.what)[1]
+    assert f"match={index}," in dict(verdict.counterexample.summary)[STATE_THEN]
+
+
+@pytest.mark.lab("25")
+@pytest.mark.usefixtures("unsaved")
+@pytest.mark.parametrize("executor", [in_process, in_workers])
+def test_the_checks_go_on_after_a_storm_and_a_safety_violation_is_shown_first(executor):
+    names = "agreement", "leader_completeness"
+    report = report_on_replication(REFUSES_A_MATCHED_INDEX + VOTES_FOR_ANY_LOG, executor, names)
+    assert (report.first.check.name, report.left) == ("leader_completeness", 0)
+    assert list(map(is_storm, report.failures)) == [False, True]

@@ -230,3 +230,51 @@ def test_drive_uses_the_subclass_and_the_judge_for_each_seed():
     verify(lambda p: drive(p, SYSTEM, scenario, runs=3, judge=judged.append, driver=Own), Counter, Adder)
     assert seeds == [(Own, f"0/1/{number}") for number in range(3)]
     assert len(judged) == 3
+
+
+def test_watch_lists_the_delivered_messages_and_leaves_the_run_unchanged(driver):
+    def script(driver):
+        driver.call("add", "n1", 1)
+        driver.repair()
+        driver.drop(to="c2")
+        driver.invoke("c2", "add", "n2", 5)
+        driver.call("add", "n1", 2)
+        driver.wait(100)
+
+    totals, unwatched = driver.watch(kinds=Total), new_driver()
+    script(driver)
+    script(unwatched)
+    assert (driver.run.trace.rows, driver.run.faults) == (unwatched.run.trace.rows, unwatched.run.faults)
+    totals.lift()
+    driver.call("add", "n1", 4)
+    assert totals.messages == [("n1", "c1", Total(1)), ("n1", "c1", Total(3))]
+
+
+def test_watch_lists_a_held_message_when_it_is_delivered(driver):
+    seen, held = driver.watch(to="n1"), driver.hold(to="n1")
+    driver.invoke("c1", "add", "n1", 1)
+    driver.wait(100)
+    assert seen.messages == []
+    held.release()
+    driver.finish()
+    assert seen.messages == held.messages == [("c1", "n1", Add(1))]
+
+
+class Leader(Counter):
+    def __display__(self, show):
+        show.leads(self.total > 0)
+
+
+def test_wait_for_leader_returns_the_only_running_server_that_declares_that_it_leads():
+    system = System.of(2, "Leader", client="Adder", workload={"c1": []})
+    driver = Driver(Simulation(LocalProgram.of(Leader, Adder), system))
+    with pytest.raises(AssertionError, match=r"5,000 ms .* n1, n2, but none of them leads.*show\.leads"):
+        driver.wait_for_leader()
+    driver.invoke("c1", "add", "n2", 1)
+    assert driver.wait_for_leader() == "n2"
+    driver.call("add", "n1", 1)
+    with pytest.raises(AssertionError, match=r"waited 50 ms .* n1 and n2 each claim to lead"):
+        driver.wait_for_leader(within_ms=50)
+    assert driver.wait_for_leader(["n2"]) == "n2"
+    driver.crash("n2")
+    assert driver.wait_for_leader() == "n1"

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from labkit import Link, Node, System, checks, expect, message, scenarios
+from labkit import Link, Node, System, checks, drive, expect, message, scenarios
 from labkit.judging import minimize
 from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import run_check
@@ -269,3 +269,29 @@ def test_an_attribute_that_contains_itself_does_not_hide_the_failure():
     verdict = run_check(transfers, office_with(on_start=on_start))
     assert verdict.what == "n2 lacks [701, 702]"
     assert "crash of n1" in dict(verdict.counterexample.summary)["faults"]
+
+
+@pytest.mark.parametrize(("is_directed", "faults"), [(True, 2), (False, 1)])
+def test_a_directed_run_keeps_the_faults_that_its_message_presupposes(is_directed, faults):
+    def scenario(driver):
+        driver.run.is_directed &= is_directed
+        driver.reboot("n1")
+        driver.partition("n1")
+        driver.require("a seat arrives after n1 has restarted", lambda: driver.run.observe("n2")["free"])
+
+    check = checks("1.1", "seats arrive")(lambda program: drive(program, System.of(2, "Office"), scenario))
+    example = run_check(check, WRONG).counterexample
+    assert len(example.setup["summary"]["faults"]) == faults
+
+
+def test_a_directed_run_loses_the_random_faults_that_it_does_not_need():
+    def scenario(driver):
+        driver.reboot("n2")
+        driver.require("all seats arrive", lambda: len(driver.run.observe("n2")["free"]) == 3, 400)
+
+    def arrive(program):
+        drive(program, System.of(2, "Office"), scenario, link=Link(loss=0.7, duplication=0.5))
+
+    summary = run_check(checks("1.1", "seats arrive")(arrive), RIGHT).counterexample.setup["summary"]
+    assert summary["faults"][0] == "0 ms: crash of n2, until 0 ms"
+    assert summary["minimized"].startswith("from ")

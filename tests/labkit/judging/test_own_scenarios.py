@@ -152,3 +152,27 @@ def test_leaving_out_drive_or_verify_is_explained():
     for program in Counter, pytest:
         with pytest.raises(TypeError, match="drive needs the program that verify passes"):
             drive(program, SYSTEM, add)
+
+
+@pytest.mark.parametrize(
+    ("fault", "reason"),
+    [
+        (lambda driver: driver.drop(to="n1"), "a rule is dropping messages to n1"),
+        (lambda driver: driver.partition("n1"), "the link is cut"),
+        (lambda driver: driver.crash("n1"), "n1 is down"),
+    ],
+)
+def test_a_released_message_that_is_then_dropped_is_reported(fault, reason):
+    def scenario(driver):
+        held = driver.hold("c1")
+        driver.invoke("c1", "add", "n1", 1)
+        driver.wait(50)
+        held.release()
+        fault(driver)
+        driver.wait(50)
+
+    note = f"a released Add from c1 to n1 was not delivered, because {reason}"
+    with pytest.warns(UserWarning, match=note):
+        run(scenario)
+    with pytest.raises(AssertionError, match=f"did not complete.*(\n.*)*Note: {note}"):
+        run(lambda driver: scenario(driver) or driver.finish())

@@ -277,7 +277,7 @@ def test_a_timing_dependent_failure_is_shown_as_an_excerpt_and_replays_in_full()
     program = LocalProgram({"Late": Late})
     check = Check("1.1", "never late", lambda p: scenarios(p, System.of(1, "Late"), lambda run: run.run(500)))
     found = run_check(check, program).counterexample
-    assert "4 steps (an excerpt of 26)" in found.text()
+    assert "1 step (an excerpt of 26)" in found.text()
     assert run_check(check, program, replaying=found).status == "failed", "nothing has been mended"
 
 
