@@ -12,6 +12,7 @@ import hashlib
 import json
 import re
 import textwrap
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -297,12 +298,12 @@ class Counterexample:
         return [(number, step) for number, step in numbered if number not in ticks][-(last or 0) :]
 
     def _counting_ticks(self, last: int | None) -> set[int]:
-        """If only `last` steps fit, return the numbers of the ticks that count towards a later timeout."""
+        """If only `last` steps fit, return the numbers of the steps in which a periodic timer only counts."""
         if not last or last >= len(self.steps) or self.ranking:
             return set()
-        timers = [(number, one) for number, one in enumerate(self.steps, 1) if one.step.kind == "timer"]
-        latest = {one.step: number for number, one in timers}
-        return {number for number, one in timers if one.only_counts and number < latest[one.step]}
+        firings = Counter(one.step for one in self.steps if one.step.kind == "timer")
+        ticks = ((number, one) for number, one in enumerate(self.steps[:-1], 1) if one.step.kind == "timer")
+        return {number for number, one in ticks if one.only_counts and firings[one.step] > 1}
 
     def position_of(self, step: int | str) -> int | None:
         """Return the number in ``numbered`` of the step that the debugger calls `step`, if it is included."""
@@ -359,12 +360,18 @@ def _lines(head: str, formatted: FormattedStep, width: int, details: int) -> lis
     if len(head) <= width + 7 and len(joined) + width <= LINE_MAX:
         return [f"{head:<{width + 9}}{joined}".rstrip()]
     margin, news = " " * 9, formatted.news
-    for count in range(len(news), -1, -1):
-        more = [("…", "", counted(len(news) - count, "more change"))] if count < len(news) else []
-        joined = "; ".join(replace(formatted, changes=(*news[:count], *more)).details)
-        lines = textwrap.wrap(joined, LINE_MAX, initial_indent=margin, subsequent_indent=margin)
-        if len(lines) <= details or count <= 1:
-            break
+
+    def wrapped(count: int) -> list[str]:
+        shown = (
+            news
+            if len(news) <= count + 1
+            else [*news[:count], ("…", "", f"{len(news) - count} more changes")]
+        )
+        joined = "; ".join(replace(formatted, changes=tuple(shown)).details)
+        return textwrap.wrap(joined, LINE_MAX, initial_indent=margin, subsequent_indent=margin)
+
+    room = max(details, len(wrapped(1)))
+    lines = next(one for one in map(wrapped, range(len(news) + 1, 0, -1)) if len(one) <= room)
     return [*textwrap.wrap(head, HEAD_MAX, subsequent_indent=margin + "    ", break_on_hyphens=False), *lines]
 
 

@@ -13,6 +13,8 @@ Ends = tuple[NodeId, NodeId]
 
 Action = Literal["cut", "slow", "heal", "lift", "other"]
 
+NORMAL_RATE = "at the normal rate"
+
 
 class NetworkChange(str):
     """A change in network conditions. It is the text that figures show, with fields for code to read.
@@ -91,7 +93,7 @@ def set_clock(id: NodeId, ahead_ms: float, drift_ppm: int) -> NetworkChange:
     elif drift_ppm:
         speed = f"{abs(drift_ppm) / 10_000:.3g}% {'fast' if drift_ppm > 0 else 'slow'}"
     else:
-        speed = "at the normal rate"
+        speed = NORMAL_RATE
     offset = f", and is {abs(ahead_ms):,.0f} ms {'ahead' if ahead_ms > 0 else 'behind'}"
     return NetworkChange(f"{id}'s clock runs {speed}{offset if abs(ahead_ms) >= 1 else ''}")
 

@@ -54,6 +54,8 @@ class Excerpt:
         # If the servers did nothing but boot, analyze the clients' states too.
         if not any(step.previous for step in steps if step.node in self.servers):
             self.servers = frozenset(run.trace.nodes)
+        self.counters = NOTHING.union(*(step.changed for step in steps if step.only_counts))
+        """The attributes that count ticks."""
         self.moves = self._moves()
         self.violating = self.step_at(run.violation.at) if run.violation else None
         self.is_unsafe = bool(self.violating or subjects.is_safety)

@@ -8,7 +8,7 @@ from itertools import islice
 
 from labkit.nodes.facts import STORM
 from labkit.nodes.formatting import brief, cut
-from labkit.nodes.network_change import Ends, NetworkChange
+from labkit.nodes.network_change import NORMAL_RATE, Ends, NetworkChange
 from labkit.nodes.trace import ID, KIND, NODE, TIME, Event
 from labkit.runs.excerpt import Excerpt
 from labkit.runs.fault_names import fault_counts
@@ -29,7 +29,7 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
     """
     groups: dict[tuple[object, ...], list[Injected]] = {}
     for one in run.injected_of(FAULTS):
-        key = (one.row,) if one.kind in (*MESSAGE_FAULTS, INTERCEPTION) else (one.kind, one.time_us)
+        key = (one.row,) if one.kind in (*MESSAGE_FAULTS, INTERCEPTION, "clock") else (one.kind, one.time_us)
         groups.setdefault(key, []).append(one)
     direct = dict(_direct_cuts(run))
     groups |= {("direct", one): [one] for one in direct}
@@ -42,7 +42,8 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
         else:
             is_elsewhere = all(run.trace[one.row].node not in nodes for one in group)
         is_hidden = first.kind in MESSAGE_FAULTS and excerpt.step_at(first.row) not in excerpt.steps
-        return is_hidden, is_elsewhere, min(abs(first.row - row) for row in rows)
+        is_repair = first.kind == "clock" and NORMAL_RATE in run.trace[first.row].data
+        return is_hidden or is_repair, is_elsewhere, min(abs(first.row - row) for row in rows)
 
     def line(group: list[Injected]) -> str:
         first = group[0]

@@ -39,7 +39,9 @@ def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
     if step.node not in excerpt.servers:  # hide a client's private attributes
         news = tuple(change for change in news if not change[0].startswith("_"))
     holders = excerpt.subjects.held_in(step.before) | excerpt.subjects.held_in(step.after)
-    news = tuple(sorted(news, key=lambda change: attribute_of(change[0]) not in holders))
+    news = tuple(
+        sorted(news, key=lambda one: (attribute_of(one[0]) not in holders, one[0] in excerpt.counters))
+    )
     data = () if event.kind == "start" and not step.is_restart else event.data
     return FormattedStep(
         Step(event.kind, step.node, event.peer, data, step.cut),
@@ -107,7 +109,7 @@ def _names(names: Sequence[str], limit: int) -> str:
 
 def _effect(effect: tuple[Any, ...]) -> str:
     if effect[0] == "send":
-        return f"send {effect[1]} {brief(effect[2], 40)}"
+        return f"send {effect[1]} {brief(effect[2])}"
     if effect[0] == "save":
         return f"save {_saved([effect[1]])}"
     return f"set timer {brief(effect[1])}" if effect[0] == "set_timer" else ""
@@ -213,12 +215,18 @@ def _state_line(run: ScriptedSimulation, excerpt: Excerpt, id: str, state: State
 
 
 def _by_relevance(state: State, excerpt: Excerpt) -> list[str]:
-    """Order attribute names: those with a subject value, then those that the excerpt changes, then others."""
+    """Order attribute names: those with a subject value, then those that the excerpt changes, then others.
+
+    Tick counters come last.
+    """
     names = list(excerpt.subjects.held_in(state))
     for step in excerpt.ranked:
-        if step.previous and not step.only_counts:
+        if step.previous:
             names += [name for name in step.after if not is_same(step.before.get(name), step.after[name])]
-    return list(dict.fromkeys([*names, *state]))
+    return sorted(
+        dict.fromkeys([*names, *state]),
+        key=lambda name: name in excerpt.counters and type(state.get(name)) is int,
+    )
 
 
 def _attribute(name: str, value: Any, excerpt: Excerpt) -> str:

@@ -11,7 +11,10 @@ import pytest
 from grading.authoring.bugs import read_bugs
 from grading.authoring.edits import apply_edits
 from grading.authoring.programs import bundle_of, open_project
+from grading.classroom.grade import Grading
+from grading.classroom.settings import Settings
 from grading.untrusted.channel import Template
+from grading.untrusted.judge import judging
 from grading.untrusted.programs import TrustedProgram, remote_program
 from labkit import expect, node_harness
 from labkit.judging.explanation import is_storm
@@ -129,7 +132,21 @@ def test_a_storm_shows_the_refused_index_and_that_the_leader_counts_it_as_matche
 @pytest.mark.usefixtures("unsaved")
 @pytest.mark.parametrize("executor", [in_process, in_workers])
 def test_the_checks_go_on_after_a_storm_and_a_safety_violation_is_shown_first(executor):
-    names = "agreement", "leader_completeness"
+    names = "agreement", "late_messages"
     report = report_on_replication(REFUSES_A_MATCHED_INDEX + VOTES_FOR_ANY_LOG, executor, names)
-    assert (report.first.check.name, report.left) == ("leader_completeness", 0)
+    assert (report.first.check.name, report.left) == ("late_messages", 0)
     assert list(map(is_storm, report.failures)) == [False, True]
+
+
+@pytest.mark.lab("25")
+def test_the_grader_ranks_a_safety_violation_before_a_storm(tmp_path):
+    lab, names = open_project("25"), ("agreement", "late_messages")
+    source = apply_edits(program_of(lab, "ticking"), REFUSES_A_MATCHED_INDEX + VOTES_FOR_ANY_LOG)
+    with judging(lab, "local") as judge:
+        verdicts = judge.verdicts(
+            bundle_of(lab, Section("raft.py", source)), names, lambda _: "public", "hidden"
+        )
+    checks = Grading(Settings(), tmp_path)._question(lab, verdicts, True)["checks"]
+    unsafe, storm = sorted(checks, key=lambda check: check["rank"])
+    assert (storm["name"], unsafe["name"]) == names
+    assert "This cycle began at step" in storm["what"]
