@@ -12,9 +12,9 @@ in any of these cases:
 - The run passes without any faults.
 - The check declares itself *reducible*: a correct program passes it with any subset of the faults.
 
-The second case does not apply to the faults of a *directed* run (``Simulation.is_directed``), except those
-that its links draw at random. They are the premise of its assertions. With only some of them, a correct
-program may fail too, and the message would mention a fault that the run no longer has.
+The second case does not apply to the faults of a *directed* run (``Simulation.is_directed``), except late
+copies and what its links draw at random. They are the premise of its assertions. With only some of them, a
+correct program may fail too, and the message would mention a fault that the run no longer has.
 """
 
 from __future__ import annotations
@@ -36,6 +36,7 @@ from labkit.runs.scripted import (
     Omission,
     ScriptedSimulation,
 )
+from labkit.runs.simulation import LATE_COPY
 
 EVENTS = {"public": 400_000, "small": 6_000, "hidden": 0, "soak": 0}
 """The number of events (``ScriptedSimulation.cost``) to spend on minimizing a failure, by budget name."""
@@ -86,7 +87,7 @@ class Minimizer:
     def minimize(self) -> Outcome:
         """Return the smallest failing run found. Faults are minimized first, as they explain the failure."""
         has_premise = self.best.run.is_directed and not (self.best.is_unsafe or self._reducible)
-        candidates = MESSAGE_FAULTS if has_premise else (FAULTS, OPERATIONS)
+        candidates = (*MESSAGE_FAULTS, LATE_COPY) if has_premise else (FAULTS, OPERATIONS)
         groups = [group for group in candidates if self._may_omit(group)]
         before = None
         while self.best is not before:
@@ -102,7 +103,7 @@ class Minimizer:
         if not self._of(group) or (group == OPERATIONS and not is_optional):
             return False
         control = self._run([(group, 0, FOREVER)])
-        if control and is_optional and control.cause == self.best.cause:
+        if control and (is_optional or group == LATE_COPY) and control.cause == self.best.cause:
             self.best = control
         return is_optional or (control is not None and control.has_passed)
 
