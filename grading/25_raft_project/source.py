@@ -215,7 +215,7 @@ class Raft(Node):
     The milestones below state the requirements:
 
     1. Elect one leader per term.
-    2. Replicate the log, and apply committed entries to a StateMachine.
+    2. Replicate the log, repair it in a few round trips, and apply committed entries to a StateMachine.
     3. Survive crashes and restarts.
     4. Serve gets, puts and appends linearizably, and exactly once.
     5. Keep the log short with snapshots.
@@ -229,6 +229,7 @@ class Raft(Node):
 # ## Milestones
 # Each milestone has its own check and points, and uses no faults of a later one. A program that stops after milestone 2 gets the points for 1 and 2.
 # A check stops at its first failure, and the same code always gets the same verdict.
+# Besides scripted and random faults, each milestone has **sweeps**, which repeat a short run with a late message, a lost one, a restart or a long outage at each moment in turn.
 # The grader adds hidden checks, worth 14 of the 100 points. They have further cases and seeds, but no further requirements.
 #
 # ### How to test
@@ -324,7 +325,8 @@ check("25.1")
 #   within another 5 s, even if no more commands arrive. (A new leader without a no-op entry may wait for the next command.)
 # - **Log repair.** A leader finds the point where a follower's log diverges from its own by lowering
 #   `prev_log_index` at most 10 times, even if the follower has 60 conflicting entries from one term, or lacks 60 entries.
-#   Only a value below all that it has sent to that follower in its term counts as lowering.
+#   A value counts as lowering if it is below all that the leader has sent to that follower in its term. A value that does not match the follower's log
+#   also counts if it is below all earlier ones that did not match, so a heartbeat at index 0 hides no step.
 # - **Cost.** With one client, no faults and a delay of 2 ms on every link, a command takes at most 30 ms on average. It costs at most 6 messages
 #   per follower, on top of the 100 per follower per second that an idle cluster may send. A put of 5,000 characters costs at most 10,000 bytes per follower. These limits are averages too.
 #
@@ -578,6 +580,8 @@ assert "Violation at step" in output
 #
 # The test reads your saved program, and `drive` runs the schedule under ten seeds. It passes once you have finished milestone 2.
 # A failure shows a counterexample, and ends with a line that opens the run in the debugger.
+# `driver.wait_for_leader()` returns the leader, if your `__display__` calls `show.leads`.
+# `seen = driver.watch(to="c1")` only observes messages. Like the rules from `drop` and `hold`, it lists them in `seen.messages`, as `(source, destination, message)` tuples.
 # After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`, which delivers messages late.
 #
 # **Write a test of your own.** Keep copies of a client's requests with `copies = driver.hold("c1", copy=True)`, complete two appends, and then call `copies.release()`. What must a get return, and from which milestone on?

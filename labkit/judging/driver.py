@@ -12,13 +12,14 @@ other state: if a design avoids that state, the run ends without a failure.
 
     drive(program, system, scenario)
 
-A lab adds the steps of its own protocol, such as waiting for a leader, in a subclass.
+A lab adds the steps of its own protocol, such as moving a shard, in a subclass.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
 from inspect import isroutine
 from types import ModuleType
 from typing import Any, Protocol, TypeVar
@@ -26,11 +27,13 @@ from weakref import WeakKeyDictionary
 
 from labkit.judging.goals import reach
 from labkit.judging.own_scenarios import OwnScenario, require_own_classes, violation_from
-from labkit.judging.randomized_testing import scenarios
+from labkit.judging.randomized_testing import numbered_scenarios, scenarios
+from labkit.judging.series import Series
 from labkit.judging.verdict import CheckViolation, Requirement, expect, trial
 from labkit.nodes.facts import RAISED, STORM, Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
+from labkit.nodes.node_state import display_of
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.runs.explorer import Judge
@@ -48,6 +51,8 @@ Parties = str | Sequence[str] | None
 
 START_MS = 10
 """How long ``finish`` waits for a client to start its next operation, in addition to ``System.gap_ms``."""
+INSTANT_MS = 0.002
+"""A wait that only separates two faults. The minimizer tells faults apart by their times."""
 
 
 class Monitor(Protocol):
@@ -66,6 +71,7 @@ class Driver:
 
     def __init__(self, run: Simulation, monitor: Any = None) -> None:
         self.run, self.monitor = run, monitor
+        run.is_directed = True
         self.servers = list(run.system.node_ids)
         self.random = Stream(run.seed, "scenario")
         self.healthy_delay_ms = run.network.default_link.delay_ms
@@ -110,6 +116,27 @@ class Driver:
         _require_text(goal)
         self.until(condition, within_ms)
         reach(self.run, goal, condition, within_ms=0)
+
+    def wait_for_leader(self, among: Parties = None, *, within_ms: float | None = None) -> NodeId:
+        """Run until exactly one running server of `among`, by default of all, leads. Return it, or else fail.
+
+        A server leads if its ``__display__`` says so with ``show.leads(...)``. A leader that is cut off may
+        not know that it was replaced, so pass the servers of the majority during a partition.
+        """
+        ids = [id for id in self.members(among) if id in self.servers]
+        limit_ms = self.progress_ms if within_ms is None else within_ms
+
+        def leaders() -> list[NodeId]:
+            nodes = {id: getattr(self.run.handle(id), "node", None) for id in ids if self.run.is_up(id)}
+            return [id for id, node in nodes.items() if display_of(node).leads]
+
+        self.until(lambda: len(leaders()) == 1, limit_ms)
+        found = leaders()
+        several = f"{' and '.join(found)} each claim to lead; pass only servers that can reach each other"
+        none = "none of them leads. A leader must say so in its __display__, with show.leads(True)"
+        waited = f"waited {limit_ms:,.0f} ms for one leader among {', '.join(ids)}"
+        expect(len(found) == 1, f"{waited}, but {several if found else none}", about=ids)
+        return found[0]
 
     def _is_violated(self) -> bool:
         if self.run.violation is None and self.monitor is not None:
@@ -246,12 +273,26 @@ class Driver:
             self.run.partition(inside, outside)
 
     def drop(self, source: Parties = None, to: Parties = None, **filters: Any) -> Rule:
-        """Drop the messages of a ``selection`` until the rule's ``lift()``. Its ``messages`` lists them."""
+        """Drop the messages of a ``selection`` until the rule's ``lift()``.
+
+        The rule's ``messages`` lists them, each as (source, destination, message).
+        """
         return self.track(self.run.drop(*self.selection(source, to, **filters)))
 
     def hold(self, source: Parties = None, to: Parties = None, *, copy: bool = False, **filters: Any) -> Rule:
         """Like ``drop``, but the rule's ``release()`` delivers them late. `copy` also delivers them now."""
         return self.track(self.run.hold(*self.selection(source, to, **filters), copy=copy))
+
+    def watch(self, source: Parties = None, to: Parties = None, **filters: Any) -> Rule:
+        """Like ``drop``, but only list the messages that are delivered. ``repair`` does not lift it."""
+        return self.run.watch(*self.selection(source, to, **filters))
+
+    def deliver_copies(self, ids: Iterable[int]) -> None:
+        """Deliver late copies of the messages with these ids in the trace, in order, despite any fault."""
+        for id in ids:
+            self.wait(INSTANT_MS)
+            self.run.deliver_copy(id)
+        self.wait(INSTANT_MS)
 
     def selection(
         self,
@@ -350,10 +391,33 @@ def _violated_invariant(failure: CheckViolation) -> Requirement | None:
     return Requirement(example.rule, look_at=check.look_at)
 
 
+@dataclass
+class _Judges:
+    """The monitor and the judge of ``drive``. Each run gets a monitor of its own."""
+
+    monitor: Callable[[Any], Monitor] | None
+    judge: Judge | None
+    series: Series | None
+    _monitors: WeakKeyDictionary[Runtime, Monitor] = field(default_factory=WeakKeyDictionary)
+
+    def monitor_of(self, run: Runtime) -> Monitor | None:
+        if self.monitor is not None and run not in self._monitors:
+            if not hasattr(created := self.monitor(run), "scan"):
+                raise TypeError(f"monitor(run) must return an object with a scan method, not {created!r}")
+            self._monitors[run] = created
+        return self._monitors.get(run)
+
+    def verdict(self, run: Runtime) -> Violation | None:
+        watching = self.monitor_of(run)
+        found = None if watching is None else violation_from("a monitor's scan()", watching.scan())
+        found = found or (violation_from("the judge", self.judge(run)) if self.judge else None)
+        return self.series.explained(found, run) if found and self.series else found
+
+
 def drive(
     program: Program,
     system: System,
-    scenario: Callable[[D], object],
+    scenario: Callable[[D], object] | Series,
     *,
     runs: int = 10,
     link: Link | None = None,
@@ -377,34 +441,29 @@ def drive(
             "drive needs the program that verify passes to a check, as in "
             "verify(lambda program: drive(program, system, scenario), load_project())"
         )
-    own = OwnScenario() if trial().is_own_test else None
-    monitors: WeakKeyDictionary[Runtime, Monitor] = WeakKeyDictionary()
+    series = scenario if isinstance(scenario, Series) else None
+    own = OwnScenario() if trial().is_own_test and not series else None
+    judges = _Judges(monitor, judge, series)
 
-    def monitor_of(run: Runtime) -> Monitor | None:
-        if monitor is not None and run not in monitors:
-            if not hasattr(created := monitor(run), "scan"):
-                raise TypeError(f"monitor(run) must return an object with a scan method, not {created!r}")
-            monitors[run] = created
-        return monitors.get(run)
-
-    def play(run: Simulation) -> None:
-        driving = driver(run, monitor_of(run))
-        if own:
+    def play(run: Simulation, number: int = 0) -> None:
+        driving = driver(run, judges.monitor_of(run))
+        if isinstance(scenario, Series):
+            scenario.play(driving, number)
+        elif own:
             own.play(lambda: scenario(driving), run, driving.tracked)
         else:
             scenario(driving)
 
-    def verdict(run: Runtime) -> Violation | None:
-        watching = monitor_of(run)
-        found = None if watching is None else violation_from("a monitor's scan()", watching.scan())
-        return found or (violation_from("the judge", judge(run)) if judge else None)
-
-    full_judge = JudgeWithView(verdict, view) if view else verdict
+    full_judge = JudgeWithView(judges.verdict, view) if view else judges.verdict
     try:
-        scenarios(program, system, play, runs=runs, link=link, judge=full_judge)
+        if series:
+            numbered_scenarios(program, system, play, series.numbers(), link=link, judge=full_judge)
+        else:
+            scenarios(program, system, play, runs=runs, link=link, judge=full_judge)
     except CheckViolation as failure:
         if own is None and failure.rule is None:
             failure.rule = _violated_invariant(failure)
+        failure.what += own.note if own else ""
         raise
     if own and trial().replaying is None:
         own.report_unused_steps()

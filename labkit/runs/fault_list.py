@@ -6,13 +6,15 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 
+from labkit.nodes.facts import STORM
 from labkit.nodes.formatting import brief, cut
-from labkit.nodes.network_change import Ends, NetworkChange
+from labkit.nodes.network_change import NORMAL_RATE, Ends, NetworkChange
 from labkit.nodes.trace import ID, KIND, NODE, TIME, Event
 from labkit.runs.excerpt import Excerpt
 from labkit.runs.fault_names import fault_counts
 from labkit.runs.interception import INTERCEPTION
 from labkit.runs.scripted import FAULTS, MESSAGE_FAULTS, Injected, ScriptedSimulation
+from labkit.runs.simulation import LATE_COPY
 
 LINES_MAX = 6
 DAMAGE = {"wiped": " with disk loss", "lost": " with loss of unsynced saves", "torn": " with a torn write"}
@@ -28,7 +30,7 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
     """
     groups: dict[tuple[object, ...], list[Injected]] = {}
     for one in run.injected_of(FAULTS):
-        key = (one.row,) if one.kind in (*MESSAGE_FAULTS, INTERCEPTION) else (one.kind, one.time_us)
+        key = (one.row,) if one.kind in (*MESSAGE_FAULTS, INTERCEPTION, "clock") else (one.kind, one.time_us)
         groups.setdefault(key, []).append(one)
     direct = dict(_direct_cuts(run))
     groups |= {("direct", one): [one] for one in direct}
@@ -41,7 +43,8 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
         else:
             is_elsewhere = all(run.trace[one.row].node not in nodes for one in group)
         is_hidden = first.kind in MESSAGE_FAULTS and excerpt.step_at(first.row) not in excerpt.steps
-        return is_hidden, is_elsewhere, min(abs(first.row - row) for row in rows)
+        is_repair = first.kind == "clock" and NORMAL_RATE in run.trace[first.row].data
+        return is_hidden or is_repair, is_elsewhere, min(abs(first.row - row) for row in rows)
 
     def line(group: list[Injected]) -> str:
         first = group[0]
@@ -73,6 +76,8 @@ def _described(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
         fates = " and ".join(dict.fromkeys(FATES[one.kind] for one in group))
         arrivals = f" (arrives at {' and '.join(times)})" if times else ""
         return f"{event.node} → {event.peer} {brief(event.data, 48)} is {fates}{arrivals}"
+    if kind == LATE_COPY:
+        return f"a late copy of {event.peer} → {event.node} {brief(event.data, 48)} arrives"
     if kind in ("crash", "pause"):
         alike: dict[str, list[str]] = {}
         for one in group:
@@ -153,4 +158,7 @@ def _outage(run: ScriptedSimulation, fault: Injected) -> str:
         how = DAMAGE.get(run.fault_details.get(fault.row, ""), "")
     else:
         how = f" while handling {type(event.data).__name__ if event.kind == 'deliver' else 'a ' + event.kind}"
-    return f"{how}, permanently" if time_us is None else f"{how}, until {milliseconds(time_us)}"
+    if time_us is not None:
+        return f"{how}, until {milliseconds(time_us)}"
+    is_cut_short = run.violation and run.violation.rule == STORM  # the report omits the rest of a storm
+    return how if is_cut_short else f"{how}, permanently"

@@ -21,6 +21,7 @@ from checks.service_invariants import MachineMonitor, SessionMonitor
 from checks.uptime import MajorityUptime
 from labkit import Link, NodeId, Operation, Simulation, System, expect, linearizable, reach
 from labkit.judging.driver import Condition
+from labkit.judging.series import Series
 from labkit.judging.verdict import NotExercised
 from labkit.nodes.program import Program
 from labkit.runs.interception import Predicate, Rule
@@ -106,6 +107,15 @@ class Driver(labkit.Driver):
             if self._restarts:
                 run.restart(id)
 
+    def end_faults(self, group: Sequence[NodeId]) -> None:
+        """Lift all rules, restore all links, and let the servers of `group` run with accurate clocks."""
+        for rule in list(self.run._rules):
+            rule.lift()
+        self.run.heal()
+        for id in group:
+            self.run.resume(id)
+            self.set_clock_rate(id, 1)
+
     # -- faults ----------------------------------------------------------------------------------
 
     def others(self, *ids: NodeId) -> list[NodeId]:
@@ -166,9 +176,8 @@ class Driver(labkit.Driver):
         terms = ", ".join(f"{id} in term {self.monitor.term[id]}" for id in group)
         expect(
             leader,
-            f"{', '.join(group)} are a connected majority, "
-            f"but {PROGRESS_MS:,} ms after {after} they have no leader "
-            f"whose AppendEntries reach the others. They last sent messages as follows: {terms}",
+            f"{', '.join(group)} are a connected majority, but have no leader whose AppendEntries reach "
+            f"the others {PROGRESS_MS:,} ms after {after}. They last sent messages as follows: {terms}",
             "the election timer: is it random, and always running on followers and candidates?",
             about=group,
         )
@@ -176,6 +185,11 @@ class Driver(labkit.Driver):
 
     def elect(self, id: NodeId) -> None:
         """Help a server that hears no leader to win a new term, up to its first AppendEntries."""
+        has_won = self.try_to_elect(id, 3_000)
+        self.reach("a chosen server wins an election", lambda: has_won, 0)
+
+    def try_to_elect(self, id: NodeId, within_ms: float) -> bool:
+        """Like `elect`, but return whether the server has won."""
         monitor, last = self.monitor, max(self.monitor.leaders, default=0)
 
         def helps_a_rival(source: NodeId, to: NodeId, message: Any) -> bool:
@@ -187,12 +201,13 @@ class Driver(labkit.Driver):
 
         rivals = self.run.drop(helps_a_rival, f"RequestVotes and votes that help a rival of {id}")
         self.set_clock_rate(id, 3)
-        self.reach(
-            "a chosen server wins an election",
+        has_won = self.until(
             lambda: (term := max(monitor.leaders, default=0)) > last and monitor.leaders[term] == id,
+            within_ms,
         )
         self.set_clock_rate(id, 1)
         rivals.lift()
+        return has_won
 
     # -- clients ---------------------------------------------------------------------------------
 
@@ -252,21 +267,27 @@ class Driver(labkit.Driver):
 
         A new leader without a no-op cannot commit that put, so each change of leader brings another one.
         """
-        group, monitor = sorted(group or self.servers), self.monitor
-        applied = monitor.last_applied
+        group = sorted(group or self.servers)
         self.finish(*(id for id in self.run.system.client_ids if id[0] == "c"), when=when)
-        for _ in range(LEADER_CHANGES_MAX):
+        for attempt in range(1, LEADER_CHANGES_MAX + 1):
             self.call("put", "z", when=when)
-            index, term = max(monitor.first_report, default=0), monitor.committed.term
-
-            def is_applied(index: int = index) -> bool:
-                return all(applied[id] >= index for id in group)
-
-            self.within_limit(lambda: is_applied() or max(monitor.leaders, default=0) > term, group)  # noqa: B023
-            if is_applied() or max(monitor.leaders, default=0) <= term:
+            if self.require_applied(group, when, while_leader_stays=attempt < LEADER_CHANGES_MAX):
                 break
-        else:
-            self.within_limit(is_applied, group)
+
+    def require_applied(self, group: Sequence[NodeId], when: str, *, while_leader_stays: bool) -> bool:
+        """Require that `group` applies what is committed. Return False if a new leader excuses it."""
+        monitor, applied = self.monitor, self.monitor.last_applied
+        index, term = max(monitor.first_report, default=0), monitor.committed.term
+
+        def is_applied() -> bool:
+            return all(applied[id] >= index for id in group)
+
+        def is_excused() -> bool:
+            return while_leader_stays and max(monitor.leaders, default=0) > term
+
+        self.within_limit(lambda: is_applied() or is_excused(), group)
+        if is_excused() and not is_applied():
+            return False
         for id in group:
             expect(
                 applied[id] >= index,
@@ -276,12 +297,13 @@ class Driver(labkit.Driver):
                 "how a leader brings a follower up to date, and how the follower learns the commit index",
                 about=[id],
             )
+        return True
 
 
 def drive(
     program: Program,
     milestone: int,
-    scenario: Callable[[Driver], None],
+    scenario: Callable[[Driver], None] | Series,
     *,
     servers: Sequence[int] = (3,),
     clients: str = "c1",
