@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -79,10 +79,11 @@ def note_run(
         json.dump(run | {"submissions": str(submissions.resolve()), "out": str(out.resolve())}, file)
 
 
-def read_results(out: Path, lab: str = "") -> list[Record]:
+def read_results(out: Path, lab: str = "", students: Sequence[str] = ()) -> list[Record]:
     """Return the records in ``grades.json`` for all labs of the course, or only for `lab`.
 
-    Raises CourseError if there are no such records, or if any record is out of date.
+    Raises CourseError if there are no such records, or if any record is out of date. If `students` are named
+    as on the command line, only their records have to be up to date.
     """
     submissions = _require_current(out)
     try:
@@ -95,10 +96,11 @@ def read_results(out: Path, lab: str = "") -> list[Record]:
     records = [record for record in every if not lab or lab_of(record) == lab.zfill(2)]
     if not records:
         raise CourseError(f"{out} has no grades{f' for lab {lab}' if lab else ''}.")
-    stale = [*_outdated(records)]
+    chosen = {one_student(students_of(records), text) for text in students}
+    stale = [*_outdated([record for record in records if not chosen or record["student"] in chosen])]
     if submissions:
         uses_slip_days = any(record.get("days_late") and "slip_days" in record for record in records)
-        stale += _ungraded(submissions, RunDetails.read(out), every if uses_slip_days else records)
+        stale += _ungraded(submissions, RunDetails.read(out), every if uses_slip_days else records, chosen)
     if stale:
         more = [f"... and {len(stale) - NAMES_SHOWN} more."] if len(stale) > NAMES_SHOWN else []
         advice = (
@@ -193,14 +195,18 @@ def _outdated(records: Sequence[Record]) -> Iterator[str]:
             yield f"Lab {lab} was graded {groups}."
 
 
-def _ungraded(submissions: Path, details: RunDetails, records: Sequence[Record]) -> Iterator[str]:
-    """Yield a message for each submission that is new or has changed since it was graded."""
+def _ungraded(
+    submissions: Path, details: RunDetails, records: Sequence[Record], students: Collection[str] = ()
+) -> Iterator[str]:
+    """Yield a message for each new or changed submission of these `students`, by default of all."""
     graded = {label(record): record.get("files_digest") for record in records}
     folders = {Path(folder): name for name, folder in details.folders.items() if name in graded}
     for assignment in sorted({record["assignment"] for record in records}):
         for folder in submissions.glob(f"[!.]*/{assignment}"):
             folders[folder] = f"{folder.parent.name}/{assignment}"
     for folder, name in sorted(folders.items()):
+        if students and name.partition("/")[0] not in students:
+            continue
         is_readable = folder.is_dir() and not folder.is_symlink() and not folder.parent.is_symlink()
         if is_readable and graded.get(name, "") not in (None, of_files(folder)):
             yield f"{folder} is new or has changed since it was graded."

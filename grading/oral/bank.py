@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 import tomllib
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -28,6 +28,15 @@ class Question:
 
 
 @dataclass(frozen=True, slots=True)
+class Clients:
+    """How to continue a run: clients with these `roles` append to `key`, and wait for `progress_ms`."""
+
+    roles: Sequence[str] = ()
+    key: str = ""
+    progress_ms: int = 5_000
+
+
+@dataclass(frozen=True, slots=True)
 class Bank:
     """The contents of ``oral.toml``. `budget` is the number of events for each student."""
 
@@ -35,16 +44,21 @@ class Bank:
     budget: int
     skipped_checks: tuple[str, ...]
     synonyms: Mapping[str, str]
-    consequences: Mapping[str, str] = field(default_factory=dict)
-    """For each property, what its violation can lead to."""
+    clients: Clients = field(default_factory=Clients)
 
-    def draw(self, count: int, milestones: Collection[str], seed: str) -> list[Question]:
-        """Choose questions. Prefer those about `milestones`, and spread them over different milestones."""
+    def draw(
+        self, count: int, milestones: Collection[str], seed: str, earlier: Collection[Question] = ()
+    ) -> list[Question]:
+        """Choose questions. Prefer those about `milestones`, and spread them over different milestones.
+
+        A question of an `earlier` attempt is repeated only if no other one is left.
+        """
         left, chosen = list(self.questions), list[Question]()
         random.Random(seed).shuffle(left)
         for _ in range(count):
             asked = [question.milestone for question in chosen]
-            best = min(left, key=lambda one: (one.milestone not in milestones, asked.count(one.milestone)))
+            unused = [one for one in left if one not in earlier] or left
+            best = min(unused, key=lambda one: (one.milestone not in milestones, asked.count(one.milestone)))
             left.remove(best)
             chosen.append(best)
         return sorted(chosen, key=self.questions.index)
@@ -66,7 +80,8 @@ def read_bank(lab: CourseLab) -> Bank:
 def _bank(raw: dict[str, Any], lab: CourseLab) -> Bank:
     events, entries = raw.pop("grading_events", None), raw.pop("question", [])
     skipped, synonyms = raw.pop("skipped_checks", []), raw.pop("synonyms", {})
-    consequences = raw.pop("consequences", {})
+    clients = _clients(raw.pop("clients", {}))
+    raw.pop("consequences", None)  # accepted for the banks of earlier releases, and not used
     if raw:
         raise ValueError(f"it has the unknown key {next(iter(raw))!r}")
     if type(events) is not int or events < 1:
@@ -75,12 +90,21 @@ def _bank(raw: dict[str, Any], lab: CourseLab) -> Bank:
         raise ValueError("skipped_checks must be a list of the function names of public checks")
     if not _is_table_of_strings(synonyms):
         raise ValueError("[synonyms] must map names of invariants to names of properties")
-    if not _is_table_of_strings(consequences):
-        raise ValueError("[consequences] must map names of properties to explanations")
     if not isinstance(entries, list) or len(entries) < SHEET_QUESTIONS:
         raise ValueError(f"it needs at least {SHEET_QUESTIONS} [[question]] tables")
     questions = tuple(_question(number, entry, lab) for number, entry in enumerate(entries, 1))
-    return Bank(questions, GRADINGS * events, tuple(skipped), synonyms, consequences)
+    return Bank(questions, GRADINGS * events, tuple(skipped), synonyms, clients)
+
+
+def _clients(table: Any) -> Clients:
+    match table:
+        case {"roles": [*roles], "key": str(key), "progress_ms": int(limit), **rest} if (
+            limit > 0 and not rest
+        ):
+            return Clients(tuple(map(str, roles)), key, limit)
+        case {**entries} if not entries:
+            return Clients()
+    raise ValueError("[clients] must have exactly a list roles, a string key and a positive progress_ms")
 
 
 def _is_table_of_strings(table: Any) -> bool:

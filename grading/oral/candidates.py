@@ -5,12 +5,13 @@ from __future__ import annotations
 import difflib
 import io
 import tokenize
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from grading.authoring.mutants import Kind, Mutant, mutants
-from grading.oral.probes import announcing, instrumented
+from grading.oral.probes import instrumented
+from grading.oral.switch import Limits, announcing, switched
 from labkit.loading.bundle import Bundle, Section
 
 KINDS = tuple(kind for kind in Kind if kind != Kind.OTHER)
@@ -37,9 +38,21 @@ class Candidate:
         """Return the program with this change."""
         return _with_source(program, self.section, self.mutant.text)
 
-    def announced_in(self, program: Bundle) -> Bundle:
+    def announced_in(self, program: Bundle, *, compares: bool = True) -> Bundle:
         """Return the program with this change, instrumented to report when the change takes effect."""
-        return _with_source(program, self.section, announcing(self.section.source, self.mutant))
+        source = announcing(self.section.source, self.mutant, compares=compares)
+        return _with_source(program, self.section, source)
+
+    def switched_in(self, program: Bundle, limits: Limits) -> Bundle:
+        """Return the program with this change, which is switched off beyond `limits`."""
+        return _with_source(program, self.section, switched(self.section.source, self.mutant, limits))
+
+    def touches(self, lines: Collection[tuple[str, str]]) -> bool:
+        """Whether this changes one of `lines`, each a function's name and a stripped line of its code."""
+        if not any(function == self.mutant.function for function, _ in lines):
+            return False
+        own = _lines_without_comments(self.section.source)[self._lines.start - 1 : self._lines.stop - 1]
+        return any((self.mutant.function, text.strip()) in lines for text in own)
 
     def overlaps(self, other: Candidate) -> bool:
         """Whether both change the same line."""

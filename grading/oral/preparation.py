@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 import traceback
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
 from typing import TypedDict
@@ -19,24 +19,27 @@ from grading.oral.bank import Bank
 from grading.oral.candidates import DiffLine
 from grading.oral.runs import Budget, OutOfTime
 from grading.oral.search import SEARCH_SHARE, WANTED, Finding, Search
+from grading.oral.story import Row
+from grading.oral.wording import Contrast
 from grading.untrusted import sandbox
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
+from labkit.loading.bundle import Bundle
 from labkit.nodes.formatting import cut
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
+from labkit.notebook.program.project import MARK
 from labkit.state.text import brief
 
-OMITTED_AT_EACH_END = 2
 PROBLEM_MAX = 200
 
 
 class ChangeQuestion(TypedDict):
     """A change and its answer. `invariant` is "" if only the failure message names the property.
 
-    The change takes effect in the counterexample's steps at `positions`, counted from 1. If the
-    counterexample is an excerpt, it may skip `omitted_count` other such steps, and `omitted` describes
-    the first and last few.
+    `harm` is the kind of harm that a client saw, or "". `rows` lead from the decisive step to the failure;
+    see ``Cause`` for `contrast` and the three fields after it. `is_about_history` is true if the check's own
+    verdict was already about the clients' results.
     """
 
     place: str
@@ -44,12 +47,17 @@ class ChangeQuestion(TypedDict):
     kind: str
     diff: list[DiffLine]
     invariant: str
-    property: str
     milestone: str
     check: CheckResult
-    positions: list[int]
-    omitted: list[str]
-    omitted_count: int
+    harm: str
+    harm_text: str
+    rows: list[Row]
+    contrast: Contrast
+    values: list[str]
+    is_first: bool
+    is_decisive: bool
+    violates_at_once: bool
+    is_about_history: bool
 
 
 class Prepared(TypedDict):
@@ -60,6 +68,8 @@ class Prepared(TypedDict):
     shortfall: str
     tried: int
     events: int
+    sources: list[tuple[str, str]]
+    """The name and the text of each of the program's cells or files."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,6 +82,9 @@ class Task:
     problem: str
     """The message of the first public check that did not pass."""
     inputs: str
+    attempt: int = 1
+    avoided: tuple[tuple[str, str], ...] = ()
+    """The lines that earlier attempts changed, each with the name of its function."""
 
 
 @dataclass
@@ -107,27 +120,53 @@ class Preparer:
             shortfall = "the program passes no public check that could reveal a change" + cause * bool(
                 task.problem
             )
-            return Prepared(inputs=task.inputs, changes=[], shortfall=shortfall, tried=0, events=0)
+            return Prepared(
+                inputs=task.inputs, changes=[], shortfall=shortfall, tried=0, events=0, sources=[]
+            )
         submission = read_submission(task.location, lab, self.settings.timezone)
         if answers_digest(submission) != task.digest:
             raise CourseError("the submitted code differs from the code that was graded. Run grade again.")
         program = work_of(submission, lab).program(checks[-1].exercise)
-        seed, budget = (
-            partial(self.settings.seed, "oral", lab.id, submission.student),
-            Budget(self.bank.budget),
-        )
+        seed = partial(self.settings.seed, "oral", lab.id, submission.student, *attempt_names(task.attempt))
         with judging(lab, "sandbox", self.settings.limits) as judge:
-            search = Search(judge, program, checks, seed, budget, self.bank.synonyms)
-            try:
-                search.run()
-                shortfall = _shortfall(search)
-            except OutOfTime:
-                shortfall = "the search reached the CPU time limit for a submission"
-        found = sorted(search.found, key=lambda one: one.verdict.check.exercise)
-        changes, tried = list(map(_question, found)), len(search.tried)
-        return Prepared(
-            inputs=task.inputs, changes=changes, shortfall=shortfall, tried=tried, events=budget.spent
-        )
+            bank = self.bank
+            search = Search(
+                judge, program, checks, seed, Budget(bank.budget), bank.synonyms, bank.clients, task.avoided
+            )
+            return searched(search, task.inputs)
+
+
+def attempt_names(attempt: int) -> tuple[str, ...]:
+    """Return what distinguishes an attempt's seeds and files from those of the first attempt."""
+    return (f"attempt-{attempt}",) if attempt > 1 else ()
+
+
+def searched(search: Search, inputs: str) -> Prepared:
+    """Run a search, and describe its result."""
+    try:
+        search.run()
+        shortfall = _shortfall(search)
+    except OutOfTime:
+        shortfall = "the search reached the CPU time limit for a submission"
+    found = sorted(search.found, key=lambda one: one.failure.outcome.scenario.check.exercise)
+    return Prepared(
+        inputs=inputs,
+        changes=list(map(_question, found)),
+        shortfall=shortfall,
+        tried=len(search.tried),
+        events=search.budget.spent,
+        sources=_sources(search.program),
+    )
+
+
+def _sources(program: Bundle) -> list[tuple[str, str]]:
+    """Return the program's cells and files, without the lines that the kit adds to mark its classes."""
+    sources = []
+    for section in (*program.sections, *program.modules):
+        lines = (line for line in section.source.split("\n") if not line.startswith(MARK.partition("{")[0]))
+        if text := "\n".join(lines).rstrip():
+            sources.append((section.name, text))
+    return sources
 
 
 def _shortfall(search: Search) -> str:
@@ -140,28 +179,49 @@ def _shortfall(search: Search) -> str:
 
 
 def _question(finding: Finding) -> ChangeQuestion:
-    candidate, check = finding.failure.candidate, finding.failure.outcome.scenario.check
-    example = finding.counterexample
-    file = f"{example.name}.json"
-    result: CheckResult = {
-        "name": check.name, "title": check.title, "public": True, "status": "failed",
-        "what": finding.verdict.what, "source": check.source, "points": 0.0, "max": 0.0,
-        "counterexample": example.encoded(), "messages": [brief(one) for one in messages_of(example)],
-        "file": file, "replay": f'replay("{check.exercise}", file="{file}")',
-    }  # fmt: skip
-    lines = list(map(str, finding.omitted))
-    if len(lines) > 2 * OMITTED_AT_EACH_END + 1:
-        lines[OMITTED_AT_EACH_END:-OMITTED_AT_EACH_END] = ["…"]
+    failure, cause = finding.failure, finding.cause
+    candidate, check, harm = failure.candidate, failure.outcome.scenario.check, cause.run.harm
+    violation = failure.outcome.violation
     return ChangeQuestion(
         place=candidate.section.name,
         function=candidate.mutant.function,
         kind=candidate.mutant.kind,
         diff=candidate.diff(),
-        invariant="" if example.rule == check.title else example.rule,
-        property=finding.failure.property,
+        invariant=violation.rule if violation and violation.rule != check.title else "",
         milestone=check.exercise,
-        check=result,
-        positions=finding.positions,
-        omitted=lines,
-        omitted_count=len(finding.omitted),
+        check=_check_result(finding),
+        harm=harm.kind if harm else "",
+        harm_text=f"{harm.text} {finding.story.final_state()}".strip() if harm else "",
+        rows=finding.story.rows(),
+        contrast=cause.contrast,
+        values=cause.values,
+        is_first=cause.place == cause.first_place,
+        is_decisive=cause.is_decisive,
+        violates_at_once=finding.story.violates_at_once,
+        is_about_history=violation is not None and not violation.at and violation.rule != check.title,
     )
+
+
+def _check_result(finding: Finding) -> CheckResult:
+    """Describe the check's failure. Its counterexample shows the chosen steps, and replays the scenario."""
+    outcome = finding.failure.outcome
+    check, what = outcome.scenario.check, outcome.verdict.what if outcome.verdict else ""
+    result: CheckResult = {
+        "name": check.name, "title": check.title, "public": True, "status": "failed",
+        "what": what, "source": check.source, "points": 0.0, "max": 0.0,
+    }  # fmt: skip
+    if (replay := outcome.scenario.as_replay()) is None:
+        return result
+    example = replace(
+        replay,
+        rule=outcome.violation.rule if outcome.violation else check.title,
+        what=what,
+        steps=finding.story.formatted_steps(),
+        events=len(finding.cause.run.calls),
+        setup={"name": check.name, **replay.setup},
+    )
+    result["counterexample"] = example.encoded()
+    result["messages"] = [brief(one) for one in messages_of(example)]
+    result["file"] = f"{example.name}.json"
+    result["replay"] = f'replay("{check.exercise}", file="{example.name}.json")'
+    return result

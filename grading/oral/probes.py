@@ -12,12 +12,10 @@ import ast
 from collections import defaultdict
 from collections.abc import Mapping
 
-from grading.authoring.mutants import Kind, Mutant, Source, Span, Trigger, When
+from grading.authoring.mutants import Span, Trigger, When
 
 MARK = "labkit-probe-"
 """The start of a probe's output. The probe's name follows."""
-TAKES_EFFECT = "labkit-change"
-"""The output of a changed program in a step in which the change takes effect."""
 
 ON_VALUE = {When.TRUE: "value", When.FALSE: "not value", When.EXECUTED: "True"}
 ON_OPERANDS = {
@@ -31,25 +29,6 @@ ON_OPERANDS = {
 def instrumented(source: str, probes: Mapping[Trigger, str]) -> str:
     """Return a program that behaves like `source`, and prints a probe's name whenever its trigger occurs."""
     return ast.unparse(_Instrumenter(probes).generic_visit(ast.parse(source)))
-
-
-def announcing(source: str, mutant: Mutant) -> str:
-    """Return a mutant of `source` that prints TAKES_EFFECT whenever it departs from the original code.
-
-    A changed condition is evaluated in both forms. If it has side effects, the result can therefore behave
-    differently from the plain mutant, and the caller has to test for that.
-    """
-    text, span, report = Source(source), mutant.span, f"print({TAKES_EFFECT!r})"
-    if mutant.kind == Kind.SAVE_DELAYED:
-        # Report where the save used to be, because a crash after the send cuts off any later output.
-        save = mutant.trigger.span
-        condition = text.at(Span(span.line, span.column, save.line, save.column))
-        indent = text.at(Span(span.line, 0, span.line, span.column))
-        return text.replaced(span, f"{condition}{report}\n{indent}{mutant.after}")
-    if mutant.trigger.is_statement:
-        return text.replaced(span, f"{report}; {mutant.after}")
-    compare = f"lambda new, old: ((not new) == (not old) or {report}, new)[-1]"
-    return text.replaced(span, f"({compare})(({mutant.after}), ({mutant.before}))")
 
 
 class _Instrumenter(ast.NodeTransformer):

@@ -7,27 +7,35 @@ uses the kit's replay mechanism to run one scenario of a check under one seed.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import closing, contextmanager
-from dataclasses import dataclass, field
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass, field, replace
 from typing import Any
 
-from grading.oral.probes import MARK, TAKES_EFFECT
+from grading.oral.harm import Harm
+from grading.oral.probes import MARK
+from grading.untrusted.affinity import on_one_core
+from grading.untrusted.codec import Codec
 from grading.untrusted.judge import LabJudge
+from grading.untrusted.limits import LimitExceeded
 from grading.untrusted.remote import RemoteProgram
+from labkit.judging.replayed import Replayed
 from labkit.judging.verdict import Check, Trial, Verdict, run_trial
 from labkit.loading.bundle import Bundle
-from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.facts import Violation
 from labkit.nodes.handle import Handle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
-from labkit.nodes.trace import HANDLERS, Trace, event_of
+from labkit.nodes.node_state import snapshot_of
+from labkit.nodes.trace import HANDLERS, Event
+from labkit.runs.runtime import Runtime
 from labkit.runs.scripted import FAULTS, FOREVER
+from labkit.state.declaration import Snapshot
 
-LOAD_EVENTS, START_EVENTS = 2_000, 5
-"""The cost of loading a program and of starting a node, counted in events."""
+LOAD_EVENTS, START_EVENTS, STATE_EVENTS = 2_000, 5, 3
+"""The cost of loading a program, of starting a node and of recording its state, counted in events."""
 
 
 class OutOfEvents(BaseException):
@@ -83,8 +91,8 @@ class Outcome:
     """How often each probe reported."""
     scenario_count: int = 0
     """How many of the check's scenarios were run or skipped."""
-    affected_steps: tuple[FormattedStep, ...] = ()
-    """The steps of an explained scenario in which the program reported that its change took effect."""
+    has_clients: bool = False
+    failed_run: Replayed | None = None
 
     @property
     def passed(self) -> bool:
@@ -92,55 +100,97 @@ class Outcome:
         return self.verdict is not None and self.verdict.passed
 
 
+@dataclass(slots=True)
+class Call:
+    """One recorded handler call. The node's state `before` and after it is empty unless it was requested."""
+
+    event: Event
+    clock_us: int | None
+    effects: list[Effect]
+    reports: list[str]
+    """The lines that the handler printed. They are not among its `effects`."""
+    before: Snapshot
+    state: Snapshot
+    cut: int | None = None
+    """If the node crashed in this call, the number of effects that took place."""
+
+    @property
+    def done(self) -> list[Effect]:
+        """The effects that took place."""
+        return self.effects[: self.cut]
+
+
+@dataclass(frozen=True, slots=True)
+class Observation:
+    """A recorded run. It neither `fails` nor `passes` if it reached a limit, or failed in another way."""
+
+    calls: list[Call]
+    simulation: Runtime | None = None
+    fails: bool = False
+    passes: bool = False
+    harm: Harm | None = None
+
+    def __post_init__(self) -> None:
+        latest, calls = dict[NodeId, Call](), iter(self.calls)
+        for event in self.simulation.trace if self.simulation and self.calls else ():
+            if event.kind in HANDLERS and (call := next(calls, None)):
+                latest[event.node] = call
+            elif event.kind == "crash" and event.data == "within":
+                latest[event.node].cut = event.id
+
+
 class MeteredProgram:
-    """A sandboxed program whose events are charged to a budget."""
+    """A sandboxed program whose events are charged to a budget.
 
-    def __init__(self, remote: RemoteProgram, budget: Budget) -> None:
+    If `states` is set, ``calls`` records the latest run, with the state after the calls at those places.
+    """
+
+    def __init__(self, remote: RemoteProgram, budget: Budget, states: Container[int] | None = None) -> None:
         self._remote, self._budget, self.classes = remote, budget, remote.classes
-        self._limit, self._probes = 0, Counter[str]()
-        self.allows_shrinking = True
+        self._limit, self._probes, self.states = 0, Counter[str](), states
+        self.calls: list[Call] = []
+        remote.records_state = False
 
-    def run(
-        self,
-        scenario: Scenario,
-        events_max: int,
-        *,
-        explains: bool = False,
-        replaying: Counterexample | None = None,
-    ) -> Outcome:
-        """Run a scenario, or replay a counterexample of it. With `explains`, a failure is shrunk.
-
-        Raises OutOfTime.
-        """
-        meter, start = self._remote.meter, self._budget.spent
+    @contextmanager
+    def metered(self, events_max: int) -> Iterator[None]:
+        """Allow a block to use `events_max` events, and end it silently at a limit. Raises OutOfTime."""
+        meter = self._remote.meter
         if meter.is_exhausted:
             raise OutOfTime
         meter.start_check()
-        self._limit, self._probes = start + min(events_max, self._budget.left), Counter()
-        self._remote.records_state = explains
-        trial = Trial(scenario.check, scenario.seed, replaying=replaying or scenario.as_replay())
-        trial.explains = explains
+        self._limit = self._budget.spent + events_max
+        self._probes, self.calls = Counter(), []
         try:
-            verdict = run_trial(trial, self)
-        except OutOfEvents:
-            verdict = None
+            with suppress(OutOfEvents, LimitExceeded), on_one_core(self._remote.process_ids()):
+                yield
         finally:
             self._remote.reset()
-        events = self._budget.spent - start
-        if verdict is None or meter.exceeded:
-            return Outcome(scenario, None, events)
-        replayed = trial.replayed
-        violation, faults = (replayed.violation, +replayed.run.faults) if replayed else (None, Counter[str]())
-        affected = _affected_steps(replayed.run.trace) if replayed and explains else ()
-        return Outcome(
-            scenario, verdict, events, violation, faults, self._probes, trial.experiments, affected
+
+    def run(self, scenario: Scenario, events_max: int) -> Outcome:
+        """Run a scenario up to its first failure. Raises OutOfTime."""
+        start, verdict = self._budget.spent, None
+        trial = Trial(scenario.check, scenario.seed, replaying=scenario.as_replay(), explains=False)
+        with self.metered(events_max):
+            verdict = run_trial(trial, self)
+        outcome = Outcome(scenario, None, self._budget.spent - start)
+        if verdict is None or self._remote.meter.exceeded:
+            return outcome
+        outcome = replace(outcome, verdict=verdict, probes=self._probes, scenario_count=trial.experiments)
+        if (replayed := trial.replayed) is None:
+            return outcome
+        return replace(
+            outcome,
+            violation=replayed.violation,
+            faults=+replayed.run.faults,
+            has_clients=bool(replayed.run.system.clients),
+            failed_run=None if verdict.passed else replayed,
         )
 
     def handle(
         self, role: str, id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
     ) -> Handle:
         """Return a handle whose calls are counted."""
-        return _MeteredHandle(self._remote.handle(role, id, peers, system, seed), self)
+        return _MeteredHandle(self._remote.handle(role, id, peers, system, seed), id, self)
 
     def call(self, function: str, *given: Any) -> Any:
         """Call one of the program's top-level functions."""
@@ -149,9 +199,17 @@ class MeteredProgram:
 
     def charge(self, events: int) -> None:
         """Count `events` that are about to happen. Raises OutOfEvents if they exceed the run's limit."""
-        if self._budget.spent + events > self._limit:
+        if self._budget.spent + events > min(self._limit, self._budget.events):
             raise OutOfEvents
         self._budget.spent += events
+
+    def wants_state(self) -> bool:
+        """Return whether to record the state after the current call. The run's limit excludes this."""
+        if self.states is None or len(self.calls) not in self.states:
+            return False
+        self._limit += STATE_EVENTS
+        self.charge(STATE_EVENTS)
+        return True
 
     def without_probes(self, effects: list[Effect]) -> list[Effect]:
         """Count the probes' reports, and return the other effects."""
@@ -165,59 +223,57 @@ class MeteredProgram:
 
 
 class _MeteredHandle:
-    def __init__(self, handle: Handle, program: MeteredProgram) -> None:
-        self._handle, self._program = handle, program
+    def __init__(self, handle: Handle, id: NodeId, program: MeteredProgram) -> None:
+        self._handle, self._id, self._program = handle, id, program
+        self._state = Snapshot()
 
     def start(self, storage: Mapping[str, Any], incarnation: int, now_us: int | None) -> list[Effect]:
-        effects = self._event(START_EVENTS, self._handle.start, storage, incarnation, now_us)
-        # Shrinking replays a run without a clock. If that replay does not reproduce the failure, the kit
-        # reports an excerpt of the timed run instead.
-        is_refused = now_us is None and not self._program.allows_shrinking
-        return [("error", "untimed replays are disabled")] if is_refused else effects
+        self._program.charge(START_EVENTS - 1)
+        event = Event(now_us, "start", self._id, id=incarnation)
+        return self._call(event, self._handle.start, storage, incarnation)
 
     def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:
-        return self._event(1, self._handle.deliver, source, message, now_us)
+        event = Event(now_us, "deliver", self._id, source, message)
+        return self._call(event, self._handle.deliver, source, message)
 
     def fire(self, timer: Any, now_us: int | None) -> list[Effect]:
-        return self._event(1, self._handle.fire, timer, now_us)
+        return self._call(Event(now_us, "timer", self._id, None, timer), self._handle.fire, timer)
 
     def invoke(self, operation: Operation, now_us: int | None) -> list[Effect]:
-        return self._event(1, self._handle.invoke, operation, now_us)
+        event = Event(now_us, "invoke", self._id, None, (operation.f, operation.key, operation.value))
+        return self._call(event, self._handle.invoke, operation)
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._handle, name)  # the other methods run no handler
 
-    def _event(self, cost: int, handler: Callable[..., list[Effect]], *arguments: Any) -> list[Effect]:
-        self._program.charge(cost)
-        return self._program.without_probes(handler(*arguments))
+    def _call(self, event: Event, handler: Callable[..., list[Effect]], *arguments: Any) -> list[Effect]:
+        program = self._program
+        program.charge(1)
+        effects = program.without_probes(handler(*arguments, event.time_us))
+        if program.states is None:
+            return effects
+        reports = [effect[1].strip() for effect in effects if effect[0] == "print"]
+        effects = [effect for effect in effects if effect[0] != "print"]
+        before = self._state
+        self._state = snapshot_of(self._handle, before) if program.wants_state() else Snapshot()
+        program.calls.append(Call(event, event.time_us, effects, reports, before, self._state))
+        return effects
 
 
-def _affected_steps(trace: Trace) -> tuple[FormattedStep, ...]:
-    """Return the steps that printed TAKES_EFFECT, numbered as in an excerpt of the run."""
-    handlers, affected = [], {}
-    for event in map(event_of, trace.rows):
-        if event.kind in HANDLERS:
-            handlers.append(event)
-        elif event.kind == "print" and event.data.strip() == TAKES_EFFECT:
-            affected[len(handlers)] = handlers[-1]
-    return tuple(
-        FormattedStep(
-            Step(
-                event.kind,
-                event.node,
-                event.peer,
-                () if event.kind == "start" and event.id == 1 else event.data,
-            ),
-            at_ms=round((event.time_us or 0) / 1000, 1),
-            number=number,
-        )
-        for number, event in affected.items()
-    )
+@dataclass
+class Loader:
+    """Loads versions of one program in the judge's sandbox, and charges their events to a budget."""
 
+    judge: LabJudge
+    budget: Budget
+    _classes: Mapping[str, type] | None = None
 
-@contextmanager
-def loaded(judge: LabJudge, program: Bundle, budget: Budget) -> Iterator[MeteredProgram]:
-    """Load a program in the judge's sandbox. Raises ProgramError if it cannot be loaded."""
-    budget.spent += min(LOAD_EVENTS, budget.left)
-    with closing(judge.load(program)) as remote:
-        yield MeteredProgram(remote, budget)
+    @contextmanager
+    def loaded(self, program: Bundle, states: Container[int] | None = None) -> Iterator[MeteredProgram]:
+        """Load a version; see MeteredProgram for `states`. Raises ProgramError if it cannot be loaded."""
+        self.budget.spent += min(LOAD_EVENTS, self.budget.left)
+        with closing(self.judge.load(program)) as remote:
+            # All versions share the stand-ins for their classes, so that their messages can be compared.
+            self._classes = remote.classes = self._classes or remote.classes
+            remote.codec = Codec(remote.classes)
+            yield MeteredProgram(remote, self.budget, states)

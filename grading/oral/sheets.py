@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 from grading.authoring.mutants import Kind
@@ -10,14 +10,12 @@ from grading.classroom.explanation import counterexample_of
 from grading.classroom.record import CheckResult
 from grading.classroom.report import replacing
 from grading.oral.bank import Question
-from grading.oral.preparation import Prepared
-from grading.teaching.feedback import STEPS_MAX, Failure, file_of
-from grading.teaching.pages import data_url, render_from
-from labkit.figures import spacetime
+from grading.oral.layout import Code, fitted, marked
+from grading.oral.preparation import Prepared, attempt_names
+from grading.teaching.feedback import Failure, file_of
+from grading.teaching.pages import render_from
 from labkit.figures.assets import stylesheet
-from labkit.figures.replicas import html
-from labkit.nodes.counterexample_summary import SHOWN
-from labkit.nodes.handle import origin
+from labkit.figures.failure import failure_html
 
 TEMPLATES = Path(__file__).with_name("templates")
 HEADINGS = {
@@ -29,9 +27,10 @@ HEADINGS = {
 }
 
 
-def sheet_paths(folder: Path, student: str) -> tuple[Path, Path]:
+def sheet_paths(folder: Path, student: str, attempt: int = 1) -> tuple[Path, Path]:
     """Return the paths of the sheet to show and of the examiner's sheet."""
-    return folder / "student" / f"{student}.html", folder / "examiner" / f"{student}.html"
+    name = ".".join((student, *attempt_names(attempt), "html"))
+    return folder / "student" / name, folder / "examiner" / name
 
 
 def write_sheets(
@@ -40,7 +39,7 @@ def write_sheets(
     lab: str,
     prepared: Prepared,
     questions: Sequence[Question],
-    consequences: Mapping[str, str],
+    attempt: int = 1,
 ) -> None:
     """Write both sheets. The student's template never receives an answer or a seed."""
     changes = [
@@ -48,34 +47,32 @@ def write_sheets(
             "heading": HEADINGS[Kind(one["kind"])],
             "place": one["place"],
             "function": one["function"],
-            "diff": one["diff"],
+            "diff": marked(one["diff"]),
         }
         for one in prepared["changes"]
     ]
-    shown = {"name": name, "lab": lab, "changes": changes, "questions": [one.text for one in questions]}
-    student = render_from(TEMPLATES, "student.html", **shown)
+    shown = {"name": name, "lab": lab, "attempt": attempt, "changes": changes}
+    student = render_from(TEMPLATES, "student.html", **shown, questions=[one.text for one in questions])
     examiner = render_from(
         TEMPLATES,
         "examiner.html",
         **shown,
         prepared=prepared,
+        questions=questions,
+        answers=fitted(prepared["changes"], questions),
         failures=[_failure(one["check"]) for one in prepared["changes"]],
-        consequences=[consequences.get(one["property"]) for one in prepared["changes"]],
-        answers=[one.answer for one in questions],
-        replica_style=stylesheet("base") + stylesheet("replicas"),
+        sources=[(place, _numbered(source)) for place, source in prepared["sources"]],
+        report_style="".join(map(stylesheet, ("base", "report"))),
     )
     for path, text in zip(paths, (student, examiner), strict=True):
         with replacing(path) as file:
             file.write(text)
 
 
+def _numbered(source: str) -> list[Code]:
+    return [Code(" ", number, text) for number, text in enumerate(source.split("\n"), 1)]
+
+
 def _failure(check: CheckResult) -> Failure:
     example = counterexample_of(check)
-    if example is None:
-        return Failure(check, file=file_of(check))
-    diagram = alt = ""
-    if example.steps and not (origin(example.what) and len(example.steps) == 1):
-        figure = spacetime(example, last=SHOWN)
-        diagram, alt = data_url(figure.svg(), "image/svg+xml"), figure.alt()
-    replicas = html(example.replicas) if example.replicas else ""
-    return Failure(check, True, example.text(STEPS_MAX), diagram, alt, file_of(check), replicas)
+    return Failure(check, file=file_of(check), views=failure_html(example, None) if example else "")

@@ -33,7 +33,7 @@ STEPS_MAX = 60
 class Failure:
     """A check that did not pass. `diagram` and `file` are data URLs, and `replicas` is escaped HTML.
 
-    A feedback page shows `views`, the escaped HTML of all of these. An oral sheet arranges them itself.
+    Pages use `check`, `file` and `views`, the counterexample as escaped HTML. The other fields are released.
     """
 
     check: CheckResult

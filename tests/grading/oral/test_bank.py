@@ -6,7 +6,6 @@ import pytest
 
 from grading.content.course import open_lab
 from grading.oral.bank import Bank, Question, read_bank
-from grading.oral.search import OTHER_ASSERTION, SAFETY_ASSERTION
 from labkit.notebook.course.lab import CourseError
 from tests.counter_project import CounterProject
 
@@ -30,12 +29,9 @@ def test_a_bank_names_only_properties_that_the_checks_have(id):
     lab = open_lab(id)
     bank, files = read_bank(lab), (lab.lab.root / "labs" / lab.name / "checks").glob("*.py")
     source = "".join(path.read_text(encoding="utf-8") for path in files)
-    names = {*bank.synonyms, *bank.synonyms.values(), *bank.consequences} - {
-        SAFETY_ASSERTION,
-        OTHER_ASSERTION,
-    }
+    names = {*bank.synonyms, *bank.synonyms.values(), *bank.clients.roles}
     assert [name for name in names if f'"{name}"' not in source] == []
-    assert bank.consequences.keys().isdisjoint(bank.synonyms)
+    assert bank.clients.roles
 
 
 def test_the_draw_depends_on_the_seed_alone_and_spreads_over_milestones():
@@ -52,6 +48,18 @@ def test_questions_about_unfinished_milestones_come_only_after_all_others():
     assert (len(set(five)), [question.milestone for question in five].count("92.1")) == (5, 3)
 
 
+def test_questions_of_an_earlier_attempt_are_repeated_only_if_no_others_are_left():
+    first = BANK.draw(3, {"92.1"}, "seed")
+    assert not {*BANK.draw(5, {"92.1"}, "seed", first)} & {*first}
+    assert {*BANK.draw(5, {"92.1"}, "seed", BANK.questions[2:])} > {*BANK.questions[:2]}
+
+
+def test_a_bank_of_an_earlier_release_is_read(tmp_path, capsys):
+    project = CounterProject(tmp_path, capsys)
+    (project.own / "oral.toml").write_text('consequences = { a = "A write is lost." }\n' + VALID)
+    assert len(read_bank(project.open()).questions) == 5
+
+
 @pytest.mark.parametrize(
     ("text", "message"),
     [
@@ -61,7 +69,7 @@ def test_questions_about_unfinished_milestones_come_only_after_all_others():
         ("colour = 1\n" + VALID, "unknown key 'colour'"),
         ('skipped_checks = ["nothing"]\n' + VALID, "skipped_checks must be"),
         ("synonyms = 3\n" + VALID, "must map names"),
-        ("consequences = { a = 3 }\n" + VALID, "to explanations"),
+        ("clients = { key = 3 }\n" + VALID, "a list roles"),
         (VALID.removesuffix(QUESTION), "at least 5"),
         (VALID + QUESTION.replace("Because.", " "), "question 6 must have"),
         (VALID + QUESTION.replace("92.1", "92.7"), "question 6 must be one of 92.1, 92.2"),

@@ -10,8 +10,11 @@ import pytest
 
 from grading.authoring.mutants import Kind
 from grading.oral.candidates import candidates_in, with_probes
-from grading.oral.probes import MARK, TAKES_EFFECT
+from grading.oral.probes import MARK
+from grading.oral.switch import READS, TAKES_EFFECT, arguments_text
 from labkit.loading.bundle import Bundle, Section
+from labkit.nodes import running
+from labkit.nodes.trace import Event
 
 SOURCE = """\
 def decide(term, own, voted):
@@ -28,7 +31,7 @@ INPUTS = list(itertools.product(range(3), range(3), (False, True)))
 
 def decide(program, arguments):
     printed = []
-    namespace = {"print": printed.append}
+    namespace = {"print": lambda *parts: printed.append(" ".join(parts))}
     exec(program.sections[0].source, namespace)
     return namespace["decide"](*arguments), {text.removeprefix(MARK) for text in printed}
 
@@ -56,6 +59,38 @@ def test_a_changed_program_announces_its_change_without_computing_anything_else(
         differs = {one for one in INPUTS if decide(changed, one)[0] != decide(PROGRAM, one)[0]}
         reports = {one for one in INPUTS if TAKES_EFFECT in decide(announced, one)[1]}
         assert differs <= reports < set(INPUTS), candidate.mutant.after
+
+
+def test_a_changed_condition_reports_the_operands_that_it_evaluates():
+    changed = next(one for one in candidates_in(PROGRAM) if one.mutant.after == "not voted")
+    _, printed = decide(changed.announced_in(PROGRAM), (2, 1, False))
+    assert {text.removeprefix(READS) for text in printed if text.startswith(READS)} == {"term = 2", "own = 1"}
+
+
+@pytest.mark.parametrize(
+    ("node", "now_us", "timer", "is_on"),
+    [
+        ("n1", 4, "b", True),
+        ("n1", 5, "a", True),
+        ("n1", 5, "b", False),
+        ("n1", 6, "a", False),
+        ("n2", 0, "a", False),
+    ],
+)
+def test_a_switched_change_is_on_only_within_its_limits(monkeypatch, node, now_us, timer, is_on):
+    monkeypatch.setattr(running, "node", SimpleNamespace(id=node, _now_us=now_us, _handler_args=(timer,)))
+    for candidate in candidates_in(PROGRAM):
+        switched = candidate.switched_in(
+            PROGRAM, {"n1": (5, [arguments_text(Event(5, "timer", "n1", None, "b"))])}
+        )
+        expected = candidate.applied_to(PROGRAM) if is_on else PROGRAM
+        assert [decide(switched, one) for one in INPUTS] == [decide(expected, one) for one in INPUTS]
+
+
+def test_an_earlier_line_is_recognized_by_its_function_and_text():
+    touching = [one for one in candidates_in(PROGRAM) if one.touches([("decide", "if term < own:")])]
+    assert {one.mutant.line for one in touching} == {3}
+    assert not any(one.touches([("other", "if term < own:")]) for one in candidates_in(PROGRAM))
 
 
 def test_every_announced_change_to_a_statement_is_valid_python():

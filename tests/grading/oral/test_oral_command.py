@@ -75,23 +75,26 @@ def test_a_class_gets_sheets_with_answers_only_for_the_examiner(teacher):
         f"{to}/{id}.html" for to in ("examiner", "student") for id in ("ada", "bo", "dee", "eve")
     ]
     assert "(mirror.py)" in pages["student/bo.html"]
-    assert "(milestone 91.1)" in pages["examiner/dee.html"]
+    assert "(milestone 91.2)" in pages["examiner/bo.html"]
+    assert "dee: 0 changes" in printed  # every change to this program fails without a fault
     assert "Only 0 of 3 changes were found" in pages["examiner/eve.html"]
+    assert "_labkit" not in pages["examiner/dee.html"]
     shown, answers = pages["student/ada.html"], pages["examiner/ada.html"]
     seed = json.loads((SHEETS / "examiner/.searches/ada.json").read_text())["changes"][0]["check"]
     for private in (
         "the sums are",
-        "takes effect",
+        "Only as changed",
+        "The submitted program",
         "Model ",
-        "data:image",
+        "<svg",
         "data:application",
-        "counterexample:",
+        "Counterexample:",
     ):
         assert (private in shown, private in answers) == (False, True), private
     assert seed["counterexample"]["seed"].partition("/")[0] not in shown
+    assert ("a hint" in shown, "a hint" in answers.partition('class="screen"')[0]) == (False, False)
     for page in shown, answers:
-        assert page.count("Question ") == 4
-        assert "a hint" not in page
+        assert page.count("Question ") == 5 - page.count("What can go wrong now?")
         assert "&lt;script&gt;" in page
         assert "&lt;b&gt;Ada" in page
         assert "<script" not in page
@@ -136,6 +139,34 @@ def test_a_second_run_searches_only_what_is_missing_or_has_changed(teacher, monk
     teacher.grade()
     assert "bo: no sheets" in oral(teacher)
     assert [*sheets()] == ["examiner/ada.html", "student/ada.html"]
+
+
+@needs_sandbox
+@pytest.mark.slow
+def test_a_second_attempt_has_other_lines_and_questions_and_keeps_the_first(teacher):
+    for student in "ada", "bo":
+        submit(teacher, student, REFERENCE)
+    teacher.grade()
+    second = "--student", "ada", "--attempt", "2"
+    assert "attempt 1 has none" in oral(teacher, *second, status=1)
+    submit(teacher, "bo", BROKEN)  # another student's ungraded work is no obstacle
+    oral(teacher, "--student", "ada")
+    first = sheets()
+    oral(teacher, *second)
+    pages = sheets()
+    assert first.items() < pages.items()
+    assert pages.keys() - first.keys() == {"student/ada.attempt-2.html", "examiner/ada.attempt-2.html"}
+    for pattern in r"Question \d+", r'class="removed"> *(\d+)':
+        old, new = (set(re.findall(pattern, pages[f"student/ada{to}.html"])) for to in ("", ".attempt-2"))
+        assert old
+        assert old.isdisjoint(new)
+    assert pages["student/ada.attempt-2.html"].count("<h2>") == 5
+    assert "Replace it there with this one" in pages["examiner/ada.attempt-2.html"]
+    assert "(unchanged)" in oral(teacher, *second)
+    Path("secret").write_text("a secret that would choose other questions")
+    assert "the sheets are kept" in oral(teacher, "--student", "ada", "--force")
+    assert sheets() == pages
+    assert "has changed since it was graded" in oral(teacher, "--student", "bo", status=2)
 
 
 def test_gradescope_groups_share_a_sheet_unless_their_code_differs():

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import pytest
 
-from grading.authoring.mutants import Kind
 from grading.authoring.programs import Runner, bundle_of, designs, open_project, public_checks, read_program
 from grading.oral import search
+from grading.oral.bank import read_bank
 from grading.oral.candidates import candidates_in
-from grading.oral.probes import TAKES_EFFECT
+from grading.oral.harm import DUPLICATE, LOST_WRITE
+from grading.oral.preparation import searched as prepared_by
 from grading.oral.runs import Budget
 from grading.untrusted import sandbox
 from grading.untrusted.judge import judging
 from labkit.judging.verdict import run_check
 from labkit.loading.bundle import Section
-from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.handle import origin
 from labkit.nodes.program import LocalProgram
 from tests.counter_project import COURSE
@@ -38,14 +39,18 @@ def searched(judge, source=REFERENCE, *, events=1_000_000, seed="a", lab=COUNTER
     return one
 
 
+def what_of(finding):
+    return finding.failure.outcome.verdict.what
+
+
 def test_each_finding_is_a_different_failure_that_the_changed_program_really_has(judge):
     result = searched(judge)
-    names = [finding.verdict.check.name for finding in result.found]
+    names = [finding.failure.outcome.scenario.check.name for finding in result.found]
     assert len(set(names)) == len(names) >= 2
     for finding, name in zip(result.found, names, strict=True):
         changed = Runner(COUNTER, finding.failure.candidate.applied_to(result.program))
         verdict = changed.run(name, finding.failure.outcome.scenario.seed).verdict
-        assert (verdict.status, verdict.what) == ("failed", finding.verdict.what)
+        assert (verdict.status, verdict.what) == ("failed", what_of(finding))
 
 
 def test_a_check_that_the_original_fails_is_not_used(judge):
@@ -63,7 +68,7 @@ def test_a_change_that_raises_is_not_used(judge):
     checks = [check for check in public_checks(COUNTER) if check.name == "ignores_duplicates"]
     (finding,) = searched(judge, source, checks=checks).found  # changes to the guard divide by zero
     assert finding.failure.candidate.mutant.after == "pass"
-    assert not origin(finding.verdict.what)
+    assert not origin(what_of(finding))
 
 
 def test_the_answer_describes_the_plain_change_even_if_a_condition_has_a_side_effect(judge, monkeypatch):
@@ -81,33 +86,29 @@ def test_the_answer_describes_the_plain_change_even_if_a_condition_has_a_side_ef
     result = searched(judge, source, checks=checks)
     (finding,) = result.found
     changed = Runner(COUNTER, finding.failure.candidate.applied_to(result.program))
-    assert (
-        changed.run("ignores_duplicates", finding.failure.outcome.scenario.seed).verdict.what
-        == finding.verdict.what
+    assert changed.run("ignores_duplicates", finding.failure.outcome.scenario.seed).verdict.what == what_of(
+        finding
     )
 
 
-@pytest.mark.parametrize(
-    ("affected", "positions", "omitted", "shows_cause"),
-    [
-        ([1, 2, 3], [], [1, 2, 3], False),
-        ([1, 2, 3, 10], [1], [1, 2, 3], False),
-        ([1, 2, 10], [1], [1, 2], True),
-        ([10, 11, 12, 13, 21, 22], [1], [11, 12, 13], True),
-    ],
-)
-def test_an_excerpt_shows_the_cause_if_it_has_the_first_effect_or_a_third_of_them(
-    affected, positions, omitted, shows_cause
-):
-    def steps(numbers):
-        return tuple(FormattedStep(Step("timer", "n1"), number=number) for number in numbers)
+def only(monkeypatch, before, after):
+    def matching(program):
+        return [
+            one for one in candidates_in(program) if (one.mutant.before, one.mutant.after) == (before, after)
+        ]
 
-    candidates = candidates_in(bundle_of(COUNTER, Section("program.py", REFERENCE)))
-    guard = next(one for one in candidates if one.mutant.kind == Kind.GUARD_DROPPED)
-    excerpt = Counterexample("92.1", "", "", steps([10, 20]), 30, "", {})
-    finding = search.Finding(search.Failure(guard, None, ""), None, excerpt, steps(affected))
-    assert (finding.positions, [step.number for step in finding.omitted]) == (positions, omitted)
-    assert finding.shows_cause == shows_cause
+    monkeypatch.setattr(search, "candidates_in", matching)
+
+
+def test_the_decisive_step_shows_both_versions_and_the_values_of_the_condition(judge, monkeypatch):
+    only(monkeypatch, "request.id > self.last", "request.id >= self.last")
+    checks = [check for check in public_checks(COUNTER) if check.name == "ignores_duplicates"]
+    (finding,) = searched(judge, checks=checks).found
+    cause = finding.cause
+    assert (cause.place, cause.values, cause.is_decisive) == (2, ["request.id = 1, self.last = 1"], True)
+    assert cause.contrast["submitted"] == ["sends Sum(3) to c1", "ends with total = 3"]
+    assert cause.contrast["changed"][-2:] == ["sends Sum(6) to c1", "ends with total = 6"]
+    assert cause.run.harm is None
 
 
 def test_the_search_stays_within_its_budget(judge):
@@ -125,27 +126,57 @@ def test_the_seed_determines_the_choice(judge):
     assert len({choice(seed) for seed in "abcd"}) > 1
 
 
+def raft_question(monkeypatch, check_name, before, after):
+    """Return the program, the search's finding and the question for one change to the reference solution."""
+    lab = open_project("25")
+    program, bank = bundle_of(lab, read_program(designs(lab)["reference"])), read_bank(lab)
+    checks = [check for check in public_checks(lab) if check.name == check_name]
+    only(monkeypatch, before, after)
+    monkeypatch.setattr(search, "SAMPLE_EVENTS", 4_000)
+    with judging(lab, "sandbox") as judge:
+        one = search.Search(
+            judge, program, checks, lambda *_: "a", Budget(bank.budget), bank.synonyms, bank.clients
+        )
+        (question,) = prepared_by(one, "")["changes"]
+    return lab, program, one.found[0], question
+
+
 @pytest.mark.slow
 @pytest.mark.lab("25")
-def test_raft_gets_three_changes_whose_counterexamples_replay_outside_the_sandbox(monkeypatch):
-    lab = open_project("25")
-    checks = [check for check in public_checks(lab) if check.exercise in ("25.1", "25.3")]
-    monkeypatch.setattr(search, "SHRINK_EVENTS", 3_000)  # so that long runs fall back to an excerpt
-    with judging(lab, "sandbox") as judge:
-        result = searched(judge, read_program(designs(lab)["reference"]).source, lab=lab, checks=checks)
-    assert len({finding.counterexample.rule for finding in result.found}) == 3
+def test_a_run_continues_past_the_violation_until_a_client_sees_harm(monkeypatch):
+    change = "command.sequence > sequence", "command.sequence >= sequence"
+    lab, program, finding, question = raft_question(monkeypatch, "exactly_once", *change)
+    assert (question["invariant"], question["harm"]) == ("exactly-once semantics", DUPLICATE)
+    assert any("executed=False" in text for text in question["contrast"]["submitted"])
+    assert any("executed=True" in text for text in question["contrast"]["changed"])
+    assert finding.cause.run.harm.witness.returned_us > finding.failure.outcome.failed_run.run.now_us
 
-    def replay(bundle, finding):
+    def replay(bundle):
         loaded = bundle.load()
-        program = LocalProgram(loaded.namespace)
-        (check,) = (one for one in lab.checks_over(loaded.given) if one.name == finding.verdict.check.name)
-        example = Counterexample.from_encoded(finding.counterexample.encoded(), program.classes)
-        return run_check(check, program, replaying=example, minimize=False)
+        local = LocalProgram(loaded.namespace)
+        (check,) = (one for one in lab.checks_over(loaded.given) if one.name == "exactly_once")
+        example = Counterexample.from_encoded(question["check"]["counterexample"], local.classes)
+        return run_check(check, local, replaying=example, minimize=False)
 
-    for finding in result.found:
-        assert replay(result.program, finding).passed
-        again = replay(finding.failure.candidate.applied_to(result.program), finding)
-        assert (again.status, again.what) == ("failed", finding.verdict.what)
-        printing = [step for step in finding.counterexample.steps if TAKES_EFFECT in step.printed]
-        assert finding.affected_steps
-        assert {str(step) for step in printing if step.number} <= set(map(str, finding.affected_steps))
+    assert replay(program).passed
+    assert replay(finding.failure.candidate.applied_to(program)).what == question["check"]["what"]
+
+
+@pytest.mark.slow
+@pytest.mark.lab("25")
+def test_a_removed_save_is_explained_by_a_restart_after_the_decisive_step(monkeypatch):
+    *_, question = raft_question(monkeypatch, "restarts", "self.storage.save(log=self.log)", "pass")
+    assert question["harm"] == LOST_WRITE
+    assert [text.partition(" =")[0] for text in question["contrast"]["submitted"]] == ["saves log"]
+    marks = [row["mark"] for row in question["rows"]]
+    assert any("restarts" in row["event"] for row in question["rows"][marks.index("decisive") :])
+
+
+@pytest.mark.slow
+@pytest.mark.lab("25")
+def test_a_vote_for_an_old_request_claims_no_harm(monkeypatch):
+    rest = "self.voted_for in (None, source) and up_to_date"
+    *_, question = raft_question(
+        monkeypatch, "votes_and_terms", f"request.term == self.current_term and {rest}", rest
+    )
+    assert (question["invariant"], question["harm"]) == ("a request from an older term is rejected", "")

@@ -1,0 +1,168 @@
+"""Continue a failed run past the violated invariant, to find harm that a client sees.
+
+A check stops at the first violation. Its script, the faults and operations up to that point, is repeated here
+without the invariants. A continuation then ends the faults, may crash a server, and reads the keys back.
+"""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing, suppress
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import Any
+
+from grading.oral.bank import Clients
+from grading.oral.harm import WRONG_RESULT, Harm, keys_of, no_progress, wrong_read
+from grading.oral.runs import MeteredProgram, Observation
+from labkit.judging.verdict import Undecided
+from labkit.nodes.history import Operation
+from labkit.nodes.message import NodeId
+from labkit.nodes.trace import Trace
+from labkit.runs.explorer import Experiment
+from labkit.runs.scripted import ScriptedSimulation, link_of
+from labkit.state.text import cut
+
+EVENTS_MAX = 20_000
+"""The limit for one run, including its continuation."""
+OUTAGE_MS, SETTLE_MS = 1_000, 1_000
+REPAIRED = "the network is reliable from here on"
+KEYS_MAX, SERVERS_MAX, VERDICT_MAX = 6, 3, 300
+
+
+class Fault(Enum):
+    """What a continuation does before it reads the keys back."""
+
+    NONE = auto()
+    PROLONGED = auto()  # partitions and crashes last for another OUTAGE_MS
+    REBOOT = auto()  # the servers crash and restart at once
+    OUTAGE = auto()  # a server crashes at once, and restarts after OUTAGE_MS
+    FAILOVER = auto()  # a server crashes for good, after the system has settled
+
+
+@dataclass(frozen=True, slots=True)
+class Continuation:
+    """A fault, and the servers that it crashes."""
+
+    fault: Fault = Fault.NONE
+    servers: tuple[NodeId, ...] = ()
+
+    @property
+    def requires_progress(self) -> bool:
+        """Whether a stall counts as harm. A crash in an unsettled system may exceed its fault model."""
+        return self.fault not in (Fault.REBOOT, Fault.OUTAGE)
+
+
+def continuations(servers: Sequence[NodeId]) -> Iterator[Continuation]:
+    """Yield the continuations to try, with the simplest first. `servers` starts with the main suspects."""
+    yield Continuation()
+    yield Continuation(Fault.PROLONGED)
+    yield from (Continuation(Fault.OUTAGE, (id,)) for id in servers[:SERVERS_MAX])
+    yield Continuation(Fault.REBOOT, tuple(sorted(servers)))
+    yield from (Continuation(Fault.FAILOVER, (id,)) for id in servers[:SERVERS_MAX])
+
+
+@dataclass(frozen=True, slots=True)
+class Schedule:
+    """The script of a check's failed run. It applies to any version of the program."""
+
+    experiment: Experiment
+    script: Mapping[str, Any]
+    clients: Clients
+
+    def observe(self, program: MeteredProgram, continuation: Continuation) -> Observation:
+        """Follow the script and the continuation, and judge what the clients saw."""
+        with program.metered(EVENTS_MAX), closing(_Run(program, self)) as run:
+            run.follow(self.script, program.classes)
+            stuck = run.continue_with(continuation)
+            harm = wrong_read(run.history) or self._wrong_result(run)
+            if stuck and continuation.requires_progress and not (harm or run.violation):
+                harm = no_progress(stuck, self.clients.progress_ms, continuation.servers)
+            passes = not (harm or run.violation or stuck)
+            return Observation(program.calls, run, harm is not None, passes, harm)
+        return Observation(program.calls)  # the run reached a limit
+
+    def _wrong_result(self, run: _Run) -> Harm | None:
+        """Ask the check's judge about the history. An empty trace keeps it from seeing anything else."""
+        history_only = copy.copy(run)
+        history_only.trace = Trace(run.trace.nodes)
+        with suppress(Undecided):
+            if self.experiment.judge and (found := self.experiment.judge(history_only)):
+                witness = next((one for one in found.about if isinstance(one, Operation)), None)
+                return Harm(WRONG_RESULT, cut(found.what.partition("\n")[0], VERDICT_MAX), witness)
+        return None
+
+
+class _Run(ScriptedSimulation):
+    """A simulation without invariants. Only an exception stops it."""
+
+    def __init__(self, program: MeteredProgram, schedule: Schedule) -> None:
+        experiment, self._clients = schedule.experiment, schedule.clients
+        super().__init__(program, experiment.system, seed=experiment.seed, link=link_of(schedule.script))
+        self.events_max = EVENTS_MAX
+        self._writes = 0
+
+    def _state(self, key: Any, value: Any, node: NodeId) -> None:
+        """Ignore facts, which may contradict each other."""
+
+    def continue_with(self, continuation: Continuation) -> Operation | None:
+        """Run a continuation. Return the operation at which the clients are stuck, if any."""
+        fault = continuation.fault
+        if fault in (Fault.REBOOT, Fault.OUTAGE):
+            for id in continuation.servers:
+                self.crash(id)
+        if fault is Fault.OUTAGE:
+            self._repair(down=continuation.servers)
+        if fault is Fault.PROLONGED:
+            self._log("note", "", "no rule drops or holds back messages from here on")
+        if fault in (Fault.PROLONGED, Fault.OUTAGE):
+            self._write()
+            self.run(self.now_ms + OUTAGE_MS)
+        self._repair()
+        if fault is Fault.FAILOVER:
+            self.run(self.now_ms + SETTLE_MS)
+            self.crash(*continuation.servers)
+        return self._drain() or self._audit()
+
+    def _repair(self, down: Sequence[NodeId] = ()) -> None:
+        self._log("note", "", REPAIRED)
+        self.heal()
+        self.set_link(delay_ms=self._link.delay_ms, loss=0, duplication=0, tail=0, corruption=0)
+        for id, member in self._members.items():
+            self.crash_within(id, None)
+            self.resume(id)
+            if member.drift_ppm:  # correct the rate without a jump
+                self.set_clock(id, skew_ms=(member.clock_us(self.now_us) - self.now_us + 1) / 1000)
+            if id in self.system.node_ids and id not in down:
+                self.restart(id)
+
+    def _usable_clients(self) -> list[NodeId]:
+        return [id for id, role in self.system.clients if role in self._clients.roles and self.is_up(id)]
+
+    def _write(self) -> None:
+        for id in self._usable_clients()[-1:]:
+            self._writes += 1
+            self.invoke(id, "append", self._clients.key, f"new{self._writes}. ")
+
+    def _audit(self) -> Operation | None:
+        """Write once, and read the keys twice, so that a lost write can be told from a stale read."""
+        self._write()
+        keys = dict.fromkeys([*keys_of(self.history)[:KEYS_MAX], self._clients.key])
+        for id in self._usable_clients()[-1:]:
+            for key in (*keys, *keys):
+                self.invoke(id, "get", key)
+        return self._drain()
+
+    def _drain(self) -> Operation | None:
+        """Run until the clients are idle. If none gets a result in time, return the oldest open operation."""
+        members = {id: self._members[id] for id in self._usable_clients()}
+
+        def pending() -> int:
+            return sum(len(one.calls) - one.waiting + one.busy for one in members.values())
+
+        while left := pending():
+            self.run_until(lambda: pending() < left, self.now_ms + self._clients.progress_ms)
+            if pending() == left:
+                return next((op for op in self.history if op.client in members and not op.returned_us), None)
+        return None

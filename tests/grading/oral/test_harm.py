@@ -1,0 +1,60 @@
+"""The rules that name the harm in a history."""
+
+from __future__ import annotations
+
+import pytest
+
+from grading.oral.harm import DUPLICATE, LOST_WRITE, MISSED_WRITE, STALE_READ, wrong_read
+from labkit import History
+
+
+def append(value):
+    return "append", "x", value, 1
+
+
+def get(result):
+    return "get", "x", None, result
+
+
+def put(value):
+    return "put", "x", value, None
+
+
+@pytest.mark.parametrize(
+    ("operations", "kind"),
+    [
+        ([append("1;"), append("11;"), get("1;11;")], None),
+        ([append("+"), append("+"), get("++")], None),
+        ([append("a"), put("b"), get("b")], None),
+        ([append("a"), ("txn", None, (("transfer", "y", ("x", 1)),), (True,)), get("1")], None),
+        ([append("1;"), append("11;"), get("1;11;11;")], DUPLICATE),
+        ([append("a"), get(None), get(None)], LOST_WRITE),
+        ([put("a"), put("b"), get("a"), get("b")], STALE_READ),
+        ([append("a"), get(None)], MISSED_WRITE),
+        ([append("a"), get(None), put("b"), get("b")], MISSED_WRITE),
+        ([append("1;"), get(None), append("11;"), get("11;")], MISSED_WRITE),
+        ([("append@n1", "x", "a", 1), ("txn", None, (("get", "x", None),), ("aa",))], DUPLICATE),
+    ],
+)
+def test_a_sequential_history(operations, kind):
+    history = History()
+    for f, key, value, result in operations:
+        history.ok(history.invoke("c1", f, key, value).id, result)
+    harm = wrong_read(history)
+    assert (harm and harm.kind) == kind
+
+
+def test_a_read_may_miss_a_concurrent_write():
+    history = History()
+    write, read = history.invoke("c1", "append", "x", "a"), history.invoke("c2", "get", "x")
+    history.ok(write.id, 1)
+    history.ok(read.id, None)
+    assert wrong_read(history) is None
+
+
+def test_an_abandoned_put_may_overwrite_a_later_write():
+    history = History()
+    history.info(history.invoke("c1", "put", "x", "old").id)
+    history.ok(history.invoke("c2", "append", "x", "a").id, 1)
+    history.ok(history.invoke("c2", "get", "x").id, "old")
+    assert wrong_read(history) is None
