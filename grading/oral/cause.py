@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from grading.oral.candidates import Candidate
 from grading.oral.harm import NO_PROGRESS
-from grading.oral.runs import Observation
+from grading.oral.runs import Call, Observation
 from grading.oral.switch import EVALUATES, READS, TAKES_EFFECT, Limits, arguments_text
 from grading.oral.wording import Contrast, contrast, later_difference
 from labkit.loading.bundle import Bundle

@@ -95,7 +95,7 @@ class Answer:
         contrast = [
             f"{'':24}{text}"
             for name, text in self.contrast.items()
-            if text or name not in ("values", "later")
+            if text or name in ("submitted", "changed")
         ]
         code = ["".join(line[2:]) for line in self.diff]
         return (

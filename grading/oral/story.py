@@ -177,6 +177,7 @@ class Story:
         step, harm = self._decisive, self._harm
         differing = " ".join(self._cause.contrast["changed"])
         first = [one for one in step.deliveries if type(one.event.data).__name__ in differing]
+        first += step.deliveries[:1] if self._unsaved else []
         first += [one for start in self._outline() if start.is_restart for one in start.deliveries[:1]]
         reached = [*first, *_descendants(first)]
         useful = [one for one in reached if _changed(one) or one in first]

@@ -20,8 +20,8 @@ EVALUATES, READS = "labkit-condition", "labkit-value "
 VALUE_MAX, ARGUMENTS_MAX = 70, 2_000
 
 Limits = Mapping[str, tuple[int, Sequence[str]]]
-"""For each node, the last time on its clock at which the change is on, and the calls at that time for which it
-is already off, each as its ``arguments_text``. The change is off at all other nodes."""
+"""For each node, the last time on its clock at which the change is on, and the calls at that time for which
+it is off, each as its ``arguments_text``. The change is off at all other nodes."""
 
 _NODE = "__import__('labkit.nodes.running', fromlist=['node']).node"
 _READABLE = "__import__('labkit.state.text', fromlist=['readable']).readable"

@@ -217,4 +217,4 @@ def _left(change: Change, value: Any) -> Iterator[str]:
     elif not change.is_items:
         yield f"ends with {change.name} = {brief(value)}"
     elif value:
-        yield f"ends with {listed(value, VALUE_MAX)} in {change.name}"
+        yield f"ends with the extra {listed(value, VALUE_MAX)} in {change.name}"
