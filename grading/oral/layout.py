@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from itertools import takewhile
 from typing import NamedTuple
 
@@ -48,17 +48,21 @@ class Answer:
     change: ChangeQuestion
     context: int = CONTEXT_LINES
     rows_shown: int = ROWS_MAX
-    contrast: dict[str, str] = field(init=False)
+    contrast_max: int = CONTRAST_MAX
 
     def __post_init__(self) -> None:
-        change, contrast = self.change, self.change["contrast"]
-        self.rows_shown = min(self.rows_shown, len(change["rows"]))
-        self.contrast = {
-            "values": joined(change["values"], CONTRAST_MAX),
-            "submitted": joined(contrast["submitted"], CONTRAST_MAX),
-            "changed": joined(contrast["changed"], CONTRAST_MAX),
-            "later": contrast["later"],
-            "both": joined(contrast["both"], RESULTS_MAX + 40),
+        self.rows_shown = min(self.rows_shown, len(self.change["rows"]))
+
+    @property
+    def contrast(self) -> dict[str, str]:
+        """The texts of the decisive step."""
+        contrast, limit = self.change["contrast"], self.contrast_max
+        return {
+            "values": joined(self.change["values"], limit),
+            "submitted": joined(contrast["submitted"], limit),
+            "changed": joined(contrast["changed"], limit),
+            "both": joined(contrast["both"], limit * 2 // 3),
+            "later": contrast["later"] if limit == CONTRAST_MAX else "",
         }
 
     @property
@@ -121,6 +125,9 @@ def fitted(changes: Sequence[ChangeQuestion], questions: Sequence[Question]) -> 
                 max(wide, key=lambda one: one.context).context -= 1
             else:
                 break
+    if sum(one.height for one in answers) > room:
+        for one in answers:
+            one.contrast_max //= 2
     return answers
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 import traceback
 from dataclasses import dataclass, replace
@@ -28,7 +29,6 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.formatting import cut
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.program.project import MARK
 from labkit.state.text import brief
 
 PROBLEM_MAX = 200
@@ -163,7 +163,7 @@ def _sources(program: Bundle) -> list[tuple[str, str]]:
     """Return the program's cells and files, without the lines that the kit adds to mark its classes."""
     sources = []
     for section in (*program.sections, *program.modules):
-        lines = (line for line in section.source.split("\n") if not line.startswith(MARK.partition("{")[0]))
+        lines = ("" if re.search(r"\b_labkit\b", line) else line for line in section.source.split("\n"))
         if text := "\n".join(lines).rstrip():
             sources.append((section.name, text))
     return sources

@@ -33,7 +33,7 @@ class Contrast(TypedDict):
     attributes: list[str]
     """The names of the attributes that differ afterwards."""
     later: str
-    """If the step sends the same messages in both versions, the first later step that does not."""
+    """If the step sends the same messages in both versions, a later step that does not."""
 
 
 def input_of(event: Event, limit: int = MESSAGE_MAX) -> str:
@@ -126,13 +126,14 @@ def contrast(changed: Call, submitted: Call) -> Contrast | None:
 
 
 def later_difference(changed: Sequence[Call], submitted: Sequence[Call]) -> str:
-    """Describe the first call of two runs that sends different messages, unless it is their very first."""
+    """Describe the first call in which two runs send visibly different messages, unless they start so."""
     for place, (new, old) in enumerate(zip(changed, submitted, strict=False)):
         if new.event != old.event:
             return ""
         sent = [[one for one in call.done if one[0] == "send"] for call in (old, new)]
         sides = {"submitted": _without(sent[0], sent[1]), "changed": _without(sent[1], sent[0])}
-        if any(sides.values()):
+        described = [effects_of(effects, LATER_MAX) for effects in sides.values()]
+        if described[0] != described[1] or (any(described) and not place):
             texts = [
                 f"only as {side}, it {joined(effects_of(effects, LATER_MAX), LATER_MAX + 20)}"
                 for side, effects in sides.items()
