@@ -218,7 +218,7 @@ def _check_result(finding: Finding) -> CheckResult:
         what=what,
         steps=finding.story.formatted_steps(),
         events=len(finding.cause.run.calls),
-        setup={"name": check.name, **replay.setup},
+        setup={"name": check.name, "broke": False, **replay.setup},  # the last step is not the violation
     )
     result["counterexample"] = example.encoded()
     result["messages"] = [brief(one) for one in messages_of(example)]
