@@ -86,7 +86,7 @@ def test_a_class_gets_sheets_with_answers_only_for_the_examiner(teacher):
         "Only as changed",
         "The submitted program",
         "Model ",
-        "<svg",
+        "data:image",
         "data:application",
         "Counterexample:",
     ):
