@@ -7,6 +7,7 @@ The slow tests add every program and every bug.
 from __future__ import annotations
 
 import json
+import re
 from collections import defaultdict
 from functools import cache
 
@@ -75,6 +76,14 @@ def test_the_first_bug_of_each_milestone_is_rejected(id):
 @pytest.mark.parametrize("id", PROJECTS)
 def test_each_bug_is_planted_in_at_least_two_designs(id):
     assert in_one_design(project_of(id)) == []
+
+
+def test_the_manual_lists_exactly_the_bugs_that_cite_a_real_system():
+    page = (ROOT / "docs" / "real_bugs.md").read_text(encoding="utf-8")
+    listed = re.findall(r"^\| .+? \| \[(.+?)\]\((.+?)\) \| (\d+\.\d) \|", page, re.MULTILINE)
+    bugs = [one for id in PROJECTS for one in read_bugs(project_of(id)) if one.known_from]
+    assert sorted(listed) == sorted((*one.known_from, one.milestone) for one in bugs)
+    assert f"all {len(bugs)} bugs" in page
 
 
 @pytest.mark.slow
