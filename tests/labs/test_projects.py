@@ -78,6 +78,7 @@ def test_each_bug_is_planted_in_at_least_two_designs(id):
     assert in_one_design(project_of(id)) == []
 
 
+@pytest.mark.slow
 def test_the_manual_lists_exactly_the_bugs_that_cite_a_real_system():
     page = (ROOT / "docs" / "real_bugs.md").read_text(encoding="utf-8")
     listed = re.findall(r"^\| .+? \| \[(.+?)\]\((.+?)\) \| (\d+\.\d) \|", page, re.MULTILINE)
