@@ -110,7 +110,10 @@ def _exam(given: argparse.Namespace) -> int:
     print(f"The answer keys are in {folder / 'keys'}")
     _summarize(versions[0], duration, allowed)
     if repeated := [slot.kind for slot in slots if slot in used]:
-        print(f"Another exam in {given.out} has the same case of {', '.join(repeated)}, with other values.")
+        print(
+            f"Another exam in {given.out} has the same case of {', '.join(repeated)}. A repeated protocol "
+            "change has the same answer, up to names. To leave a kind out, pass --exclude."
+        )
     print(f'The name "{name}" determines the questions. For a resit or another exam, pass another --name.')
     return 0
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -75,7 +76,13 @@ def choose_kinds(
     are added while they fit. `reserved` is the time that the instructor's own questions take. A kind
     that other exams have `used` gives way to an unused one of the same weight.
     """
-    chosen = list(kinds) if duration is None else _fill(kinds, labs, duration, reserved, used)
+    if duration is None:
+        chosen = list(kinds)
+    else:
+        try:
+            chosen = _fill(kinds, labs, duration, reserved, used)
+        except CourseError:  # the unused kinds may take longer
+            chosen = _fill(kinds, labs, duration, reserved, ())
     return sorted(chosen, key=lambda kind: (kind.reasoning, kinds.index(kind)))
 
 
@@ -140,14 +147,14 @@ def _unused_equals(
 
 
 def choose_cases(
-    kinds: Sequence[str], seed: Callable[..., str], earlier: Sequence[Slot] = (), used: Sequence[Slot] = ()
+    kinds: Sequence[str], seed: Callable[..., str], earlier: Sequence[Slot] = (), used: Collection[Slot] = ()
 ) -> list[Slot]:
     """Give each question its own case. A kind's first question gets a hard one, if one is unused.
 
     The cases of an `earlier` printing of this exam come first, so that a reprint is the same. The cases that
     other exams have `used` come last, even if they are hard, and the most often used last of all.
     """
-    draw, slots = Draw(seed("cases")), list[Slot]()
+    draw, slots, uses = Draw(seed("cases")), list[Slot](), Counter(used)
     # About a third of the changes are harmless. The count varies, so that it gives no verdict away.
     changes = [position for position, kind in enumerate(kinds) if KINDS[kind].reasoning]
     harmless = draw.shuffled(changes)[: (len(changes) + draw.between(-1, 3)) // 3]
@@ -157,7 +164,7 @@ def choose_cases(
         return (
             slots.count(slot),
             [*earlier, slot].index(slot),
-            used.count(slot),
+            uses[slot],
             is_first and not case.hard,
             case.harmless != (len(slots) in harmless),
         )

@@ -1,6 +1,7 @@
 """An exam covers its labs, fills its time, and gives all versions the same cases."""
 
 from collections import Counter
+from dataclasses import replace
 from functools import partial
 
 import pytest
@@ -97,6 +98,18 @@ def test_a_used_kind_gives_way_only_to_one_of_the_same_weight():
     assert all(kind in final for kind in eligible(FINAL) if kind.weight > 1 and kind.name not in used)
     assert all(kind in final for kind in eligible(FINAL) if kind.weight == 3)
     assert all(any(lab in kind.labs for kind in final) for lab in FINAL)
+
+
+def test_a_used_kind_stays_if_there_is_no_time_for_the_unused_one():
+    quick = KINDS["raft_commit"]
+    slow = replace(quick, label="slow", minutes=quick.minutes + 1)
+    assert choose_kinds([quick, slow], [quick.lab], quick.minutes, used=[quick.name]) == [quick]
+    assert choose_kinds([quick, slow], [quick.lab], slow.minutes, used=[quick.name]) == [slow]
+
+
+def test_the_used_cases_may_be_a_set():
+    used = choose_cases(["raft_commit"], seed)
+    assert choose_cases(["raft_commit"], seed, used=set(used)) != used
 
 
 def test_versions_move_whole_pages_apart_from_the_cover_and_own_questions():
