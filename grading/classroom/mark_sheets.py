@@ -85,10 +85,10 @@ def marker_folder(lab: str, marker: str) -> str:
     return f"lab{lab}-{marker}"
 
 
-def lab_of_folder(path: Path) -> str:
-    """Return the lab of the marker's folder that `path` starts with, or "" if it starts with none."""
-    found = re.match(r"lab(\d\d)-", path.parts[0])
-    return found[1] if found else ""
+def lab_of_folder(sheet: Path) -> str:
+    """Return the lab of the marker's folder that holds `sheet`, or "" if it is in no such folder."""
+    found = re.match(r"lab(\d\d)-", sheet.parts[0])
+    return found[1] if found and len(sheet.parts) > 1 else ""
 
 
 def item_of(sheet: Path) -> str:
@@ -137,6 +137,10 @@ def _require_own_item(table: Table, sheet: Path) -> None:
 
 
 def _rows(path: Path, sheet: Path) -> Iterator[Row]:
+    if path.suffix.lower() == ".zip":
+        raise CourseError(
+            f"{path.name} is an archive. Unpack any filled-in sheets in it, and move it out of this folder."
+        )
     if path.suffix.lower() not in SUFFIXES:
         raise CourseError(f"{path.name} is not a CSV file. Save it as CSV, and move it out of this folder.")
     table = read_table(path, _is_header)

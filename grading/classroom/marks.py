@@ -104,8 +104,11 @@ class Marks:
         try:
             if row.item not in self._items:
                 known = ", ".join(self._items) or "none"
-                place = "named after" if lab_of_folder(row.sheet) else "in the folder of"
-                raise ValueError(f"it is not {place} an item; course.toml declares {known}")
+                if lab_of_folder(row.sheet):
+                    raise ValueError(f"it is not named after an item; course.toml declares {known}")
+                raise ValueError(
+                    f"it is not in the folder of an item or of a marker; course.toml declares {known}"
+                )
             self._rows.setdefault((row.item, self.student_of(row)), []).append(row)
         except ValueError as error:
             self._problems.append((row.item, f"{row.sheet}: {error}"))

@@ -75,6 +75,11 @@ def _gradebook(given: argparse.Namespace) -> int:
             f"! A worksheet is for one assignment. Check that {given.roster} is for this one, "
             "or pass --roster."
         )
+    elif "is_default_roster" in given:
+        export.notes.append(
+            f"! Check that {given.roster} is a fresh download. With an old one, the import can undo grades "
+            "and excuses that were entered in Canvas since then."
+        )
     inputs = [*given.grades.glob("grades.*"), *([given.roster] if "roster" in given else [])]
     if given.to.is_dir() or given.to.resolve() in map(Path.resolve, inputs):
         raise CourseError(f"{given.to} is a folder, or an input of this command. Name a new file with --to.")

@@ -16,7 +16,7 @@ from grading.lms.roster import Roster
 from grading.teaching import feedback, marker_folders
 from grading.teaching.class_folder import initialise, initialise_here
 from grading.teaching.handout import hand_out, release_solutions
-from grading.teaching.marking import markers_in, write_sheets
+from grading.teaching.marking import add_sheets, markers_in
 from grading.teaching.sample import write_sample
 from grading.teaching.sample_project import project_beside
 from labkit.nodes.plain import counted
@@ -155,9 +155,11 @@ def _marks(given: argparse.Namespace) -> int:
     else:
         raise CourseError("--marker-column needs a roster. Pass --roster, or set roster in course.toml.")
     names = feedback.display_names(records, roster)
-    for line in write_sheets(settings, items, records, names, markers, assigned):
+    for line in add_sheets(settings, items, records, names, markers, assigned):
         print(printable(line))
-    marker_folders.write_pages(settings, lab, records, names)
+    rubric_file = lab.own / "rubric.md"
+    rubric = rubric_file.read_text(encoding="utf-8") if rubric_file.is_file() else ""
+    marker_folders.write_pages(settings, lab.id, records, names, rubric)
     for line in marker_folders.copy_oral_sheets(settings, lab.id, given.grades):
         print(printable(line))
     if folders := marker_folders.folders_of(settings, lab.id):

@@ -11,13 +11,12 @@ from pathlib import Path
 import mistune
 
 from grading.classroom.explanation import for_student
-from grading.classroom.mark_sheets import PAGE_SUFFIX, Sheets, item_of, lab_of_folder
+from grading.classroom.mark_sheets import PAGE_SUFFIX, Sheets, item_of, lab_of_folder, marker_folder
 from grading.classroom.marks import Marks
 from grading.classroom.record import Record, authors_of, lab_of
 from grading.classroom.report import replacing
 from grading.classroom.results import students_of
 from grading.classroom.settings import Settings
-from grading.content.course import CourseLab
 from grading.teaching.feedback import lab_title
 from grading.teaching.pages import render
 from labkit.nodes.atomic_file import open_atomic
@@ -51,35 +50,36 @@ def read_listing(settings: Settings, lab: str, records: Sequence[Record]) -> Lis
 def folders_of(settings: Settings, lab: str) -> list[Path]:
     """Return the folders of a lab's markers."""
     found = sorted(settings.marks_folder.glob("*"))
-    return [path for path in found if path.is_dir() and lab_of_folder(Path(path.name)) == lab]
+    return [path for path in found if path.is_dir() and path.name.startswith(marker_folder(lab, ""))]
 
 
 def write_pages(
-    settings: Settings, lab: CourseLab, records: Sequence[Record], names: Mapping[str, str]
+    settings: Settings, lab: str, records: Sequence[Record], names: Mapping[str, str], rubric: str = ""
 ) -> None:
-    """Write each marker's page with the latest submissions, and the rubric."""
-    listing, rubric = read_listing(settings, lab.id, records), lab.own / "rubric.md"
-    items = {item.id: item for item in settings.items(lab.id)}
+    """Write each marker's page with the latest submissions, and the `rubric`, which is Markdown."""
+    listing = read_listing(settings, lab, records)
+    title = lab_title(records[0]["assignment"]) if records else f"Lab {lab}"
+    items = {item.id: item for item in settings.items(lab)}
 
     def write_page(path: Path, sheets: Listing, *, is_index: bool) -> None:
         folder, students = path.parent, _students_on(sheets)
         page = render(
             "marking.html",
-            title=lab_title(lab.name),
+            title=title,
             sheets=[((settings.marks_folder / s).relative_to(folder), items[item_of(s)]) for s in sheets],
             records=[_for_marker(record) for record in records if record["student"] in students],
             names=names,
-            has_rubric=is_index and rubric.is_file(),
+            has_rubric=is_index and bool(rubric),
             is_index=is_index,
         )
         _write(path, page)
 
-    for folder in folders_of(settings, lab.id):
+    for folder in folders_of(settings, lab):
         write_page(folder / INDEX, _in_folder(listing, folder), is_index=True)
-        if rubric.is_file():
+        if rubric:
             markdown = mistune.create_markdown(escape=True, plugins=["table"])
-            body = markdown(re.sub(r"\A# .*", "", rubric.read_text(encoding="utf-8")))
-            _write(folder / RUBRIC, render("rubric.html", title=lab_title(lab.name), body=body))
+            body = markdown(re.sub(r"\A# .*", "", rubric))
+            _write(folder / RUBRIC, render("rubric.html", title=title, body=body))
     for sheet, students in listing.items():
         if not lab_of_folder(sheet):  # it is in the folder of its item
             page = (settings.marks_folder / sheet).with_suffix(PAGE_SUFFIX)

@@ -9,19 +9,22 @@ from itertools import count
 from pathlib import Path
 
 from grading.classroom.mark_sheets import COLUMNS, ITEM, item_label, item_of, lab_of_folder, marker_folder
+from grading.classroom.marks import FORMULA_ERROR
 from grading.classroom.record import Record, authors_of
 from grading.classroom.report import label
 from grading.classroom.settings import Item, Settings
 from grading.classroom.tables import heading_key, write_table
 from grading.lms.export import match_class
 from grading.lms.roster import Roster
-from grading.teaching.marker_folders import folders_of, read_listing
+from grading.teaching.marker_folders import folders_of, read_listing, write_pages
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
 
 BYTE_ORDER_MARK = "\ufeff"
 """Excel reads a CSV file as UTF-8 only if it starts with this character."""
 MARKER_LENGTH_MAX = 60
+NO_MARKER = re.compile(rf"(?i)#?N/A|#NV|{FORMULA_ERROR.pattern}")
+"""What a cell holds if a spreadsheet's lookup has found no marker."""
 
 
 def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[str, str]:
@@ -38,7 +41,8 @@ def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[
         match = matches[label(record)]
         cell = "" if match.row is None or match.doubt else roster.rows[match.row][column]
         value = " ".join(unicodedata.normalize("NFKC", cell).split())
-        if name := " ".join(re.findall(r"\w[\w-]*", value))[:MARKER_LENGTH_MAX].strip():
+        name = " ".join(re.findall(r"\w[\w-]*", value))[:MARKER_LENGTH_MAX].strip()
+        if name and not NO_MARKER.fullmatch(value):
             name, first = spellings.setdefault(name.casefold(), (name, value))
             if first.casefold() != value.casefold():
                 raise CourseError(
@@ -51,6 +55,18 @@ def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[
 
 def write_sheets(
     settings: Settings,
+    item: Item,
+    records: Sequence[Record],
+    names: Mapping[str, str],
+    markers: Sequence[str],
+) -> Iterator[str]:
+    """Divide the students evenly for one item, write the markers' pages, and yield status messages."""
+    yield from add_sheets(settings, [item], records, names, markers, {})
+    write_pages(settings, item.lab, records, names)
+
+
+def add_sheets(
+    settings: Settings,
     items: Sequence[Item],
     records: Sequence[Record],
     names: Mapping[str, str],
@@ -59,8 +75,8 @@ def write_sheets(
 ) -> Iterator[str]:
     """Put the students who are on no sheet of an item on a new one, and yield status messages.
 
-    A student goes to the marker in `assigned`. The others are divided among `markers`. An existing sheet is
-    never changed.
+    A student goes to the marker who already has their group, or else to the one in `assigned`. The others are
+    divided among `markers`. An existing sheet is never changed.
     """
     _require_file_names(markers)
     listing, shares = read_listing(settings, items[0].lab, records), {}
@@ -73,8 +89,9 @@ def write_sheets(
         sheets = {sheet: students for sheet, students in listing.items() if item_of(sheet) == item.id}
         listed = {student for students in sheets.values() for student in students}
         new = [record for record in records if record["student"] not in listed]
-        shares[item] = _divided(new, markers, assigned)
+        shares[item] = _divided(new, markers, {**assigned, **_markers_of_groups(item, sheets, records)})
         yield from _reassigned(item, sheets, assigned)
+        yield from _in_several_folders(item, sheets)
     for item, own in shares.items():
         for marker, share in own.items():
             path, maximum = _unused_path(settings, item, marker), f"{item.maximum:g}"
@@ -100,8 +117,44 @@ def _reassigned(
     """Yield a warning for each student who is on a sheet, but on none of the marker in the roster."""
     for student, marker in assigned.items():
         own = [sheet for sheet in sheets if student in sheets[sheet] and lab_of_folder(sheet)]
-        if own and marker_folder(item.lab, marker).casefold() not in {s.parts[0].casefold() for s in own}:
+        if own and _name_key(marker_folder(item.lab, marker)) not in {_name_key(s.parts[0]) for s in own}:
             yield f"! The roster names {marker}, but {student} stays on {own[0]} unless you move the row."
+
+
+def _in_several_folders(item: Item, sheets: Mapping[Path, Mapping[str, str]]) -> Iterator[str]:
+    """Yield a warning if markers share students, as after a sheet was put back in the wrong folder."""
+    folders: dict[str, dict[str, None]] = {}
+    for sheet in filter(lab_of_folder, sheets):
+        for student in sheets[sheet]:
+            folders.setdefault(student, {})[sheet.parts[0]] = None
+    for shared in dict.fromkeys(tuple(own) for own in folders.values() if len(own) > 1):
+        students = ", ".join(student for student, own in folders.items() if tuple(own) == shared)
+        yield (
+            f"! The sheets for {item.id} in {' and '.join(shared)} list the same students, so each of these "
+            f"folders shows their work: {students}. Unless this is double marking, move the misplaced sheet "
+            "or row, and run marks again before you send a folder."
+        )
+
+
+def _markers_of_groups(
+    item: Item, sheets: Mapping[Path, Mapping[str, str]], records: Sequence[Record]
+) -> dict[str, str]:
+    """Map each student to the marker whose folder has a member of their group."""
+    groups, prefix = (
+        {record["student"]: authors_of(record) for record in records},
+        marker_folder(item.lab, ""),
+    )
+    markers = {
+        groups[student]: sheet.parts[0].removeprefix(prefix)
+        for sheet in filter(lab_of_folder, sheets)
+        for student in sheets[sheet]
+    }
+    return {student: markers[group] for student, group in groups.items() if group in markers}
+
+
+def _name_key(name: str) -> str:
+    """Normalize a file name. Some file systems ignore case, and macOS may store accents separately."""
+    return unicodedata.normalize("NFC", name).casefold()
 
 
 def _divided(
@@ -127,8 +180,8 @@ def _divided(
     if left and not markers:
         raise CourseError(
             f"The roster gives no marker for {', '.join(student for group in left for student in group)}: "
-            "the cell is empty, or no row is certainly theirs. Correct the roster, or add --markers NAME to "
-            "assign these students. No sheet was written."
+            "the cell names nobody, or no row is certainly theirs. Correct the roster, or add "
+            "--markers NAME to assign these students. No sheet was written."
         )
     for members in left:
         shares.setdefault(min(markers, key=lambda marker: len(shares.get(marker, ()))), []).extend(members)
@@ -136,10 +189,10 @@ def _divided(
 
 
 def _unused_path(settings: Settings, item: Item, marker: str) -> Path:
-    """Return the path of a new sheet. Names that differ only in case are the same on some file systems."""
+    """Return the path of a new sheet."""
     name = marker_folder(item.lab, marker)
-    existing = (path for path in folders_of(settings, item.lab) if path.name.casefold() == name.casefold())
+    existing = (path for path in folders_of(settings, item.lab) if _name_key(path.name) == _name_key(name))
     folder, stem = next(existing, settings.marks_folder / name), f"{item.id}-{marker}"
-    taken = {path.stem.casefold() for path in folder.glob("*")}
+    taken = {_name_key(path.stem) for path in folder.glob("*")}
     stems = (stem if number == 1 else f"{stem}-{number}" for number in count(1))
-    return folder / f"{next(stem for stem in stems if stem.casefold() not in taken)}.csv"
+    return folder / f"{next(stem for stem in stems if _name_key(stem) not in taken)}.csv"

@@ -13,6 +13,7 @@ import pytest
 
 from grading.classroom.settings import read_settings
 from grading.teaching.marker_folders import copy_oral_sheets
+from grading.teaching.marking import write_sheets
 from tests.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
 from tests.updates import snapshot
 
@@ -122,11 +123,49 @@ def test_a_group_has_one_marker_and_shares_its_oral_sheets(teacher):
     assert prepare_oral(teacher, "ada") == [f"{ANN / 'oral'} has oral sheets for 2 of 3 students."]
 
 
+@pytest.mark.parametrize("command", [BY_COLUMN, (*MARKS, "--markers", "Ben")])
+def test_a_late_member_of_a_group_goes_to_its_marker(teacher, command):
+    teacher.run(*BY_COLUMN)
+    teacher.submit("dee", **SOLVED)
+    write_files("submitted", {f"{id}/.{LAB}.json": json.dumps({"group": "Team 1"}) for id in ("ada", "dee")})
+    teacher.grade()
+    teacher.run(*command)
+    assert lines(ANN / "90-oral-Ann-2.csv")[1].startswith("dee,")
+    assert len(list(BEN.glob("*.csv"))) == 2
+
+
+def test_a_sheet_in_another_markers_folder_counts_but_gets_a_warning(teacher):
+    assert "list the same students" not in teacher.run(*BY_COLUMN) + teacher.run(*BY_COLUMN)
+    write_files(ANN, {"90-oral-Ben.csv": "student_id,mark\nadam,3\n"})
+    assert "(oral: 3 of 5)" in teacher.grade()
+    assert "90-oral in lab90-Ann and lab90-Ben list the same students" in teacher.run(*BY_COLUMN)
+
+
+def test_a_file_beside_the_folders_is_reported_and_gives_no_mark(teacher):
+    teacher.run(*BY_COLUMN)
+    design = "student_id,mark,grade_item\nada,4,Lab 90 design\n"
+    write_files("marks", {"lab90-oral.csv": design, "lab90-Ann.zip": "PK"})
+    printed = teacher.grade(status=1)
+    assert "lab90-oral.csv: it is not in the folder of an item or of a marker" in printed
+    assert "lab90-Ann.zip is an archive" in printed
+    assert "points" not in teacher.records()["ada"]["items"]["oral"]
+    assert "has oral sheets for 1 of 2 students" in prepare_oral(teacher, "ada")[0]
+
+
+def test_the_sheets_and_pages_of_one_item_can_be_written_without_the_command(teacher):
+    settings, records = read_settings(teacher.lab.lab.root), list(teacher.records().values())
+    names = {record["student"]: record["student"].title() for record in records}
+    assert len(list(write_sheets(settings, settings.items("90")[1], records, names, ["Ann", "Ben"]))) == 2
+    assert (students_in(BEN), "Adam" in (BEN / "index.html").read_text()) == (["adam"], True)
+
+
 @pytest.mark.parametrize(
     ("old", "new", "said"),
     [
         ("Ben", "", "no marker for adam"),
         ("Ben", "-", "no marker for adam"),
+        ("Ben", "#N/A", "no marker for adam"),
+        ("Ben", "#REF!", "no marker for adam"),
         ("Adam Novak,adam,Ben\n", "", "no marker for adam"),
         ("Ben\n", "Ben\nAdam Novak,adam,Ann\n", "no marker for adam"),
         ("Ben", "Ann?", "would share a folder"),
@@ -144,6 +183,8 @@ def test_an_accent_may_be_typed_in_either_unicode_form(teacher):
     write_files(".", {"class.csv": ROSTER.replace("Ann", "Jo\u0308rg").replace("ann", "Jörg")})
     teacher.run(*BY_COLUMN)
     assert students_in(Path("marks/lab90-Jörg")) == ["ada", "cem"]
+    Path("marks/lab90-Jörg").rename("marks/lab90-Jo\u0308rg")  # as it may come back from macOS
+    assert "! The roster names" not in teacher.run(*BY_COLUMN)
 
 
 def test_markers_take_the_students_that_the_column_leaves_and_a_value_is_no_path(teacher):
@@ -186,6 +227,7 @@ def test_every_command_uses_the_roster_in_the_settings_unless_another_is_passed(
     ):
         assert "Using the roster class.csv" in teacher.run(*command.split())
         assert "Ada Okafor" in Path(written).read_text()
+    assert "is a fresh download" in teacher.run("export", "canvas", "grades", "--to", "out.csv")
     assert "No submission so far from: Ada Okafor" in teacher.run("collect", "new", "--to", "more")
     assert "an input of this command" in teacher.run(
         "export", "canvas", "grades", "--to", "class.csv", status=2
