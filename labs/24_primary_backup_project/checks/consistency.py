@@ -54,13 +54,18 @@ def _violation(wrong: Operation, states: Sequence[str | None], operations: list[
 def _cause(
     wrong: Operation, earlier: list[Operation], operations: list[Operation]
 ) -> tuple[str, list[Operation]]:
-    """Name the write that a get shows twice or not at all, if there is one."""
+    """Name the write that a get shows twice or not at all, or that an append missed, if there is one."""
+    has_no_put = all(op.f != "put" for op in operations)
     if wrong.f != "get":
+        appends = [op for op in operations if op.f == "append" and op.outcome == "ok" and op.id != wrong.id]
+        rivals = [op for op in appends if op.result == wrong.result]
+        if rivals and has_no_put:
+            return f"{rivals[0].client}'s append of {rivals[0].value!r} returned the same length.", rivals[:1]
         return "An append returns the new length, so a write was lost, repeated or reordered.", []
     seen = Counter(UNIQUE_VALUE.findall(str(wrong.result)))
     if repeated := [op for op in operations if op.f != "get" and seen[op.value] > 1]:
         return f"The {repeated[0].f} of {repeated[0].value!r} took effect twice.", repeated[:1]
     missing = [op for op in earlier if UNIQUE_VALUE.fullmatch(op.value) and not seen[op.value]]
-    if missing and all(op.f != "put" for op in operations):
+    if missing and has_no_put:
         return f"The append of {missing[0].value!r} had completed, but is missing.", missing[:1]
     return "The read is stale, or a write was lost, repeated or reordered.", []
