@@ -326,3 +326,25 @@ bug(
         ],
     },
 )
+bug(
+    "24.4",
+    misconception="a restarted backup acknowledges operations for its earlier incarnation",
+    rejected_by="old_messages",
+    edits={
+        "reference": [
+            (
+                "        if self.view.backup != self.me:\n            return\n",
+                "        if self.view.backup.id != self.id:\n            return\n",
+            )
+        ],
+        "full_sync": [("self.view.backup == self.me:", "self.view.backup.id == self.id:")],
+        "one_at_a_time": [
+            ("State() if self.view.backup == self.me", "State() if self.view.backup.id == self.id"),
+            ("Forward() if self.view.backup == self.me", "Forward() if self.view.backup.id == self.id"),
+            (
+                "        if self.view.backup == self.me and self.view.primary is not None:",
+                "        if self.view.backup is not None and self.view.backup.id == self.id:",
+            ),
+        ],
+    },
+)

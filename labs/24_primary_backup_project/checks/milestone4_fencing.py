@@ -11,7 +11,7 @@ from given import ViewReply
 from checks.driver import WRITERS, Driver, run_scenario
 from checks.milestone2_backup import audit_before_retries, warm_up
 from checks.milestone3_new_backups import CAUSES, crash_on_acknowledgement, replace_server
-from checks.sweeps import sweep_old_messages
+from checks.sweeps import sweep_earlier_incarnations, sweep_old_messages
 from labkit import NodeId, checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -244,7 +244,7 @@ def no_split_brain(program: Program) -> None:
     "24.4",
     "messages from old views are harmless",
     points=6,
-    look_at="how each handler tells a message of the current view from an older one",
+    look_at="how each handler recognizes a duplicate, or a message of an earlier view or incarnation",
 )
 def old_messages(program: Program) -> None:
     with_partitions(program, stale_views, servers=2, runs=6)
@@ -257,3 +257,4 @@ def old_messages(program: Program) -> None:
     for replayed in "primary", "backup":
         with_partitions(program, same_pair_again, UNCONFIRMED, replayed, servers=2, runs=4)
     sweep_old_messages(program)
+    sweep_earlier_incarnations(program)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from given import PING_MS, VIEW_SERVICE
 
-from checks.driver import Driver
+from checks.driver import WRITERS, Driver
 from labkit import NodeId
 from labkit.judging.sweeps import long_pause
 
@@ -24,6 +24,14 @@ def ask(driver: Driver, client: NodeId, f: str, key: str = "x") -> None:
     """Invoke an operation, and give it time to complete."""
     driver.invoke(client, f, key)
     driver.until(lambda: not driver.pending(client), 3 * PING_MS)
+
+
+def probe(driver: Driver) -> None:
+    """Let each idle client read at the server that it takes for the primary."""
+    for client in WRITERS:
+        if not driver.pending(client):
+            driver.invoke(client, "get", "x")
+    driver.wait(ROUND_MS)
 
 
 def reconnect(driver: Driver) -> None:

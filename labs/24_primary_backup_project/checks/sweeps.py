@@ -7,15 +7,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import product
 
 from given import VIEW_SERVICE
 
 import labkit
 from checks.consistency import judge_history
 from checks.driver import AUDITOR, WRITERS, Driver, system_of
-from checks.phases import CRASHES, LEARN_MS, OLD_AGE, PARTITIONS, ROTATION, ROUND_MS, VIEW_MS
+from checks.incarnations import restart_among_old_messages
+from checks.phases import CRASHES, LEARN_MS, OLD_AGE, PARTITIONS, ROTATION, VIEW_MS, probe
 from labkit import Link, NodeId
-from labkit.judging.sweep_runs import Phase
+from labkit.judging.sweep_runs import Case, Phase, SweepRun
 from labkit.judging.sweeps import Sweep
 from labkit.nodes.program import Program
 
@@ -28,14 +30,6 @@ class SweepDriver(Driver):
 
     def wait(self, duration_ms: float, most_ms: int | None = None) -> None:
         labkit.Driver.wait(self, duration_ms)
-
-
-def probe(driver: Driver) -> None:
-    """Let each idle client read at the server that it takes for the primary."""
-    for client in WRITERS:
-        if not driver.pending(client):
-            driver.invoke(client, "get", "x")
-    driver.wait(ROUND_MS)
 
 
 def fail_over_at_once(driver: Driver, target: NodeId) -> None:
@@ -97,6 +91,19 @@ def sweep_old_messages(program: Program) -> None:
         sweep_of(OLD_AGE, 2).late_messages(),
     ):
         run_sweep(program, sweep, milestone=4)
+
+
+def sweep_earlier_incarnations(program: Program) -> None:
+    """After each phase, restart a server, and deliver the messages for and from its earlier incarnations."""
+
+    def fault(run: SweepRun) -> None:
+        assert isinstance(run.driver, Driver)
+        restart_among_old_messages(run.driver, run.case.target)
+
+    for sweep in sweep_of(PARTITIONS, 2), sweep_of(ROTATION, 3):
+        places = product(range(len(sweep.phases)), sweep.targets)
+        cases = tuple(Case(fault, target, phase, fail_over_at_once) for phase, target in places)
+        run_sweep(program, replace(sweep, cases=cases), milestone=4)
 
 
 def sweep_partitions(program: Program) -> None:
