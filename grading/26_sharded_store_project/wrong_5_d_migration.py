@@ -238,3 +238,21 @@ bug(
         ],
     },
 )
+bug(
+    "26.5",
+    misconception="a coordinator stops repeating an abort when the configuration changes",
+    rejected_by="transactions_across_moves",
+    edits={
+        "reference": [
+            ("    writes: tuple[Any, ...]\n", "    writes: tuple[Any, ...]\n    is_abort: bool\n"),
+            ("tuple(writes.items()))", "tuple(writes.items()), isinstance(answer, Aborted))"),
+            (
+                "        self.config = config\n",
+                "        self.config = config\n"
+                "        for id, record in list(self.coordinating.items()):\n"
+                "            if record.decision is not None and record.decision.is_abort:\n"
+                "                del self.coordinating[id]\n",
+            ),
+        ]
+    },
+)

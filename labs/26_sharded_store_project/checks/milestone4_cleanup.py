@@ -30,7 +30,7 @@ from checks.milestone3_sweep_steps import (
     sweep_steps,
 )
 from checks.milestone3_under_faults import changes_under_faults
-from checks.phases import KEY, MOVE_BACK, MOVE_OUT, SHARD, end_move, join
+from checks.phases import KEY, MOVE_BACK, MOVE_OUT, SHARD, end_move, second_join
 from checks.sweeps import STEADY, WHEN, recover
 from labkit import checks, expect
 from labkit.judging.sweeps import Sweep
@@ -195,9 +195,16 @@ def deletion_after_random_faults(driver: Driver) -> None:
 
 
 def join_and_mark(driver: Driver) -> None:
+    """A server may remember a client's last command, so the marked put must never be that one.
+
+    It completes before NEW joins, and a sweep copies only the first and the last request of a phase.
+    """
+    driver.join(OLD)
+    driver.invoke("c1", "put", KEY)
     driver.invoke("c1", "put", f"marked{SHARD}", MarkedShards.value(SHARD))
     driver.invoke("c1", "put", KEY)
-    join(driver)
+    driver.finish("c1")
+    second_join(driver)
 
 
 def require_cleanup(driver: Driver, _target: GroupId) -> None:

@@ -41,7 +41,7 @@ from checks.milestone5_steps import (
     transact,
 )
 from checks.slow_commits import SLOW_MS, delay_later_commits
-from checks.sweeps import sweep_moving_locks
+from checks.sweeps import sweep_aborts_across_configurations, sweep_moving_locks
 from labkit import checks, expect
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
@@ -165,7 +165,7 @@ def retry_after_moves(driver: Driver, *, first: int, to: GroupId = "g3") -> None
     "26.5",
     "a transaction commits atomically and once, however its shards move",
     points=2,
-    source="26.5.2 and 26.5.5",
+    source="26.5.2, 26.5.4 and 26.5.5",
     look_at="what happens to locks, decisions and results when a shard moves, and which shards may be locked",
 )
 def transactions_across_moves(program: Program) -> None:
@@ -200,6 +200,7 @@ def transactions_across_moves(program: Program) -> None:
     for first in 0, 1:
         drive(program, partial(transaction_before_configuration, first=first), groups=groups)
     sweep_moving_locks(program)
+    sweep_aborts_across_configurations(program)
 
 
 def leave_at_each_message(driver: Driver, *, group: GroupId) -> None:

@@ -51,6 +51,10 @@ def join(driver: Driver) -> None:
     """OLD starts with every shard, and hands some over to NEW."""
     driver.join(OLD)
     ask(driver, "c1", "append", KEY)
+    second_join(driver)
+
+
+def second_join(driver: Driver) -> None:
     driver.join(NEW)
     assign(driver, SHARD, OLD)
     ask(driver, "c1", "append", KEY)
@@ -130,6 +134,13 @@ def conflict(driver: Driver) -> None:
         driver.wait(2 * COMMIT_MS)
 
 
+def partial_conflict(driver: Driver) -> None:
+    """c3's transaction can lock its keys in OLD and NEW, but c2's has the one in g3. Its client stops."""
+    transact(driver, "c3", each("append", (OTHER_KEYS[NEW], OTHER_KEYS[OLD], OTHER_KEYS["g3"])))
+    driver.run.pause("c3")
+    driver.wait(QUIET_MS)
+
+
 def decide(driver: Driver) -> None:
     driver.run.heal()
     driver.until(lambda: not driver.pending("c2"), ANSWER_MS)
@@ -145,6 +156,7 @@ def move_while_prepared(driver: Driver, to: GroupId) -> None:
 
 
 CONFLICTS: list[Phase] = [first_commit, prepare, conflict, decide, long_pause]
+PARTIAL_ABORT: list[Phase] = [first_commit, prepare, partial_conflict]
 MOVING_LOCKS: list[Phase] = [
     first_commit,
     partial(move_while_prepared, to=NEW),

@@ -7,15 +7,25 @@ cover one move or transaction, with faults that need to know the log and the sto
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
-from given import CONTROLLER, GroupId
+from given import CONTROLLER, SHARDS, GroupId
 
 from checks.driver import ADMIN, Driver, drive
 from checks.milestone3_handover import NEW, OLD, probe, require_arrival, write_at_owner
-from checks.milestone5_steps import HOP_MS, audit, complete
-from checks.phases import CONFLICTS, KEY, MIGRATION, MOVING_LOCKS, NEW_LEADERS, OTHER_KEYS, SHARD
+from checks.milestone5_steps import HOP_MS, QUIET_MS, audit, complete
+from checks.phases import (
+    CONFLICTS,
+    KEY,
+    MIGRATION,
+    MOVING_LOCKS,
+    NEW_LEADERS,
+    OTHER_KEYS,
+    PARTIAL_ABORT,
+    SHARD,
+)
 from labkit import Link
-from labkit.judging.sweep_runs import Phase
+from labkit.judging.sweep_runs import Case, Phase, SweepRun
 from labkit.judging.sweeps import Sweep
 from labkit.nodes.program import Program
 
@@ -57,6 +67,16 @@ def audit_before_retries(driver: Driver, _target: GroupId) -> None:
     audit(driver, keys, WHEN)
 
 
+def reconfigure_while_cut_off(run: SweepRun) -> None:
+    """Move a shard that no transaction uses, while the target's messages to the other groups are lost."""
+    driver, shard = run.driver, SHARDS - 1
+    assert isinstance(driver, Driver)
+    lost = driver.drop(run.case.target, [group for group in driver.groups if group != run.case.target])
+    driver.move(shard, OLD if driver.config.shards[shard] == NEW else NEW)
+    driver.wait(2 * QUIET_MS)
+    lost.lift()
+
+
 def migration_sweep(phases: Sequence[Phase], targets: Sequence[GroupId] = (OLD, NEW)) -> Sweep:
     return Sweep(phases, targets, [move_again], outage_ms=OUTAGE_MS)
 
@@ -92,3 +112,9 @@ def sweep_commit_restarts(program: Program) -> None:
 def sweep_moving_locks(program: Program) -> None:
     sweep = transaction_sweep(MOVING_LOCKS).late_messages().held_links().combinations(20)
     drive(program, sweep, groups=(1, 1, 1), clients=CLIENTS, link=STEADY)
+
+
+def sweep_aborts_across_configurations(program: Program) -> None:
+    sweep, last = transaction_sweep(PARTIAL_ABORT), len(PARTIAL_ABORT) - 1
+    cases = [Case(reconfigure_while_cut_off, id, last, audit_before_retries, "step") for id in sweep.targets]
+    drive(program, replace(sweep, cases=tuple(cases)), groups=(1, 1, 1), clients=CLIENTS, link=STEADY)
