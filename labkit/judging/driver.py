@@ -42,6 +42,7 @@ from labkit.runs.network import Link, Stream
 from labkit.runs.replica_state import JudgeWithView
 from labkit.runs.runtime import Runtime
 from labkit.runs.simulation import Simulation
+from labkit.state.declaration import Display
 from labkit.state.replicas import ProtocolView
 
 Condition = Callable[[], object]
@@ -121,22 +122,33 @@ class Driver:
         """Run until exactly one running server of `among`, by default of all, leads. Return it, or else fail.
 
         A server leads if its ``__display__`` says so with ``show.leads(...)``. A leader that is cut off may
-        not know that it was replaced, so pass the servers of the majority during a partition.
+        not know that it was replaced, so pass the servers of the majority during a partition. A paused server
+        is not running.
         """
+        if isinstance(among, int | float):
+            raise TypeError(f"among must be ids of servers; for a time limit, pass within_ms={among}")
         ids = [id for id in self.members(among) if id in self.servers]
+        if not ids:
+            raise ValueError(f"{among!r} names no server; the servers are {', '.join(self.servers)}")
         limit_ms = self.progress_ms if within_ms is None else within_ms
 
         def leaders() -> list[NodeId]:
-            nodes = {id: getattr(self.run.handle(id), "node", None) for id in ids if self.run.is_up(id)}
-            return [id for id, node in nodes.items() if display_of(node).leads]
+            return [id for id, display in self._displays(ids).items() if display.leads]
 
         self.until(lambda: len(leaders()) == 1, limit_ms)
         found = leaders()
         several = f"{' and '.join(found)} each claim to lead; pass only servers that can reach each other"
         none = "none of them leads. A leader must say so in its __display__, with show.leads(True)"
+        for id, display in self._displays(ids).items():
+            if display.error:
+                none = f"{id}'s __display__ raised {display.error}"
         waited = f"waited {limit_ms:,.0f} ms for one leader among {', '.join(ids)}"
         expect(len(found) == 1, f"{waited}, but {several if found else none}", about=ids)
         return found[0]
+
+    def _displays(self, ids: Sequence[NodeId]) -> dict[NodeId, Display]:
+        running = (id for id in ids if self.run.is_up(id) and not self.run.is_paused(id))
+        return {id: display_of(getattr(self.run.handle(id), "node", None)) for id in running}
 
     def _is_violated(self) -> bool:
         if self.run.violation is None and self.monitor is not None:

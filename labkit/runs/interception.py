@@ -156,9 +156,7 @@ class Interception(Runtime):
         """
         action = self._action_for(delivery, send_row[DATA])
         if self._watchers and action in (None, COPY):
-            for rule in self._watchers:
-                if rule._selects(*(sent := (delivery[0], delivery[1], send_row[DATA]))):
-                    rule.messages.append(sent)
+            self._show_to_watchers(delivery[0], delivery[1], send_row[DATA])
         if action is None:
             return False
         self.faults[INTERCEPTION] += 1
@@ -168,6 +166,11 @@ class Interception(Runtime):
         else:
             self._held_rows[delivery] = send_row
         return action != COPY
+
+    def _show_to_watchers(self, source: NodeId, destination: NodeId, message: Any) -> None:
+        for rule in self._watchers:
+            if rule._selects(source, destination, message):
+                rule.messages.append((source, destination, message))
 
     def _action_for(self, delivery: Delivery, message: Any) -> str | None:
         """Apply the matching rules to a message, and return DROP, HOLD, COPY or None.

@@ -199,6 +199,7 @@ class Simulation(Interception):
         member = self._members[destination]
         if member.up and not member.paused and self.violation is None:
             self.faults[LATE_COPY] += 1
+            self._show_to_watchers(source, destination, message)
             self._log("deliver", destination, message, source, id)
             self._apply(member, member.handle.deliver(source, message, member.clock_us(self.now_us)))
 

@@ -278,3 +278,40 @@ def test_wait_for_leader_returns_the_only_running_server_that_declares_that_it_l
     assert driver.wait_for_leader(["n2"]) == "n2"
     driver.crash("n2")
     assert driver.wait_for_leader() == "n1"
+
+
+class Misspelled(Counter):
+    def __display__(self, show):
+        show.leads(self.totl > 0)
+
+
+def driver_of(node):
+    system = System.of(2, node.__name__, client="Adder", workload={"c1": []})
+    return Driver(Simulation(LocalProgram.of(node, Adder), system))
+
+
+def test_wait_for_leader_does_not_return_a_paused_leader():
+    driver = driver_of(Leader)
+    driver.call("add", "n1", 1)
+    driver.run.pause("n1")
+    driver.invoke("c1", "add", "n2", 1)
+    assert driver.wait_for_leader() == "n2"
+
+
+def test_wait_for_leader_names_an_exception_in_the_display():
+    with pytest.raises(AssertionError, match=r"but n2's __display__ raised AttributeError.*totl"):
+        driver_of(Misspelled).wait_for_leader()
+
+
+def test_wait_for_leader_explains_an_argument_that_names_no_server(driver):
+    with pytest.raises(TypeError, match="pass within_ms=500"):
+        driver.wait_for_leader(500)
+    with pytest.raises(ValueError, match="'c1' names no server; the servers are n1, n2"):
+        driver.wait_for_leader("c1")
+
+
+def test_watch_lists_a_late_copy(driver):
+    seen = driver.watch(to="n1")
+    driver.call("add", "n1", 1)
+    driver.deliver_copies([driver.run.trace.of_kind("send")[0].id])
+    assert seen.messages == [("c1", "n1", Add(1))] * 2
