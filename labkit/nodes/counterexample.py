@@ -325,9 +325,8 @@ class Counterexample:
             heading += f" ({how} {self.events:,})"
         shown = f"the {last} most relevant" if self.ranking else f"the last {last}"
         if ticks := self._counting_ticks(last):
-            shown = (
-                f"the last {len(self.numbered(last))}, without {counted(len(ticks), 'tick')} that only count"
-            )
+            omitted = "1 tick that only counts" if len(ticks) == 1 else f"{len(ticks)} ticks that only count"
+            shown = f"the last {len(self.numbered(last))}, without {omitted}"
         return f"{heading}, showing {shown}" if last and last < len(self.steps) else heading
 
 
