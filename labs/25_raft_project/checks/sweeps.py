@@ -13,7 +13,7 @@ from given import ClientRequest, RequestVote, RequestVoteReply
 
 from checks.driver import Driver, drive
 from checks.election_invariants import FROM_LEADER
-from checks.limits import TIMEOUT_MS
+from checks.limits import PROGRESS_MS, TIMEOUT_MS
 from checks.phases import (
     CATCHING_UP,
     ELECTIONS,
@@ -33,6 +33,8 @@ from labkit.nodes.trace import DATA, ID, KIND, NODE
 
 STEADY = Link(delay_ms=(2, 2))
 ASK_AGAIN_MS = 25
+LONG_OUTAGE_MS = PROGRESS_MS + 1_000
+"""A retry delay that grows with the length of an outage then exceeds the limit on progress."""
 PROGRESS = Requirement("a connected majority makes progress, whatever happened before")
 
 
@@ -128,6 +130,8 @@ def sweep_replication(program: Program) -> None:
         drive(program, 2, sweep, clients="c1 o1", link=STEADY)
     sweep = sweep_of(FIVE_SERVERS, "n1 n2 n4").late_messages()
     drive(program, 2, sweep, servers=(5,), clients="c1 o1", link=STEADY)
+    sweep = Sweep(replication()[:2], ["n3"], [everyone], LONG_OUTAGE_MS, first_phase=1).outages()
+    drive(program, 2, sweep, clients="c1 o1", link=STEADY)
 
 
 def sweep_restarts(program: Program) -> None:
