@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_right
+from collections.abc import Callable
 from dataclasses import dataclass
 from itertools import accumulate, cycle, pairwise
 from operator import mul
@@ -17,6 +18,8 @@ from labkit.figures.scene import Scene
 
 TO_SCALE_FROM = 120
 """A diagram with at least this many distinct times uses a linear axis."""
+TICK_GAP, CANDIDATES_MAX = 52, 500
+"""On an uneven axis, the least distance between ticks in pixels, and the most multiples of a step to try."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,11 +56,7 @@ class Axis:
         """Return (time, label) ticks that are far enough apart to read on an axis `width` pixels wide."""
         if not self.is_even:
             return round_ticks(self.knots[0][0], self.knots[-1][0], whole=self.unit == "step")
-        chosen: list[tuple[float, str]] = []
-        for at, share in self.knots[1:-1]:
-            if not chosen or (share - self.share(chosen[-1][0])) * width > 52:
-                chosen.append((at, number(at)))
-        return chosen
+        return uneven_ticks(self.knots[1][0], self.knots[-2][0], lambda at: self.share(at) * width)
 
     @property
     def caption(self) -> str:
@@ -88,6 +87,29 @@ def round_ticks(first: float, last: float, *, whole: bool = False) -> list[tuple
     step = next(step for step in steps if (last - first) / step <= (24 if whole else 11))
     places = range(math.ceil(first / step), math.floor(last / step) + 1)
     return [(step * place, number(step * place)) for place in places]
+
+
+def uneven_ticks(first: float, last: float, pixel: Callable[[float], float]) -> list[tuple[float, str]]:
+    """Return (time, label) ticks for an axis that is not to scale: the roundest times that have room.
+
+    Less round times only fill wide gaps. `pixel` maps a time to its position. ``tickTimes`` in js/paint.js
+    does the same.
+
+    >>> [label for _, label in uneven_ticks(0, 130, lambda at: 30 * min(at, 10) + at)]
+    ['0', '5', '10', '100']
+    """
+    chosen: dict[float, float] = {}
+    for step in (factor * 10.0**power for power in range(6, -2, -1) for factor in (5, 1)):
+        if (last - first) / step > CANDIDATES_MAX:
+            break
+        bounds = sorted([pixel(first), *chosen.values(), pixel(last)])
+        gaps = [(left, right) for left, right in pairwise(bounds) if right - left > 4 * TICK_GAP]
+        for place in range(math.ceil(first / step), math.floor(last / step) + 1):
+            x = pixel(step * place)
+            is_needed = any(left <= x <= right for left, right in gaps)
+            if is_needed and all(abs(x - other) > TICK_GAP for other in chosen.values()):
+                chosen[step * place] = x
+    return [(at, number(at)) for at in sorted(chosen)]
 
 
 def number(value: float) -> str:

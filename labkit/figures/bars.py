@@ -81,14 +81,15 @@ class Bars:
         note = self.figure.notes.get(op.id, "")
         is_marked = bool(role or note)
         rim = {"stroke": VIOLATION if is_marked else INK, "stroke_width": 2.6 if is_marked else 1}
+        label = self._label(op, start, width, y + 16)
+        above = [note or ("" if label else self.figure.caption(op)), "cannot be ordered" * (role == "stuck")]
         parts = [
             tag("title", clean(op)),
             _outline(start, y, width, op.outcome, fill=tint, fill_opacity=0.28, **rim),
             _stripe(kind, start, y + BAR, width),
             self._point(op, y, width),
-            self._label(op, start, width, y + 16),
-            text_at(start, y - 4, clip(note, 40), fill=VIOLATION) if note and role != "stuck" else "",
-            _stuck(start, end, y - 4) if role == "stuck" else "",
+            label,
+            _above(": ".join(clip(part, 44) for part in above if part), start, end, y - 4),
         ]
         return tag("g", parts, opacity=DIM if self.figure.core and not is_marked else None)
 
@@ -112,10 +113,10 @@ class Bars:
         return line(x, y - 3, x, bottom, FAINT) + circle(x, bottom, 3) + number
 
 
-def _stuck(start: float, end: float, y: float) -> str:
-    """Label the operation that cannot be ordered. Near the right edge, the label is right-aligned."""
-    x, anchor = (end, "end") if start > WIDTH - 120 else (start + 4, "")
-    return text_at(x, y, "cannot be ordered", anchor, fill=VIOLATION)
+def _above(text: str, start: float, end: float, y: float) -> str:
+    """Write `text`, if any, above a marked bar. Near the right edge, it is right-aligned."""
+    x, anchor = (end, "end") if start + 7 * len(text) > WIDTH else (start + 4, "")
+    return text_at(x, y, text, anchor, fill=VIOLATION) if text else ""
 
 
 def _stripe(kind: int, x: float, bottom: float, width: float) -> str:

@@ -16,6 +16,7 @@ from labkit.figures.display import Figure, nothing_yet
 from labkit.figures.places import Places
 from labkit.figures.reading import scene_of
 from labkit.figures.theme import NODE_COLOURS
+from labkit.nodes.formatting import cut
 from labkit.nodes.history import Annotation, History, Operation
 from labkit.nodes.plain import counted
 
@@ -24,6 +25,7 @@ BARS_MAX, ROWS_MAX = 120, 14
 
 With more than ROWS_MAX processes, the figure uses one row per client instead.
 """
+CAPTION_MAX = 44
 
 
 def history_figure(
@@ -91,6 +93,8 @@ class HistoryFigure(Figure):
         named = [name for name in dict.fromkeys(self.names.values()) if name in self.rows]
         self.rows = named + [row for row in self.rows if row not in named]
         self.kinds = sorted({operation.f for operation in self.operations})  # sorted, for consistent colours
+        culprits = sorted(core, key=lambda op: (op.id == self.stuck, op.invoked))
+        self.captioned = {op.id for op in {self.row_name(op): op for op in culprits}.values()}
 
     def row_name(self, operation: Operation) -> str:
         """Return the label of the row that holds the operation's bar."""
@@ -166,7 +170,15 @@ class HistoryFigure(Figure):
 
     def _says(self, op: Operation) -> tuple[Any, ...]:
         words = op.outcome, self.label(op), self._words(op), self._when(op)
-        return *words, self.role(op), self.points.get(op.id), self.gist(op), self.notes.get(op.id, "")
+        note = self.notes.get(op.id, "")
+        return *words, self.role(op), self.points.get(op.id), self.gist(op), note, self.caption(op)
+
+    def caption(self, operation: Operation) -> str:
+        """Return the text above a bar that is too narrow for any label, or "".
+
+        Only one operation of the violation in each row has a caption, so that captions cannot overlap.
+        """
+        return cut(self.label(operation), CAPTION_MAX) if operation.id in self.captioned else ""
 
     def ends(self, operation: Operation) -> tuple[float, float]:
         """Return the bar's start and end positions. A bar without an end time extends to the right edge."""

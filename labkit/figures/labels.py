@@ -25,6 +25,8 @@ STEPS_MAX, LINES_MAX = 16, 3
 """A diagram of more than STEPS_MAX steps has no labels at its steps. A step has at most LINES_MAX lines."""
 LABEL_STEPS = 2
 """The approximate number of steps that a label spans."""
+NOTE_ROWS = (24, 12, -14, -26)
+"""The candidate distances in pixels from a node's line to a note, away from the middle of the diagram."""
 
 
 class Segment(NamedTuple):
@@ -107,6 +109,27 @@ def step_labels(scene: Scene) -> list[tuple[int, int, list[list[str]]]]:
         versions = [[forms[0] for forms in kept], [forms[-1] for forms in kept]]
         labels.append((index, _clear_side(scene, index), versions))
     return [labels[-1], *labels[:-1]]
+
+
+def notes_of(scene: Scene) -> list[tuple[int, int, str]]:
+    """Return (moment index, direction, text) for each note. The direction is -1 for up, and 1 for down."""
+    return [
+        (index, -1 if moment.node < len(scene.nodes) / 2 else 1, moment.note)
+        for index, moment in enumerate(scene.moments)
+        if moment.note and moment.node >= 0
+    ]
+
+
+def place_note(layout: Layout, notes: Layout, text: str, x: float, y: float, outward: int) -> bool:
+    """Add a note to `notes`, and reserve its space in `layout`. Return False if other notes leave no room.
+
+    Unlike a label, a note covers arrows and markers if it has to.
+    """
+    candidates = [beside(text, x, y + outward * row, side) for row in NOTE_ROWS for side in (1, -1)]
+    if not notes.add_first([*filter(layout.is_free, candidates), *candidates]):
+        return False
+    layout.occupied.append(notes.labels[-1].at)
+    return True
 
 
 def _clear_side(scene: Scene, index: int) -> int:

@@ -29,7 +29,7 @@ def _rows(scene: Scene, width: int) -> list[str]:
     timed += [
         (index, 0, _moment_row(scene, moment, width))
         for index, moment in enumerate(scene.moments)
-        if moment.marks or moment.changes
+        if moment.marks or moment.changes or moment.note
     ]
     return [row for _, _, row in sorted(timed, key=lambda item: item[:2])]
 
@@ -66,7 +66,7 @@ def _moment_row(scene: Scene, moment: Moment, width: int) -> str:
     if moment.node >= 0:
         cells[moment.node] = "".join(SIGNS.get(mark, "") for mark in dict.fromkeys(moment.marks)) or "·"
     changed = ", ".join(map(as_words, moment.changes))
-    words = "; ".join(part for part in (moment.text, changed, *moment.effects) if part)
+    words = "; ".join(part for part in (moment.note, moment.text, changed, *moment.effects) if part)
     drawn = "".join(cell.center(width) for cell in cells)
     return f"{_when(scene, moment.at)}  {drawn.rstrip()}   {clip(words, 110)}"
 

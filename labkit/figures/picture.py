@@ -16,6 +16,8 @@ from labkit.figures.labels import (
     around,
     beside,
     message_labels,
+    notes_of,
+    place_note,
     step_labels,
     width_of,
 )
@@ -71,6 +73,8 @@ class Picture:
 
     def svg(self) -> str:
         legend, height = self._legend()
+        layout = self._layout()
+        notes = list(self._notes(layout))
         parts = [
             *(self._band(span) for span in self.scene.spans if span.kind == "cut"),
             *self._axis(),
@@ -78,8 +82,9 @@ class Picture:
             *map(self._lane, range(len(self.scene.nodes))),
             *(self._gap(span) for span in self.scene.spans if span.kind != "cut"),
             *map(self._arrow, self.scene.arrows),
-            *map(_label, self._labels()),
+            *map(_label, self._labels(layout)),
             *map(self._moment, self.scene.moments),
+            *notes,
             *legend,
         ]
         if self.is_compact:
@@ -150,16 +155,30 @@ class Picture:
             arrow_head(*ends), 1.2 * is_hollow, fill=PAPER if is_hollow else colour, stroke=colour
         )
 
-    def _labels(self) -> list[Label]:
-        """Label state changes first, then messages. A label that would cover anything is left out."""
+    def _layout(self) -> Layout:
+        """Return a layout in which the arrows and markers are obstacles."""
         arrows = self.scene.arrows
-        if len(arrows) > LABELS_MAX:
-            return []
         points = [(x, y) for moment in self.scene.moments for _, x, y in self._signs(moment)]
         points += [self._ends(arrow)[2:] for arrow in arrows if arrow.fate == "lost"]
         occupied = [Segment(*self._ends(arrow), ARROW_RADIUS) for arrow in arrows]
         occupied += [Segment(x, y, x, y, SIGN_RADIUS) for x, y in points]
-        layout = Layout(occupied, self.left - 6, WIDTH - 2)
+        return Layout(occupied, self.left - 6, WIDTH - 2)
+
+    def _notes(self, layout: Layout) -> Iterator[str]:
+        notes = Layout([], layout.left, layout.right)
+        for index, outward, text in notes_of(self.scene):
+            moment = self.scene.moments[index]
+            x, y = self._x(moment.at), self._y(moment.node)
+            if place_note(layout, notes, text, x, y, outward):
+                left, row, right, _, _ = notes.labels[-1].at
+                end, anchor = (left, "start") if left > x else (right, "end")
+                yield line(x, y, end, row, INK, 0.8)
+                yield text_at(end, row + 4, text, anchor, font_weight="bold", **HALO)
+
+    def _labels(self, layout: Layout) -> list[Label]:
+        """Label state changes first, then messages. A label that would cover anything is left out."""
+        if len(self.scene.arrows) > LABELS_MAX:
+            return []
         for index, side, versions in step_labels(self.scene):
             moment = self.scene.moments[index]
             x, y = self._x(moment.at), self._y(moment.node)

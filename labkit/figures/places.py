@@ -5,11 +5,13 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Sequence
 
-from labkit.figures.axis import number, round_ticks
+from labkit.figures.axis import round_ticks, uneven_ticks
 from labkit.nodes.history import Operation
 
 IN_ORDER_MAX = 60
 """In a history with at most this many operations, events are evenly spaced."""
+AXIS_WIDTH = 660
+"""The width in pixels for which the ticks of evenly spaced events are chosen."""
 
 
 class Places:
@@ -86,6 +88,21 @@ class Places:
 
     def ticks(self) -> list[tuple[float, str]]:
         """Return the axis ticks as (position, label) pairs."""
-        if self.in_order:
-            return [(place, number(at / 1000)) for place, at in self._events if at is not None]
-        return round_ticks(self.first, self.last)
+        if not self.in_order:
+            return round_ticks(self.first, self.last)
+        if not self.timed:
+            return []
+        times = sorted((at or 0) / 1000 for _, at in self._events)
+
+        def place(at: float) -> float:
+            """Return the position of the first event at time `at`, or interpolate between its neighbours."""
+            index = min(bisect_left(times, at), len(times) - 1)
+            after = self._events[index][0]
+            if index == 0 or times[index] <= at:
+                return after
+            share = (times[index] - at) / (times[index] - times[index - 1])
+            return after - share * (after - self._events[index - 1][0])
+
+        scale = AXIS_WIDTH / (self.last - self.first)
+        ticks = uneven_ticks(times[0], times[-1], lambda at: scale * place(at))
+        return [(round(place(at), 2), label) for at, label in ticks]

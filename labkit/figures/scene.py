@@ -26,7 +26,8 @@ class Moment:
     - Client operations: i invoked, o succeeded, x failed, u unknown outcome.
     - Others: s disk write, d state change, t timer, f fact recorded for invariants, p printed output, n note.
 
-    ``label`` names the event in a diagram of steps, unless an arrow already does.
+    ``label`` names the event in a diagram of steps, unless an arrow already does. ``note`` is the author's
+    own text for the event.
     """
 
     at: float
@@ -37,6 +38,7 @@ class Moment:
     changes: list[Change] = field(default_factory=list)
     effects: list[str] = field(default_factory=list)
     label: str = ""
+    note: str = ""
 
 
 class Arrow(NamedTuple):

@@ -13,12 +13,13 @@ from typing import Any
 from labkit.figures.assets import themed_image
 from labkit.figures.axis import Axis
 from labkit.figures.display import Figure, nothing_yet
-from labkit.figures.labels import step_labels
+from labkit.figures.labels import notes_of, step_labels
 from labkit.figures.lanes import as_text
 from labkit.figures.picture import Picture
-from labkit.figures.reading import scene_of
+from labkit.figures.reading import Notes, scene_of
 from labkit.figures.scene import Scene
 from labkit.figures.theme import message_lines, node_colours
+from labkit.nodes.trace import Trace
 
 ARROWS_MAX = 400
 """If a run contains more than ARROWS_MAX messages, the static image shows only part of the run."""
@@ -53,6 +54,7 @@ class SpaceTime(Figure):
             "types": types,
             "lines": list(message_lines(types).values()),
             "stepLabels": step_labels(scene),
+            "notes": notes_of(scene),
             "ends": [round(end, 3) for end in scene.ends],
             "even": Axis.of(scene).knots if is_small else None,
             "moments": [
@@ -67,13 +69,22 @@ class SpaceTime(Figure):
         }
 
 
-def spacetime(source: Any, *, title: str | None = None, last: int | None = None) -> SpaceTime:
+def spacetime(
+    source: Any, *, title: str | None = None, last: int | None = None, notes: Notes | None = None
+) -> SpaceTime:
     """Draw a space-time diagram of a run, a trace or a counterexample.
 
     Each node is a horizontal line, and each message is an arrow. For a counterexample, `last` limits
     the diagram to the final `last` steps. Raises TypeError if `source` is of an unsupported type.
+
+    For a run or a trace, `notes` is a function from an event to a short text, or to None. The diagram
+    shows the text in bold beside that event.
     """
-    return SpaceTime(scene_of(source, title, last), nothing_yet(source))
+    scene = scene_of(source, title, last, notes)
+    trace = getattr(source, "trace", source)
+    if isinstance(trace, Trace) and all(event.time_us is None for event in trace):
+        scene.unit = "step"
+    return SpaceTime(scene, nothing_yet(source))
 
 
 def counterexample_picture(source: Any, last: int = 12) -> str:

@@ -8,8 +8,8 @@ class HistoryView {
   constructor(model, el) {
     Object.assign(this, { model, data: model.get("data") });
     this.operations = this.data.operations.map(
-      ([row, start, end, kind, outcome, label, words, when, role, point, gist, note], index) =>
-        ({ index, row, start, end, kind, outcome, label, words, when, role, point, gist, note }));
+      ([row, start, end, kind, outcome, label, words, when, role, point, gist, note, caption], index) =>
+        ({ index, row, start, end, kind, outcome, label, words, when, role, point, gist, note, caption }));
     this.axis = new Axis({ ends: this.data.ends, even: null, isSteps: this.data.inOrder });
     this.axis.plain = this.axis.knots = [[this.data.ends[0], 0], [this.data.ends[1], 1]];
     Object.assign(this, { hidden: new Set(), chosen: -1, hits: new Set() });
@@ -265,8 +265,9 @@ class HistoryView {
     const isBeside = this.data.toScale && room < operation.gist.length && operation.gist.length <= BAR.besideMax;
     if (isBeside && x + width + 4 + 7 * operation.gist.length <= nextX) this.write(operation.gist, x + width + 4, y + 16);
     if (!isBeside && text) this.write(text, Math.max(x, this.left) + 4, y + 16);
-    const words = x > this.right - 110 ? [x + width, y - 4, "right"] : [x + 2, y - 4, "left"];
-    const note = operation.role === "stuck" ? "cannot be ordered" : operation.note;
+    const note = [operation.note || (!text && operation.caption), operation.role === "stuck" && "cannot be ordered"]
+      .filter(Boolean).join(": ");
+    const words = x + ink.measureText(note).width > this.right ? [x + width, y - 4, "right"] : [x + 2, y - 4, "left"];
     if (note) this.write(note, ...words, theme.violation);
     ink.globalAlpha = 1;
   }

@@ -5,6 +5,7 @@ const RADIUS = { text: 5.5, arrow: 3, sign: 5 };
 const LABEL_OFFSET = 9; // from an arrow to the centre line of its label
 const LABEL_POSITIONS = [0.5, 0.35, 0.65, 0.2, 0.8];
 const LABELLED_ARROWS_MAX = 60;
+const NOTE_ROWS = [24, 12, -14, -26]; // the distances of a note from its node's line, outwards
 
 /** Places labels without overlaps. A label is {text, at, opacity}, where `at` is the segment it covers. */
 class Layout {
@@ -87,7 +88,9 @@ function straddles([x, y, x2, y2], [a, b, c, d]) {
 Object.assign(Painter.prototype, {
   /** Draw labels for state changes, then for messages. Omit any label that would cover something. */
   paintLabels() {
-    if (this.shown.length > LABELLED_ARROWS_MAX) return;
+    const isCrowded = this.shown.length > LABELLED_ARROWS_MAX;
+    this.notes = [];
+    if (isCrowded && !this.scene.notes.length) return;
     const dot = (x, y) => [x, y, x, y, RADIUS.sign];
     const occupied = [
       ...this.shown.map(({ ends }) => [...ends, RADIUS.arrow]),
@@ -95,9 +98,39 @@ Object.assign(Painter.prototype, {
       ...this.shown.filter(({ arrow }) => arrow.fate === "lost").map(({ ends }) => dot(ends[2], ends[3])),
     ];
     const layout = new Layout(occupied, this.left - 6, this.width - 2, (text) => this.ink.measureText(text).width);
+    this.notes = this.placeNotes(layout);
+    if (isCrowded) return;
     this.placeChanges(layout);
     this.placeMessages(layout);
     layout.labels.forEach((label) => this.paintLabel(label));
+  },
+
+  /** Place the author's notes and reserve their space, like `place_note` in labels.py. */
+  placeNotes(layout) {
+    const notes = new Layout([], layout.left, layout.right, (text) => 1.12 * layout.widthOf(text)); // bold
+    for (const [index, outward, text] of this.scene.notes) {
+      const moment = this.scene.moments[index];
+      if (!this.isMomentVisible(moment) || moment.index > this.view.now) continue;
+      const [x, y] = [this.x(moment.at), this.y(moment.node)];
+      const candidates = NOTE_ROWS.flatMap((row) => [1, -1].map((side) =>
+        ({ ...notes.beside(text, x, y + outward * row, side), event: [x, y] })));
+      notes.addFirst([...candidates.filter((one) => layout.isFree(one)), ...candidates], 1);
+    }
+    layout.occupied.push(...notes.occupied);
+    return notes.labels;
+  },
+
+  paintNotes() {
+    const { ink, theme } = this;
+    ink.save();
+    ink.font = `bold ${ink.font}`;
+    for (const { text, at: [x1, y, x2], event } of this.notes) {
+      this.line(...event, x1 > event[0] ? x1 : x2, y, theme.ink, 0.8);
+      ink.fillStyle = theme.paper;
+      ink.fillRect(x1, y - 6, x2 - x1, 13);
+      this.write(text, (x1 + x2) / 2, y + 4, "center");
+    }
+    ink.restore();
   },
 
   placeChanges(layout) {

@@ -12,6 +12,7 @@ const SIGN_PATHS = {
 const SIGN_LETTERS = { E: "!", u: "?" };
 const ON_LANE = "CRdV"; // these markers are drawn on the node's line, and the others beside it
 
+const TICK_GAP = 52; // the least distance between the ticks of an axis that is not to scale
 const NAME_MAX = 14;
 const SIGNS_MAX = 150; // with more messages in view, arrows are thinner and routine markers are left out
 
@@ -62,6 +63,7 @@ class Painter {
     this.paintArrows();
     this.paintLabels();
     this.paintMoments();
+    this.paintNotes();
     this.paintNow();
   }
 
@@ -126,13 +128,18 @@ class Painter {
 
   tickTimes() {
     if (this.axis.knots.length <= 2) return this.axis.ticks(this.width / 80);
+    // The axis is not to scale: take the roundest times that have room, like `uneven_ticks` in axis.py.
+    const first = Math.max(this.axis.time(this.axis.from), this.axis.knots[1][0]);
+    const last = Math.min(this.axis.time(this.axis.to), this.axis.knots.at(-2)[0]);
     const chosen = [];
-    let last = -Infinity;
-    for (const [at] of this.axis.knots.slice(1, -1)) {
-      const x = this.x(at);
-      if (x < this.left || x > this.right || x - last < 50) continue;
-      chosen.push(at);
-      last = x;
+    for (let step = 5e6, turn = 0; step > 0.09 && (last - first) / step <= 500; step /= turn++ % 2 ? 2 : 5) {
+      const bounds = [first, ...chosen, last].map((at) => this.x(at)).sort((a, b) => a - b);
+      const gaps = bounds.slice(1).map((right, at) => [bounds[at], right]).filter(([a, b]) => b - a > 4 * TICK_GAP);
+      for (let place = Math.ceil(first / step); place * step <= last; place++) {
+        const x = this.x(place * step);
+        const isNeeded = gaps.some(([left, right]) => left <= x && x <= right);
+        if (isNeeded && chosen.every((other) => Math.abs(x - this.x(other)) > TICK_GAP)) chosen.push(place * step);
+      }
     }
     return chosen;
   }

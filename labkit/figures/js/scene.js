@@ -12,6 +12,7 @@ class Scene {
     this.types = data.types;
     this.lines = data.lines;
     this.stepLabels = data.stepLabels;
+    this.notes = data.notes ?? [];
     this.leaders = data.leaders.map(([node, start, end]) => ({ node, start, end }));
     this.ends = data.ends;
     this.even = data.even;
