@@ -31,12 +31,18 @@ predict("1.7", "What ends up on table 4's tab?", key="naive_tab",
                  "missing": "only one of the orders"})
 
 # %% run
+from diagram_notes import orders
+
 waiter = {"c1": [("append", "table 4", "espresso;"),
                  ("append", "table 4", "tea;"),
                  ("get", "table 4")]}
 run = simulate(NaiveServer, nodes=1, client=NaiveClient, workload=waiter,
                seed=0, loss=0.25)
-spacetime(run, title="The reply to the first order is lost")
+spacetime(run, title="The reply to the first order is lost", notes=orders)
+
+# %% claim
+assert output.count("executes espresso") == 2
+assert "get returns espresso;espresso;tea;" in output
 
 # %% [markdown]
 # Each arrow is a message, and an arrow that ends in a cross was lost.
@@ -386,9 +392,15 @@ check("1.R")
 # In the next run, the network duplicates messages as well as losing them.
 
 # %% run
+from diagram_notes import orders
+
 run = simulate(KeyValueServer, nodes=1, client=RetryingClient, workload=waiter,
                seed=3, loss=0.2, duplication=0.3)
-spacetime(run, title="The server executes a retry as a new order")
+spacetime(run, title="The server executes a retry as a new order",
+          notes=orders)
+
+# %% claim solved
+assert output.count("executes tea") == 2
 
 # %% [markdown]
 # Look at the second order, the tea.
@@ -499,15 +511,21 @@ assert list(fixed.history)[-1].result == "espresso;tea;"
 # Suppose the café has a power cut: the server crashes at 100 ms and restarts 30 ms later.
 
 # %% run
+from diagram_notes import orders
+
 def power_cut(run):
     run.at(100, run.crash, "n1").at(130, run.restart, "n1")
 
 run = simulate(AtMostOnceServer, nodes=1, client=RetryingClient,
                workload=waiter, seed=8, loss=0.2, script=power_cut)
-spacetime(run, title="A crash loses acknowledged orders")
+spacetime(run, title="A crash loses acknowledged orders", notes=orders)
+
+# %% claim solved
+assert "executes tea" in output
+assert "get returns None" in output
 
 # %% [markdown]
-# The server acknowledged both the espresso and the tea, yet the final `get` returns None (click the last arrow to see the reply).
+# The server acknowledged both the espresso and the tea, yet the final `get` returns None.
 # The orders were not **durable**.
 #
 # `self.storage.save(name=value, ...)` writes to stable storage, and `self.storage.get(name, default)` reads from it.

@@ -62,7 +62,7 @@ def view_change() -> Simulation:
         run.at(140, run.crash, "n1")
 
     nodes = {"n1": "Server", "vs": "ScriptedService", "n2": "Server"}
-    return simulate(Server, nodes=nodes, script=crash, delay_ms=(10, 10), until_ms=350)
+    return simulate(Server, nodes=nodes, script=crash, delay_ms=(10, 10), until_ms=400)
 
 
 def replicated_write() -> Simulation:

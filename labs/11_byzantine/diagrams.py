@@ -82,7 +82,7 @@ def normal_case() -> Phases:
 def view_change() -> Phases:
     """The primary n1 is silent, and n2 takes over."""
     return Phases(
-        "PBFT view change: n1 is silent, and n2 takes over",
+        "PBFT view change: n1 is silent in view 0, and n2 takes over in view 1",
         {"c1": "client", "n1": "silent", "n2": "new primary", "n3": "backup", "n4": "backup"},
         {
             "Request": [("c1", replica) for replica in REPLICAS],

@@ -434,5 +434,8 @@ def two_times(reports: Iterable[Told], listener: type[Node] | None = None) -> An
     if line:
         drawn = alt.Chart(alt.Data(values=line)).mark_line(interpolate="step-before", color="black")
         charts.append(drawn.encode(order="processing time:Q", **axes))
+    else:
+        ends = [{"event time": at, "processing time": at} for at in (0, max(at for at, *_ in told))]
+        charts.append(alt.Chart(alt.Data(values=ends)).mark_line(color="grey", strokeDash=[4, 4]).encode(**axes))
     title = "Event time and processing time" + ", with the watermark" * bool(line)
     return finished(alt.layer(*charts), dots, title)

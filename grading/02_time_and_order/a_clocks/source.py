@@ -33,6 +33,8 @@ predict("2.1", "Each message takes 5 to 10 ms. What does the sorted log show?",
                  "varies": "it depends on the delays"})
 
 # %% run
+from diagram_notes import log_lines
+
 fast = lambda run: run.set_clock("n1", skew_ms=40)
 runs = [simulate(NaiveShop, seed=seed, delay_ms=(5, 10), script=fast)
         for seed in range(20)]
@@ -43,7 +45,11 @@ print_by_time(run)
 outcome = {0: "correct", 20: "order_last"}.get(late, "varies")
 display(reveal("sorted_log", outcome,
                f"n1's entry comes last in {late} of 20 runs."))
-spacetime(run, title="The true order of events")
+spacetime(run, title="The true order of events", notes=log_lines(run))
+
+# %% claim
+assert "logs 50 ms: the customer orders" in output
+assert "logs 15 ms: the parcel is packed" in output
 
 # %% [markdown]
 # The diagram shows true time, which only the simulator knows.
@@ -329,8 +335,12 @@ reveal("hybrid_error", "skew" if worst <= 40 else "growing",
        f"Over {len(errors)} events, l was at most {worst:.1f} ms ahead.")
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Every value of `l` was read from some node's physical clock, and only `c` is ever incremented.
 # So `l` can never get ahead of the fastest clock, and a hybrid clock stays close to physical time.
+#
+# </details>
 
 # %% claim solved
 assert 39 < worst <= 40

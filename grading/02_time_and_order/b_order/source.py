@@ -31,6 +31,8 @@ predict("2.5", "In which order does n3 display the posts?", key="naive_feed",
                  "thanks_first": "thank you → leaking → fixed"})
 
 # %% run
+from diagram_notes import posts
+
 class House(NaiveForum):
     story = BOILER
 
@@ -43,12 +45,15 @@ print_feeds(run)
 position = run.observe("n3")["feed"].index("Thank you!")
 outcome = ("thanks_first", "thanks_second", "thanks_last")[position]
 display(reveal("naive_feed", outcome))
-spacetime(run, title="Three posts, displayed as they arrive")
+spacetime(run, title="Three posts, displayed as they arrive", notes=posts)
+
+# %% claim
+assert output.index("shows: Thank you!") < output.index("shows: It is fixed.")
 
 # %% [markdown]
 # To n3, it looks as if n2 were grateful for the leak.
 # The reply took a faster route than the post that caused it.
-# (Each "fact recorded" mark in the diagram is a node displaying a post.)
+# (Each flag in the diagram is a node displaying a post.)
 #
 # The fix is to separate **receiving** a message from the network and **delivering** it to the application.
 # In **causal broadcast**, a node delivers a message only after all the messages that happened before it.

@@ -30,12 +30,17 @@ predict("3.1", "n1 is reconnected at 500 ms. When does it get the update?",
                  "never": "never"})
 
 # %% run
+from diagram_notes import lost_update
+
 run = simulate(NaiveTower, nodes=5, client=Watcher, workload=SMOKE, seed=1,
                until_ms=10_000, partition_ms=(0, 500))
 informed = [id for id in run.system.node_ids if run.observe(id)["texts"]]
 display(reveal("naive_broadcast", "later" if "n1" in informed else "never",
                f"After 10 s, only {', '.join(informed)} have it."))
-spacetime(run, title="n1 is cut off during the broadcast")
+spacetime(run, title="n1 is cut off during the broadcast", notes=lost_update)
+
+# %% claim
+assert "the News for n1 is lost" in output
 
 # %% [markdown]
 # The message from n3 to n1 is lost, and no node ever mentions the update again.
@@ -120,8 +125,12 @@ reveal("flood_messages", closest({str(n): n for n in (24, 40, 56, 80)}, sent),
        f"The flood sent {sent} messages.")
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Each of the 24 other nodes receives the update for the first time over one link.
 # The other 16 links each carry two redundant messages, one in each direction.
+#
+# </details>
 #
 # That redundancy lets a flood route around broken links.
 # But a flood happens only once, so a node that is cut off at the time still misses the update.
@@ -431,11 +440,11 @@ def on_counts(self, source: NodeId, message: Counts) -> None:
     """Merge `message.counts` into the dict `self.counts`.
 
     - For each node, keep the higher count. A missing entry counts as 0.
-      You may skip this node's own entry, in which no peer can be ahead.
     - Duplicate and stale messages must not change any count.
     - If `source` is behind in any entry, send it one `Counts(self.pairs())`
-      after merging. Otherwise send nothing. If you store entries of 0, you may
-      also respond when `source` lacks one.
+      after merging. Otherwise send nothing.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: merge, then respond if needed
     # BEGIN SOLUTION
@@ -445,6 +454,14 @@ def on_counts(self, source: NodeId, message: Counts) -> None:
     if any(count > theirs.get(node, 0) for node, count in self.counts.items()):
         self.send(source, Counts(self.pairs()))
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 3.5</summary>
+#
+# - You may skip this node's own entry, in which no peer can be ahead.
+# - If you store entries of 0, you may also respond when `source` lacks one.
+#
+# </details>
 
 # %% check=3.5
 check("3.5")

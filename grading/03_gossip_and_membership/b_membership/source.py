@@ -29,6 +29,8 @@ predict("3.6", "Which peers are on n1's list after half a second?",
         key="naive_list", options=["n2 and n3", "only n2", "n2, n3 and n4"])
 
 # %% run
+from diagram_notes import removals
+
 def storm(run):
     run.slow("n3", (60, 60))
     run.at(250, run.crash, "n4")
@@ -38,7 +40,11 @@ run = simulate(NaiveWatch, nodes=4, script=storm, until_ms=500,
 members = run.observe("n1")["members"]
 outcomes = {("n2",): "only n2", ("n2", "n3"): "n2 and n3"}
 display(reveal("naive_list", outcomes.get(members, "n2, n3 and n4")))
-spacetime(run, title="n3 replies late, and n4 stops replying")
+spacetime(run, title="n3 replies late, and n4 stops replying",
+          notes=removals(run))
+
+# %% claim
+assert output.count("removes n") == 2 and output.index("removes n3") < output.index("removes n4")
 
 # %% [markdown]
 # Removing n4 was correct.

@@ -163,6 +163,7 @@ predict("4.3", "Ann's client gives up on n1, but Bob's does not. "
                  "blocked": "one client has to wait"})
 
 # %% run
+from diagram_notes import missed_entries
 from labkit.figures import history_figure
 from labkit.consistency.models import KeyValue
 
@@ -172,7 +173,8 @@ run = simulate(
     AsyncStore, nodes=2, client=FailoverClient, workload=team,
     script=lambda run: run.at(40, run.cut, "ann", "n1").at(600, run.heal),
     delay_ms=(10, 18))
-history_figure(run, check_linearizable(run.history, KeyValue()))
+verdict = check_linearizable(run.history, KeyValue())
+history_figure(run, verdict, highlight=missed_entries(run.history, verdict))
 
 # %% [markdown]
 # The figure shows a **history**: one bar for each operation, from its request to its response.
@@ -184,11 +186,11 @@ history_figure(run, check_linearizable(run.history, KeyValue()))
 #
 # The verdict at the top of the figure comes from a checker that searches for such points.
 # It finds none here, so it reduces the history to a *minimal counterexample*, a few operations that contradict each other, and highlights them.
-# The value that the verdict mentions is the one that those few operations alone would produce.
-# The two final reads show the problem:
+# Here those are the two final reads, each of which lacks appends that had already completed:
 
 # %% claim solved
-assert "not linearizable" in output
+assert "not linearizable" in output and output.count("[get lacks ") == 2
+assert [op.f for op in verdict.violation.core] == ["get", "get"]
 slowest = max(run.history, key=lambda op: op.returned_us - op.invoked_us)
 assert slowest.client == "ann" and slowest.returned_us - slowest.invoked_us > 240_000
 
@@ -222,13 +224,19 @@ assert 0 < sum(entry[0] == "b" for entry in lists["ann"]) < 14
 # Here is a scripted run of the protocol that you are about to implement.
 
 # %% run
+from diagram_notes import views
 from diagrams import view_change
 
 scripted = view_change()
-spacetime(scripted, title="A view change (scripted run)")
+spacetime(scripted, title="A view change (scripted run)", notes=views)
+
+# %% claim
+assert "view 1: n1;" in output
+assert "view 2: n1, n2;" in output
+assert "view 3: n2;" in output
 
 # %% [markdown]
-# Each flag on the line of `vs` marks a view, starting with the empty view 0.
+# The labels on the line of `vs` name each new view, its primary and any backup. View 0 is empty.
 # A server's line is tinted while it considers itself the primary.
 # n1 pings first and becomes the primary of view 1.
 # n2 becomes its backup in view 2.

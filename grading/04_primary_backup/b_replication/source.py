@@ -377,6 +377,8 @@ predict("4.10", "The old primary still forwards every request and waits for "
                  "no": "no, the new primary assigns the same indexes itself"})
 
 # %% run
+from diagram_notes import missed_entries
+
 def depose(run):
     old = primary_of(run)
     run.partition([old, "ann"], ["vs"])
@@ -389,8 +391,12 @@ split = dict(client=StoreClient, script=lambda run: run.at(150, depose, run),
 run = simulate(RejoiningStore, nodes=members("RejoiningStore"), workload=shop,
                **split)
 verdict = check_linearizable(run.history, KeyValue())
-display(history_figure(run, verdict))
+display(history_figure(run, verdict,
+                       highlight=missed_entries(run.history, verdict)))
 reveal("unfenced", "yes" if verdict else "no")
+
+# %% claim solved
+assert "[get lacks a" in output and "[get lacks b" in output
 
 # %% [markdown]
 # The split brain is back.

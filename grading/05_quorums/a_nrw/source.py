@@ -35,10 +35,15 @@ predict("5.2", "The box office's write has completed. What can Kim's later "
                  "either": "either value"})
 
 # %% run
+from diagram_notes import values
+
 places = {**REGIONS, "box": "West Europe", "kim": "Japan East"}
 three = dict(nodes=3, script=across(places), delay_ms=(0.5, 0.5), seed=5)
 run = simulate(Shelf, client=FirstAnswer, workload=SALE, until_ms=127, **three)
-spacetime(run, title="Each client accepts the first reply")
+spacetime(run, title="Each client accepts the first reply", notes=values)
+
+# %% claim
+assert output.count("reads None") == 2 and output.count("stores on sale") == 3
 
 # %% [markdown]
 # Follow the two long arrows from `box`: its update reaches n2 after 45 ms and n3 after 125 ms.
@@ -265,8 +270,7 @@ def repair(self) -> None:
     """Bring the replicas that replied to the latest read up to date.
 
     - When this method returns, every replica that replied with an outdated tag
-      has been sent the newest write among the replies. If an earlier call
-      already sent it that write, you may send it again or skip it.
+      has been sent the newest write among the replies.
     - A repair repeats an existing write. It never creates a new version.
     - Replicas that are up to date, or have not replied, are sent nothing.
 
@@ -274,6 +278,8 @@ def repair(self) -> None:
     reply to that read. `self.replies` maps each replica to its QueryReply so
     far. Use REPAIR as the phase of an Update, so that its acknowledgement is
     ignored.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: who needs which update?
     # BEGIN SOLUTION
@@ -282,6 +288,13 @@ def repair(self) -> None:
         if reply.tag < newest.tag:
             self.send(replica, Update(REPAIR, newest.tag, newest.value))
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 5.4</summary>
+#
+# - If an earlier call already sent a replica the newest write, you may send it again or skip it.
+#
+# </details>
 
 # %% check=5.4
 check("5.4")

@@ -36,9 +36,15 @@ predict("5.9", "Ana has read platform 4. What can Ben's later reads return?",
                  "either": "platform 9 or platform 4", "nothing": "no value"})
 
 # %% run
+from diagram_notes import values
+
 night = dict(client=NaiveClient, script=slow_cables(6), delay_ms=(2, 2))
 run = simulate(NaiveReplica, workload=STATION, until_ms=62, **night)
-spacetime(run, title="The second update has reached only n1")
+spacetime(run, title="The second update has reached only n1", notes=values)
+
+# %% claim
+assert output.count("stores platform 4") == 1
+assert output.index("reads platform 4") < output.rindex("reads platform 9")
 
 # %% [markdown]
 # The signal box sends platform 4 at 9 ms, and n1 receives it at 11 ms.
@@ -181,10 +187,14 @@ for n, crashes in tolerated.items():
 reveal("four_replicas", str(tolerated[4]))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # A majority of four is three, so the fourth replica does not help.
 # With majority quorums, tolerating f crashes takes 2f + 1 replicas, which is why clusters usually have an odd size.
 # Primary-backup (lab 04) needs only f + 1, because it relies on a separate view service to decide which replicas count.
 # Any two majorities intersect, so it does not matter which replicas reply.
+#
+# </details>
 #
 # ### Exercise 5.7: count the replies
 # The network may duplicate a reply, or deliver it long after its phase has ended.
@@ -287,17 +297,24 @@ def read_newest(self) -> None:
       `self.number`.
     - Do not complete the read before a majority has the value. The given
       `on_majority` completes it when the write-back ends.
-    - If a majority is already known to have that tag, you may skip the
-      write-back and call `self.end(value)`.
 
     `self.replies` maps each replica of the majority to its QueryReply.
     `self.update(tag, value)` starts the phase.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: what must later reads see?
     # BEGIN SOLUTION
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     self.update(newest.tag, newest.value)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 5.9</summary>
+#
+# - If a majority is already known to have the newest tag, you may skip the write-back and call `self.end(value)`.
+#
+# </details>
 
 # %% check=5.9
 check("5.9")

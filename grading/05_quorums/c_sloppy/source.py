@@ -42,7 +42,8 @@ side = ("ana", "n3", "n4", "n5")
 cut = dict(nodes=5, workload=CART, script=cut_off(0, 2_000, *side),
            delay_ms=(2, 5))
 run = simulate(Replica, client=StrictStore, until_ms=2_400, **cut)
-display(history_figure(run, names={"ana": "ana"}, to_scale=True))
+display(history_figure(run, names={"ana": "ana"}, to_scale=True,
+                       title="Strict quorums during the partition"))
 reveal("strict_writes",
        next(op.outcome for op in run.history if op.f == "write"))
 
@@ -60,11 +61,17 @@ reveal("strict_writes",
 assert [op.outcome for op in run.history] == ["info"] * 4
 
 # %% run
+from diagram_notes import hints
 from diagrams import hinted_handoff
 
 scripted = hinted_handoff()
 spacetime(scripted,
-          title="n4 accepts a write for n1 and hands it off (scripted run)")
+          title="n4 accepts a write for n1 and hands it off (scripted run)",
+          notes=hints)
+
+# %% claim
+assert "stores a hint for n1" in output
+assert "gets the write from n4" in output
 
 # %% [markdown]
 # In this scripted run, only n1 is unreachable.
@@ -188,13 +195,14 @@ def on_handoff_reply(self, source: NodeId, reply: HandoffReply) -> None:
     `reply.tag`.
 
     - If the hint for `source` has that tag, delete it and persist the change.
-    - Keep a hint with a higher tag. You may keep or delete one with a lower
-      tag.
+    - Keep a hint with a higher tag.
     - Ignore the acknowledgement if there is no hint, as happens with
       duplicates.
 
     `self.hints` maps each owner to a (tag, value). `self.save_hints()`
     persists it.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: which hint do you hold now?
     # BEGIN SOLUTION
@@ -202,6 +210,13 @@ def on_handoff_reply(self, source: NodeId, reply: HandoffReply) -> None:
         del self.hints[source]
         self.save_hints()
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 5.13</summary>
+#
+# - You may keep or delete a hint with a lower tag.
+#
+# </details>
 
 # %% check=5.13
 check("5.13")
@@ -267,10 +282,17 @@ assert len(run.history) == 4
 assert all(op.outcome == "ok" and 60_000 < op.returned_us - op.invoked_us < 80_000 for op in run.history)
 
 # %% run
+from diagram_notes import hints
+
 short = dict(nodes=5, script=cut_off(0, 250, *side), delay_ms=(2, 5))
 run = simulate(StandIn, client=SloppyStore, workload={"ana": CART["ana"][:1]},
                until_ms=360, **short)
-spacetime(run, title="n4 and n5 hand their hints off to n1 and n2")
+spacetime(run, title="n4 and n5 hand their hints off to n1 and n2",
+          notes=hints)
+
+# %% claim solved
+assert "stores a hint for n2" in output
+assert "gets the write from n5" in output
 
 # %% claim solved
 handoffs = [(e.kind, e.time_us > 250_000) for e in run.trace if e.kind in ("drop", "deliver") and isinstance(e.data, Handoff)]

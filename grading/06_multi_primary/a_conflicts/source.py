@@ -35,10 +35,15 @@ predict("6.1", "Both writes are acknowledged, and every message arrives. "
                  "swapped": "n1 bread, n2 milk"})
 
 # %% run
+from diagram_notes import carts
+
 ana_and_ben = {"c1": [("put", "cart", "milk")],
                "c2": [("put", "cart", "bread")]}
 run = simulate(NaiveStore, client=Writer, workload=ana_and_ben, until_ms=35)
-spacetime(run, title="Concurrent writes by Ana (c1) and Ben (c2)")
+spacetime(run, title="Concurrent writes by Ana (c1) and Ben (c2)", notes=carts)
+
+# %% claim
+assert output.count("holds milk") == output.count("holds bread") == 2
 
 # %% run
 carts = held(run, "cart")  # the values of the key on each replica
@@ -398,11 +403,15 @@ with your_code():  # prints a notice if an exercise is not written yet
 assert cart == (("bread", 1), ("milk", 1), ("tea", 1))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # This kind of resolution has two limits.
 # First, an item that Ben removed reappears if Ana's sibling still contains it, because a map of quantities cannot record a removal.
 # Part b builds a set that can.
 # Second, two concurrent withdrawals can together overdraw the account, even if each is valid on its own.
 # No merge rule can prevent that: the replicas would have to coordinate *before* they acknowledge a withdrawal.
+#
+# </details>
 #
 # ### All together
 # This check runs your stores with partitions, crashes, and lost and duplicated messages, with several clients per replica.

@@ -75,11 +75,16 @@ show_source(Counter)
 # Replicas also resend their state periodically, in case a message is lost.
 
 # %% run
+from diagram_notes import calls
 from demos import local_text, scripted_counter, your_code
 
 scripted = scripted_counter()
 spacetime(scripted,
-          title="c1 adds 3 and c2 adds 4, and then both read (scripted)")
+          title="c1 adds 3 and c2 adds 4, and then both read (scripted)",
+          notes=calls)
+
+# %% claim
+assert [note for note in map(calls, scripted.trace) if note][-2:] == ["read", "read"]
 
 # %% [markdown]
 # ### Exercise 6.5: merge PN-counters
@@ -327,9 +332,13 @@ assert [entry.time_ms for entry in entries] == [502, 501]
 assert dict(maps[0].merge(maps[1]).entries)["milk"] == winner == entries[0]
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Both clocks are behind the entry, so n1's writes get the timestamps 501 and 502, and n3's later write gets only 501.
 # A write now always beats the writes to the same key that its replica has seen.
 # Of two *concurrent* writes to the same key, one is still lost, and no clock can change that.
+#
+# </details>
 #
 # ## 4. A sequence CRDT
 # In a shared document, positions are unstable: position 5 refers to a different place once someone else has inserted a character at position 2.

@@ -294,8 +294,14 @@ assert (changed, len(old)) == (9, 511)
 # At the leaves, n2 sends the `Items` of the bucket that differs, and n1 replies with its newer version.
 
 # %% run
+from diagram_notes import levels
+
 scripted = scripted_repair()
-spacetime(scripted, title="An anti-entropy exchange for one key (scripted)")
+spacetime(scripted, title="An anti-entropy exchange for one key (scripted)",
+          notes=levels)
+
+# %% claim
+assert all(f"level {level};" in output for level in range(9))
 
 # %% [markdown]
 # Here are the two message types, followed by the given methods of `MerkleStore` that start and finish an exchange.

@@ -36,14 +36,20 @@ predict("8.2", "p1 proposes Ana, and p2 proposes Ben. How many people get "
         options={"1": "one", "2": "two", "0": "nobody"})
 
 # %% run
+from diagram_notes import decisions
+
 naive = dict.fromkeys(["a1", "a2", "a3"], "NaiveAcceptor")
 run = simulate(NaiveAcceptor, naive, client=NaiveProposer, workload=SEAT_12,
                script=far_offices, until_ms=120)
 display(spacetime(run,
-                  title="Two proposers and three naive acceptors"))
+                  title="Two proposers and three naive acceptors",
+                  notes=decisions))
 decided = {op.client: op.result for op in run.history if op.outcome == "ok"}
 reveal("naive_seat", str(len(set(decided.values()))),
        f"The decisions are {decided}.")
+
+# %% claim
+assert all(f"{verb} {name}" in output for verb in ("accepts", "decides") for name in ("Ana", "Ben"))
 
 # %% claim
 assert decided == {"p1": "Ana", "p2": "Ben"}
@@ -511,10 +517,15 @@ assert messages(real) == messages(scripted)
 # Follow p1's second ballot: what do a1 and a2 report in their promises, and which value does p1 then propose?
 
 # %% run
+from diagram_notes import reports
+
 acceptors = dict.fromkeys(["a1", "a2", "a3"], "Acceptor")
 run = simulate(Acceptor, acceptors, client=Proposer, workload=SEAT_12,
                script=far_offices, until_ms=600)
-spacetime(run, title="Paxos with two competing proposers")
+spacetime(run, title="Paxos with two competing proposers", notes=reports)
+
+# %% claim solved
+assert output.index("reports Ben") < output.rindex("proposes Ben") and "reports Ana" in output
 
 # %% run
 print(*run.history, sep="\n")
@@ -593,6 +604,8 @@ predict("8.S",
                  "neither": "neither"})
 
 # %% run
+from diagram_notes import decisions
+
 def crash_a2(run):
     delays_ms = {("p1", "a3"): 300, ("p2", "a1"): 300, ("p2", "a2"): 10,
                  ("p2", "a3"): 10, ("a1", "p1"): 3, ("a2", "p1"): 9}
@@ -603,7 +616,10 @@ def crash_a2(run):
 forgetful = dict.fromkeys(["a1", "a2", "a3"], "Forgetful")
 run = simulate(Forgetful, forgetful, client=Proposer, workload=SEAT_12,
                script=crash_a2, delay_ms=(5, 5), until_ms=40)
-spacetime(run, title="a2 loses its promise in a crash")
+spacetime(run, title="a2 loses its promise in a crash", notes=decisions)
+
+# %% claim solved
+assert all(f"{verb} {name}" in output for verb in ("accepts", "decides") for name in ("Ana", "Ben"))
 
 # %% run
 print(*run.history, sep="\n")

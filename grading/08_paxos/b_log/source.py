@@ -138,13 +138,14 @@ def recover(self) -> None:
       propose is NO_OP.
     - Do not propose in an applied slot (`self.applied` or lower), even if it
       has votes.
-    - Do not propose beyond the last slot with a vote. You may skip slots that
-      are in `self.chosen`.
+    - Do not propose beyond the last slot with a vote.
     - Propose at most once per slot, in increasing slot order.
     - Set `self.next_slot` to the first slot that is free for a new command.
 
     `self.promises` maps each replica in the quorum to its PromiseAll.
     `self.propose(slot, command)` runs phase 2 for one slot.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: choose your own algorithm
     # BEGIN SOLUTION
@@ -158,6 +159,13 @@ def recover(self) -> None:
     for slot in range(first, self.next_slot):
         self.propose(slot, best[slot].command if slot in best else NO_OP)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 8.6</summary>
+#
+# - You may skip slots that are in `self.chosen`.
+#
+# </details>
 
 # %% check=8.6
 check("8.6")
@@ -221,13 +229,14 @@ predict("8.7",
 def on_chosen(self, slot: int, command: Command) -> None:
     """Record that `command` is chosen in `slot`, and apply all ready slots.
 
-    - Ignore a slot up to `self.applied`: it has already been applied. You
-      may also ignore a duplicate of a slot that is in `self.chosen`.
+    - Ignore a slot up to `self.applied`: it has already been applied.
     - Otherwise, store the command in `self.chosen[slot]`.
     - Apply each slot exactly once, in order, and stop at the first gap.
     - To apply a slot, increment `self.applied` first, and then call
       `self.execute(command)` with that slot's command.
     - Leave applied commands in `self.chosen`.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: store it, then apply in a loop
     # BEGIN SOLUTION
@@ -238,6 +247,13 @@ def on_chosen(self, slot: int, command: Command) -> None:
         self.applied += 1
         self.execute(self.chosen[self.applied])
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 8.7</summary>
+#
+# - You may ignore a duplicate of a slot that is in `self.chosen`.
+#
+# </details>
 
 # %% check=8.7
 check("8.7")
@@ -292,11 +308,12 @@ def on_request(self, source: NodeId, request: Request) -> None:
     - If the command was already executed, `self.answer_again(request.command)`
       resends the cached reply and returns True. Do nothing else.
     - A leader (Role.LEADER) proposes the command in `self.next_slot`, and
-      increments `self.next_slot`. It may skip a retry of a command that is
-      still in `self.proposals`.
+      increments `self.next_slot`.
     - Any other replica forwards the request unchanged to `self.leader_id`, but
       only if it knows a leader and `source` is a client (not in `self.peers`).
     - Otherwise, send nothing. The client will retry.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: executed? leader? can forward?
     # BEGIN SOLUTION
@@ -308,6 +325,13 @@ def on_request(self, source: NodeId, request: Request) -> None:
     elif self.leader_id is not None and source not in self.peers:
         self.send(self.leader_id, request)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 8.8</summary>
+#
+# - A leader may skip a retry of a command that is still in `self.proposals`.
+#
+# </details>
 
 # %% check=8.8
 check("8.8")
@@ -418,9 +442,10 @@ def forget(self, slot: int) -> None:
 
     - Remove exactly these slots from `self.accepted` and from `self.chosen`.
     - Persist both in a single save: "accepted" as `self.votes_from(0)`, and
-      "chosen" as a tuple of (slot, command) pairs. If nothing is removed, you
-      need not save.
+      "chosen" as a tuple of (slot, command) pairs.
     - Do not change `self.data`, `self.answers` or `self.applied`.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: keep later slots, then save
     # BEGIN SOLUTION
@@ -431,6 +456,13 @@ def forget(self, slot: int) -> None:
     chosen = tuple(sorted(self.chosen.items()))
     self.storage.save(accepted=self.votes_from(0), chosen=chosen)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 8.10</summary>
+#
+# - If nothing is removed, you need not save.
+#
+# </details>
 
 # %% check=8.10
 check("8.10")
@@ -482,7 +514,11 @@ drawn = [(e.peer, e.data) for e in scripted.trace.of_kind("send") if e.node == "
 assert drawn == [(to, m) for to, m in n1.sent if not isinstance(m, Heartbeat)]
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Discarding slots 1 to 6 would be safe, but n1 cannot know that: it has had no reply from n5 since it became leader.
+#
+# </details>
 
 # %% [markdown]
 # ## 7. Flexible quorums

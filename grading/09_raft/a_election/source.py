@@ -78,11 +78,16 @@ assert abs(n2_us - n3_us) < 2_000 and 300_000 < n2_us < 800_000
 # Here is an election without failures.
 
 # %% run
+from diagram_notes import terms
 from examples import elections, recorded_result, recorded_run, sent
 
 election = recorded_run("election")
 spacetime(election,
-          title="A normal election (recorded run of the reference solution)")
+          title="A normal election (recorded run of the reference solution)",
+          notes=terms)
+
+# %% claim
+assert "wins term 1" in output
 
 # %% [markdown]
 # n1 times out first and sends RequestVote to both peers.
@@ -130,7 +135,11 @@ predict("9.1", "A node votes for n2. Then n2's request arrives again, in the "
 reveal("repeated_request", *recorded_result("repeated_request"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The first reply may have been lost, and repeating a vote for the same candidate cannot elect a second leader.
+#
+# </details>
 #
 # ### Exercise 9.1: decide whether to grant a vote
 
@@ -147,8 +156,7 @@ def grants_vote(self, request: RequestVote) -> bool:
       a repeated request from the candidate that already has the vote
       (section 5.2).
     - Deny a candidate whose log is less up-to-date than this node's
-      (section 5.4.1). You may skip this test for a repeated request.
-    - Once the term has a known leader, you may deny every request.
+      (section 5.4.1).
     - Do not change any state.
 
     `self.voted_for` is this node's vote in the current term, or None.
@@ -156,6 +164,8 @@ def grants_vote(self, request: RequestVote) -> bool:
     which no longer starts at index 1 in part d. `request.term` is never newer
     than `self.current_term`, because the node adopts a newer term before this
     is called.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: check the term, vote and log
     # BEGIN SOLUTION
@@ -163,6 +173,14 @@ def grants_vote(self, request: RequestVote) -> bool:
     free = self.voted_for in (None, request.candidate_id)
     return current and free and self.up_to_date(request)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 9.1</summary>
+#
+# - You may skip the comparison of the logs for a repeated request.
+# - Once the term has a known leader, you may deny every request.
+#
+# </details>
 
 # %% check=9.1
 check("9.1")
@@ -191,11 +209,15 @@ predict("9.2", "All nodes start together, and every timeout is exactly "
 reveal("equal_timeouts", *recorded_result("equal_timeouts"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Every node has voted for itself before any request reaches it, so nobody gets a majority.
 # This is a **split vote**.
 # It is safe, but with equal timeouts it repeats in every term.
 # Raft breaks the symmetry with **randomized election timeouts**: each node draws a new timeout from the range `ELECTION_MS` (150 to 300 ms) whenever it resets its timer.
 # One node usually times out first, and wins before the others become candidates.
+#
+# </details>
 
 # %% claim
 assert recorded_result("equal_timeouts")[0] == "nobody" and "term 10 and elect no leaders" in output
@@ -269,7 +291,11 @@ predict("9.3",
 reveal("overtaken_vote", *recorded_result("overtaken_vote"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The vote is still valid for term 1, so n1 wins that term, although it is a stale leader from the start.
+#
+# </details>
 #
 # A candidate needs more than half of the votes, because two halves need not overlap.
 # A cluster of 2f + 1 nodes still has a majority when f of them fail.
@@ -343,8 +369,12 @@ predict("9.4",
 reveal("vote_after_election", *recorded_result("vote_after_election"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Following a leader is not a vote, so this node's vote is still free.
 # That is harmless only because the majority that elected n2 cannot vote again: a vote must last for the whole term, whatever heartbeats arrive.
+#
+# </details>
 #
 # ### Exercise 9.4: become a follower
 
@@ -363,12 +393,12 @@ def become_follower(self, term: int, leader_id: NodeId | None = None) -> None:
       `leader_id`, which is None if the leader of `term` is unknown.
     - On return, the timer "heartbeat" must be off and the timer "election"
       running.
-    - Reset the election timer if `leader_id` is given. Otherwise you may leave
-      it alone if it is already running, as it is on every node except a
-      leader.
+    - Reset the election timer if `leader_id` is given.
 
     Use `self.storage.save(...)`, `self.cancel_timer(name)` and
     `self.restart_election_timer()`.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: handle a higher term first
     # BEGIN SOLUTION
@@ -381,6 +411,14 @@ def become_follower(self, term: int, leader_id: NodeId | None = None) -> None:
     self.role, self.leader_id = Role.FOLLOWER, leader_id
     self.cancel_timer("heartbeat")
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 9.4</summary>
+#
+# - If `leader_id` is None, you may either reset the election timer or leave it alone if it is already running, as it is
+#   on every node except a leader.
+#
+# </details>
 
 # %% check=9.4
 check("9.4")
@@ -400,8 +438,14 @@ predict("9.E", "Which term are the nodes in at the end of the run?",
         options={"1": "1", "2": "2", "3": "3", "higher": "4 or higher"})
 
 # %% run
+from diagram_notes import step_down
+
 run = simulate(Raft, nodes=3, seed=2, partition_ms=(300, 800), until_ms=1_000)
-spacetime(run, title="A stale leader steps down when the partition heals")
+spacetime(run, title="A stale leader steps down when the partition heals",
+          notes=step_down)
+
+# %% claim solved
+assert [*filter(None, map(step_down, run.trace))] == ["wins term 1", "wins term 2", "follows in term 2"]
 
 # %% run
 states = {id: run.observe(id) for id in ("n1", "n2", "n3")}
@@ -492,12 +536,19 @@ predict("9.E",
                  "most": "15 or more"})
 
 # %% run
+from diagram_notes import votes
+
 def crash_voter(run):
     run.at(0, run.partition, ("n2",), ("n3",))
     run.at(170, run.crash, "n1").at(185, run.restart, "n1")
 
 run = simulate(VolatileVote, nodes=3, seed=0, script=crash_voter, until_ms=400)
-spacetime(run, title="n1 votes twice in term 1")
+spacetime(run, title="n1 votes twice in term 1", notes=votes)
+
+# %% claim solved
+assert "votes for n2" in output
+assert "votes for n3" in output
+assert output.count("wins term 1") == 2
 
 # %% run
 print(run.violation.what if run.violation else "No invariant was violated.")

@@ -62,11 +62,16 @@ assert len({frozenset(state["log"]) for state in states.values()}) == 1
 # Each node **applies** committed entries to its state machine in index order, and the leader then replies to the client.
 
 # %% run
+from diagram_notes import commits
 from examples import elections, recorded_result, recorded_run, sent
 
 replication = recorded_run("replication")
 spacetime(replication,
-          title="One command (recorded run of the reference solution)")
+          title="One command (recorded run of the reference solution)",
+          notes=commits)
+
+# %% claim
+assert output.count("commits tea") == 3
 
 # %% [markdown]
 # The client c1 submits a command to the leader, which sends it to both followers in an AppendEntries message.
@@ -129,8 +134,12 @@ predict("9.5", "A follower has five entries. A delayed request from the same "
 reveal("delayed_append", *recorded_result("delayed_append"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The follower may already have acknowledged entries 4 and 5, and the leader may have committed them on that basis.
 # Truncating the log after every request is a classic Raft bug.
+#
+# </details>
 #
 # ### Exercise 9.5: handle AppendEntries on the follower
 # This exercise specifies only the result, and the design is up to you.
@@ -157,14 +166,13 @@ def take_entries(self, request: AppendEntries) -> AppendEntriesReply:
     - No entry that conflicts with the request may remain, nor any old entry
       that followed it. Every other entry must be kept.
     - A successful reply carries the current term. Its `match_index` is the
-      highest index at which this request proves that the two logs match. It
-      may be higher if the entry there is committed or from the current term.
-    - If `request.prev_log_index` is below `self.commit_index`, you may instead
-      leave the log unchanged and report a match up to `self.commit_index`.
+      highest index at which this request proves that the two logs match.
     - Return the reply. The caller sends it.
 
     Use `self.term_at`, `self.entries_from`, `self.replace_from` and
     `self.last_log_index`.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: design your own algorithm
     # BEGIN SOLUTION
@@ -178,6 +186,16 @@ def take_entries(self, request: AppendEntries) -> AppendEntriesReply:
     return AppendEntriesReply(self.current_term, True,
                               prev + len(request.entries))
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 9.5</summary>
+#
+# - The reply's `match_index` may be higher than the request proves, if the entry there is committed or from the current
+#   term.
+# - If `request.prev_log_index` is below `self.commit_index`, you may leave the log unchanged and report a match up to
+#   `self.commit_index`.
+#
+# </details>
 
 # %% check=9.5
 check("9.5")
@@ -219,11 +237,12 @@ def news_for(self, peer: NodeId) -> AppendEntries:
     - `entries` holds the entries from `self.next_index[peer]` onwards, in
       order: as many as there are, up to BATCH_MAX. It may be empty.
     - `prev_log_index` and `prev_log_term` identify the entry just before them.
-    - `leader_commit` is `self.commit_index`. You may cap it at the index where
-      this request ends.
+    - `leader_commit` is `self.commit_index`.
     - Do not change any state.
 
     Use `self.current_term`, `self.id`, `self.term_at` and `self.entries_from`.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: what precedes the new entries?
     # BEGIN SOLUTION
@@ -232,6 +251,13 @@ def news_for(self, peer: NodeId) -> AppendEntries:
     return AppendEntries(self.current_term, self.id, prev, self.term_at(prev),
                          entries, self.commit_index)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 9.6</summary>
+#
+# - You may cap `leader_commit` at the index where this request ends.
+#
+# </details>
 
 # %% check=9.6
 check("9.6")
@@ -260,7 +286,11 @@ predict("9.7",
 reveal("delayed_rejection", *recorded_result("delayed_rejection"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Within one term, a follower never loses entries that match the leader's log, so `match_index` only increases, and nothing up to it needs to be sent again.
+#
+# </details>
 #
 # ### Exercise 9.7: update next_index and match_index
 
@@ -278,14 +308,13 @@ def note_reply(self, source: NodeId, reply: AppendEntriesReply) -> None:
       leader.
     - On success, raise `self.match_index[source]` to `reply.match_index`.
       Never decrease it. Set `self.next_index[source]` to the index after
-      `match_index`; if it is already higher, you may leave it alone.
+      `match_index`.
     - On rejection, lower `next_index` to `reply.conflict_index`. Never
       increase it, always keep it above `match_index`, and leave `match_index`
-      unchanged. If this log has entries of `reply.conflict_term`, you may use
-      the index after the last of them instead.
-    - You may ignore a rejection whose `conflict_index` is at most
-      `match_index`.
+      unchanged.
     - Do not send anything. The caller sends the next request.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: ignore stale replies first
     # BEGIN SOLUTION
@@ -299,6 +328,16 @@ def note_reply(self, source: NodeId, reply: AppendEntriesReply) -> None:
         wanted = min(self.next_index[source], reply.conflict_index)
     self.next_index[source] = max(wanted, self.match_index[source] + 1)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 9.7</summary>
+#
+# - On success, you may leave `next_index` alone if it is already higher than the index after `match_index`.
+# - On rejection, if this log has entries of `reply.conflict_term`, you may use the index after the last of them instead
+#   of `reply.conflict_index`.
+# - You may ignore a rejection whose `conflict_index` is at most `match_index`.
+#
+# </details>
 
 # %% check=9.7
 check("9.7")
@@ -316,20 +355,22 @@ check("9.7")
 #
 # It is tempting to conclude that an entry is safe once a majority stores it, since every future leader needs a vote from at least one of those nodes.
 # Figure 8 of the paper puts this argument to the test.
-# Here is a version with three nodes, where `a1` means command `a` with term 1.
-#
-# | step | n1 | n2 | n3 |
-# |---|---|---|---|
-# | n1 leads term 1, appends `a`, and is partitioned | a1 | | |
-# | n3 leads term 2, appends `b`, and is partitioned | a1 | | b2 |
-# | n1 leads term 3 and replicates `a` to n2 | a1 | a1 | b2 |
-#
-# A majority now stores `a`.
+# Here is a version with three nodes, in which each strip is one node's log.
+# In (a) and (b), the leader is partitioned before it can replicate its new entry.
+# In (c), n1 leads again, and a majority now stores `a`.
+
+# %% chart
+from diagrams import figure_8_start
+
+figure_8_start()
+
+# %% claim
+assert [output.count(entry) for entry in ("t1 a", "t2 b")] == [4, 2] and "[t" not in output  # nothing is committed
 
 # %% predict
 predict("9.8", "n1 is partitioned again, and n3 starts an election for "
                "term 4. Does n2 vote for it?", key="figure_8_vote",
-        options={"missing_entry": "no: n3 lacks a1",
+        options={"missing_entry": "no: n3 lacks entry a",
                  "grant": "yes",
                  "already_voted": "no: n2 has voted for n1"})
 
@@ -337,10 +378,28 @@ predict("9.8", "n1 is partitioned again, and n3 starts an election for "
 reveal("figure_8_vote", *recorded_result("figure_8_vote"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # n3's last entry has term 2 and n2's has term 1, so n3's log is more up-to-date.
 # n3 wins and overwrites `a`, even though a majority stored it.
 #
-# Raft's **commit rule** prevents this from affecting a committed entry: a leader counts replicas only for entries of **its current term**.
+# </details>
+#
+# The paper continues the scenario in two ways.
+# In (e), n1 appends a new command `c` and replicates it before the partition.
+
+# %% chart
+from diagrams import figure_8_endings
+
+figure_8_endings()
+
+# %% claim
+overwritten, kept = output.split("(e)")
+assert overwritten.count("t2 b") == 3 and "t1 a" not in overwritten
+assert "[t1 a]" in kept and "[t3 c]" in kept
+
+# %% [markdown]
+# Raft's **commit rule** tells these two cases apart: a leader counts replicas only for entries of **its current term**.
 # Once a majority stores such an entry, no candidate without it can win.
 # By Log Matching, all earlier entries are then committed as well.
 #
@@ -393,8 +452,12 @@ predict("9.9", "Which entries may this follower apply?",
 reveal("follower_applies", *recorded_result("follower_applies"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # `leader_commit` refers to the leader's log, and the heartbeat proves a match only up to index 3.
 # The follower's entries 4 and 5 may differ from the committed ones.
+#
+# </details>
 #
 # ### Exercise 9.9: advance the commit index and apply entries
 
@@ -501,13 +564,20 @@ predict("9.8", "How many steps (message deliveries, timeouts and client "
         options={"10": "about 10", "30": "about 30", "100": "about 100"})
 
 # %% run
+from diagram_notes import commits
+
 run = find_loss(CommitsAnyTerm, figure_8)
 print(run.violation.what)
 display(spacetime(run,
-                  title="Figure 8: an entry on a majority is overwritten"))
+                  title="Figure 8: an entry on a majority is overwritten",
+                  notes=commits))
 steps = len(run.trace.of_kind("deliver", "timer", "invoke"))
 reveal("figure_8_steps", "10" if steps < 18 else "30" if steps < 55 else "100",
        f"It has {steps} steps.")
+
+# %% claim solved
+assert all(f"wins term {term}" in output for term in (1, 2, 3, 4))
+assert output.index("commits tea") < output.index("commits jam")
 
 # %% [markdown]
 # Here `tea` and `jam` play the parts of `a` and `b`.

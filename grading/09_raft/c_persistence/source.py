@@ -65,8 +65,13 @@ reveal("index_after_outage",
 assert len(acknowledged) == 7 and min(indexes) == 1 and run.violation.rule == "there is one command at index"
 
 # %% run
+from diagram_notes import commits
+
 run = find_loss(LogRaft, one_crash)
-spacetime(run, title="One crash loses a committed entry")
+spacetime(run, title="One crash loses a committed entry", notes=commits)
+
+# %% claim solved
+assert output.index("commits tea") < output.index("wins term 2") < output.index("commits jam")
 
 # %% [markdown]
 # n2 acknowledges the entry `tea`, so n1 commits it and replies to the client.
@@ -118,9 +123,13 @@ predict("9.10",
 reveal("state_machine_rebuilt", *recorded_result("state_machine_rebuilt"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Our state machine, `book`, is volatile too.
 # It starts empty, and the node replays its log as soon as a leader tells it the commit index.
 # A state machine on disk would have to persist `last_applied` atomically with its own updates (dissertation, section 3.8).
+#
+# </details>
 #
 # `DurableRaft` extends `LogRaft`, which extends `Raft`.
 # The next cell shows `Raft.on_start` and then `LogRaft.on_start`, which always starts with an empty log.
@@ -277,13 +286,24 @@ assert 0 < failed < 20
 assert {run.violation.rule for run in runs if run.violation} == {"there is one command at index"}
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The log survives only if the old leader happens to win the next election, since the other two can elect each other.
+#
+# </details>
+#
 # The model checker needs just one crash.
 
 # %% run
+from diagram_notes import commits
+
 run = find_loss(OnlyLeaderPersists, one_crash)
 print(run.violation.what)
-spacetime(run, title="A follower forgets an entry that it acknowledged")
+spacetime(run, title="A follower forgets an entry that it acknowledged",
+          notes=commits)
+
+# %% claim solved
+assert output.index("commits tea") < output.index("wins term 2") < output.index("commits jam")
 
 # %% [markdown]
 # This is the counterexample of section 1 again.

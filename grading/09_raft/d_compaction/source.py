@@ -123,10 +123,14 @@ predict("9.12", "A node writes the shortened log, and crashes before it "
 reveal("crash_between_writes", *recorded_result("crash_between_writes"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The disk holds the new log, which starts at index 9, and the old snapshot, which ends at index 0.
 # The node has lost eight entries, and it mistakes entry 9 for entry 1.
 # The opposite order also fails: with the new snapshot and the old log, the node mistakes entry 1 for entry 9.
 # Since our log does not store its own starting index, the two must be written **atomically**.
+#
+# </details>
 #
 # ### Exercise 9.12: take a snapshot
 
@@ -182,7 +186,11 @@ predict("9.13", "The leader's snapshot includes entries 1 to 8. Can it "
 reveal("snapshot_boundary", *recorded_result("snapshot_boundary"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Entry 8 is gone, but entry 9 is in the log, and the snapshot supplies the `prev_log_term` that goes with it.
+#
+# </details>
 #
 # ### Exercise 9.13: choose between entries and the snapshot
 
@@ -232,8 +240,12 @@ predict("9.14", "A follower has entries 1 to 9, all of term 3, and has "
 reveal("log_after_snapshot", *recorded_result("log_after_snapshot"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The follower must keep entry 9, because the leader may already have counted that copy toward a majority.
 # But not every entry after a snapshot is safe to keep. The exercise states the properties, and you work out the cases.
+#
+# </details>
 #
 # ### Exercise 9.14: install a snapshot
 
@@ -297,6 +309,7 @@ for event in sent(run.trace, InstallSnapshot):
         print(f"{event.node} sends {event.peer} {event.data.snapshot}")
 
 # %% [markdown]
+# The grey entries are now in each node's snapshot.
 # A single snapshot replaces all the discarded entries that n3 missed, and the three nodes end in the same state.
 #
 # The given code handles one more corner case for you.

@@ -75,8 +75,14 @@ assert run.observe("n5")["current_term"] > 5
 # The node starts a real election only if a majority grants the pre-vote.
 
 # %% run
+from diagram_notes import terms
+
 pre_vote = recorded_run("pre-vote")
-spacetime(pre_vote, title="Pre-Vote (recorded run of the reference solution)")
+spacetime(pre_vote, title="Pre-Vote (recorded run of the reference solution)",
+          notes=terms)
+
+# %% claim
+assert "wins term 1" in output
 
 # %% [markdown]
 # The election now takes two round trips: PreVote, then RequestVote.
@@ -111,7 +117,11 @@ reveal("term_after_pre_vote", *recorded_result("term_after_pre_vote"))
 assert recorded_result("term_after_pre_vote")[0] == "2"
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The node starts one real election. When that times out, it needs a new round of pre-votes, which it cannot get.
+#
+# </details>
 #
 # ### Exercise 9.15: request pre-votes
 
@@ -124,12 +134,13 @@ def ask_first(self) -> None:
     - Send every peer a PreVote. Its `next_term` is the current term plus one,
       and its log fields are the same as in a RequestVote.
     - Reset the election timer, so that the node retries if the round fails.
-    - You may forget the leader, and a candidate may abandon its election.
     - Change nothing else: keep the term and the vote, and do not become a
       candidate. Do not save.
 
     Use `self.last_log_index`, `self.last_log_term`, `self.broadcast(message)`
     and `self.restart_election_timer()`.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: adapt stand_for_election
     # BEGIN SOLUTION
@@ -139,6 +150,14 @@ def ask_first(self) -> None:
     request = PreVote(self.current_term + 1, self.id, last_index, last_term)
     self.broadcast(request)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 9.15</summary>
+#
+# - You may forget the leader.
+# - A candidate may abandon its election.
+#
+# </details>
 
 # %% check=9.15
 check("9.15")
@@ -168,8 +187,12 @@ predict("9.16",
 reveal("pre_vote_before_timeout", *recorded_result("pre_vote_before_timeout"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # A node trusts a silent leader only for the *minimum* election timeout, 150 ms.
 # Otherwise, every failover would have to wait until a majority of the timers had fired.
+#
+# </details>
 #
 # ### Exercise 9.16: decide whether to grant a pre-vote
 

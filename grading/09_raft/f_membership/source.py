@@ -123,6 +123,8 @@ reveal("uncommitted_configuration",
        *recorded_result("uncommitted_configuration"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # You might expect a configuration to take effect when it is committed.
 # In fact, a node uses the **latest configuration in its log, committed or not**.
 #
@@ -132,6 +134,8 @@ reveal("uncommitted_configuration",
 #
 # A node acts on an entry that may still be deleted, so it must be able to fall back.
 # The simplest way is to derive the configuration from the log on every call.
+#
+# </details>
 #
 # ### Exercise 9.17: find the current configuration
 
@@ -185,7 +189,11 @@ predict("9.18", "n1 is the leader of n1 to n4, and removes itself. How many "
 reveal("removed_leader_quorum", *recorded_result("removed_leader_quorum"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The entry needs a majority of the new configuration, and n1's own copy does not count.
+#
+# </details>
 #
 # ### Exercise 9.18: test for a majority
 
@@ -368,9 +376,15 @@ class WithoutFix(MemberRaft):
 # For `ManyAtOnce`, it reproduces the failure of section 1, even though the configuration now goes through the log.
 
 # %% run
+from diagram_notes import votes
+
 run = find_loss(ManyAtOnce, two_at_once)
 print(run.violation.what)
-spacetime(run, title="Disjoint majorities: two of three, and three of five")
+spacetime(run, title="Disjoint majorities: two of three, and three of five",
+          notes=votes)
+
+# %% claim solved
+assert output.count("wins term 2") == 2
 
 # %% [markdown]
 # s1 wins term 2 with three of the five new members, and n2 wins the same term with two of the three old ones.
@@ -392,9 +406,11 @@ predict("9.19", "How many elections does the counterexample need?",
                  "many": "more than four"})
 
 # %% run
+from diagram_notes import terms
+
 run = find_loss(WithoutFix, two_leaders_change)
 print(run.violation.what)
-display(spacetime(run, title="The single-server membership bug"))
+display(spacetime(run, title="The single-server membership bug", notes=terms))
 two_leaders = "leader of term" in run.violation.rule
 display(reveal("bug_of_2015", "two_leaders" if two_leaders else "lost_entry"))
 count = len({(event.node, event.data.term)
@@ -402,6 +418,9 @@ count = len({(event.node, event.data.term)
 reveal("elections_needed",
        "two" if count <= 2 else "few" if count <= 4 else "many",
        f"It has {count} successful elections.")
+
+# %% claim solved
+assert output.count("wins term 3") == 2
 
 # %% [markdown]
 # n1 wins term 3 with n3's vote, and n4 wins the same term with n2's vote.

@@ -69,11 +69,16 @@ assert PATIENCE_MS == 300
 # 3. It sends the target **TimeoutNow**, which makes the target start an election immediately.
 
 # %% run
+from diagram_notes import terms
 from examples import elections, recorded_result, recorded_run, sent
 
 transfer = recorded_run("transfer")
 spacetime(transfer,
-          title="From n1 to n2 (recorded run of the reference solution)")
+          title="From n1 to n2 (recorded run of the reference solution)",
+          notes=terms)
+
+# %% claim
+assert "wins term 2" in output
 
 # %% [markdown]
 # The administrator, c1, sends TransferLeadership to every node, and only the leader acts on it.
@@ -201,9 +206,13 @@ predict("9.22",
 reveal("race_with_target", *recorded_result("race_with_target"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The target has no special claim to the next term, so n3 wins it.
 # Had the target skipped the election and declared itself leader, that term would have two.
 # Election Safety holds only if every leader is elected, so TimeoutNow does nothing more than fire the election timer early.
+#
+# </details>
 #
 # ### Exercise 9.22: handle TimeoutNow
 

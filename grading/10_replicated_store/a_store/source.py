@@ -76,6 +76,9 @@ run = simulate(NaiveStore, nodes=3, client=NaiveClerk, workload=with_reads,
 judgement = check_linearizable(run.history, KeyValue())
 history_figure(run, judgement, title=f"Linearizability: {judgement.verdict}")
 
+# %% claim solved
+assert "rye;rye;fig;: cannot be ordered" in history_figure(run, judgement).svg()
+
 # %% [markdown]
 # No order of the operations explains the marked read: Ana appended rye once, but the read returns it twice.
 # Linearizability requires each operation to take effect at a single instant between its request and its response.

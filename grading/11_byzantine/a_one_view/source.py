@@ -31,10 +31,17 @@ predict("11.1", "How many desks does it take to tolerate one that lies?",
         key="desks_needed", options=["3", "4", "5"])
 
 # %% run
+from diagram_notes import confirmations
+
 desks = {"d1": "Desk", "d2": "PoliteDesk", "d3": "Desk"}
 run = simulate(PoliteDesk, desks, client=Office, workload=SEAT_12,
                script=far_offices, until_ms=100)
-spacetime(run, title="Two correct desks, and one that lies")
+spacetime(run, title="Two correct desks, and one that lies",
+          notes=confirmations)
+
+# %% claim
+assert "confirms Ana" in output
+assert "confirms Ben" in output
 
 # %% run
 print(*run.history, sep="\n")
@@ -187,7 +194,6 @@ def on_pre_prepare(self, source: NodeId, order: PrePrepare) -> None:
     - Its sequence number is one of the WINDOW numbers after
       `self.stable.number`.
     - No pre-prepare has been accepted for that sequence number in this view.
-      For an exact duplicate, you may also send your Prepare again.
 
     When you accept it:
     - Record its request in `self.orders`, under its sequence number.
@@ -199,6 +205,8 @@ def on_pre_prepare(self, source: NodeId, order: PrePrepare) -> None:
     `digest(request)` returns a request's digest.
     `self.seal(view, number, request_digest)` returns the signature for a
     Prepare.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: validate, record, then vote
     # BEGIN SOLUTION
@@ -213,6 +221,13 @@ def on_pre_prepare(self, source: NodeId, order: PrePrepare) -> None:
     self.broadcast(prepare)
     self.on_vote(self.id, prepare)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 11.2</summary>
+#
+# - For an exact duplicate of an accepted pre-prepare, you may send your Prepare again.
+#
+# </details>
 
 # %% check=11.2
 check("11.2")
@@ -269,8 +284,7 @@ def on_vote(self, source: NodeId, vote: Prepare | Commit) -> None:
     """Handle a Prepare or a Commit from `source`, which may be this replica.
 
     - Votes may be duplicated, or arrive before their pre-prepare or their
-      view. Count each replica once, and do not lose early votes. As in the
-      paper, you may drop votes outside the window of exercise 11.2.
+      view. Count each replica once, and do not lose early votes.
     - A request is prepared once a quorum agrees with its pre-prepare in this
       view. The primary counts exactly once, whether or not it also sends a
       Prepare.
@@ -294,6 +308,8 @@ def on_vote(self, source: NodeId, vote: Prepare | Commit) -> None:
       certificate from this view.
     - `self.execute()` executes sequence number `self.done + 1`, advances
       `self.done` and replies to the client.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: what does this vote complete?
     # BEGIN SOLUTION
@@ -311,6 +327,13 @@ def on_vote(self, source: NodeId, vote: Prepare | Commit) -> None:
            and len(self.heard(Commit, self.done + 1)) >= self.enough):
         self.execute()
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 11.3</summary>
+#
+# - As in the paper, you may drop votes outside the window of exercise 11.2.
+#
+# </details>
 
 # %% check=11.3
 check("11.3")
@@ -374,11 +397,18 @@ check("11.4")
 # This testing technique is called **Twins** (Bano et al. 2021).
 
 # %% run
+from diagram_notes import requests
+
 nodes = {"n1": "Twins", "n2": "Replica", "n3": "Replica", "n4": "Replica"}
 work = {"c1": [("write", None, "x")], "c2": [("write", None, "y")]}
 run = simulate(Twins, nodes, client=Asker, workload=work, delay_ms=(4, 8),
                until_ms=60)
-spacetime(run, title="Two copies of the primary share one identity")
+spacetime(run, title="Two copies of the primary share one identity",
+          notes=requests)
+
+# %% claim solved
+assert [note for note in sorted(filter(None, map(requests, run.trace))) if note.endswith("y")] == ["gets y"]
+assert "gets x" in output
 
 # %% claim solved
 from diagrams import normal_case

@@ -30,6 +30,9 @@ from diagrams import view_change
 
 view_change()
 
+# %% claim
+assert "n1 is silent in view 0, and n2 takes over in view 1" in output
+
 # %% [markdown]
 # 1. A client that gets no reply resends its request to all replicas. Each replica starts a timer when it receives a request that it has not executed.
 # 2. When its timer expires, a replica stops participating in the current view and broadcasts a **view-change** message for the next one.

@@ -42,8 +42,12 @@ outcome = "ninth" if share < 0.3 else "half" if share < 0.7 else "most"
 reveal("modulo_moves", outcome, f"{share:.0%} of the accounts have to move.")
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # About eight accounts in nine move, and most of them just go from one old server to another.
 # Ideally only a ninth would move, all to the new server.
+#
+# </details>
 
 # %% claim
 assert abs(share - 8 / 9) < 0.01 and sum(place(name) % 9 != 8 for name in moved) > 0.8 * len(moved)
@@ -297,6 +301,8 @@ check("12.3")
 # Meanwhile, the controller moves the key's shard to `s2`, and moves it back 18 ms later.
 
 # %% run
+from diagram_notes import ownership
+
 work = {"c1": [("append", name, letter) for letter in "abcd"], "r1": []}
 
 def there_and_back(run):
@@ -305,7 +311,10 @@ def there_and_back(run):
 
 run = simulate(ShardServer, servers, client=Registrar, workload=work,
                script=there_and_back, until_ms=160, delay_ms=(4, 12), seed=7)
-spacetime(run, title="Shard 0 moves to s2 and back")
+spacetime(run, title="Shard 0 moves to s2 and back", notes=ownership(run))
+
+# %% claim solved
+assert [*filter(None, map(ownership(run), run.trace))] == ["stops serving", "starts serving"] * 2
 
 # %% claim solved
 from diagrams import handoff, messages
@@ -376,9 +385,13 @@ if len(values) == 2:
     display(reveal("replies_after_move", " and ".join(values)))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The client timed out and retried, and the retry reached `s2`.
 # That server had the letter but no record of the request, so it appended the letter again, and its reply overtook the one from `s1`.
 # For exactly-once semantics, the deduplication table has to move with the data.
+#
+# </details>
 
 # %% claim solved
 assert values[-1] == "aab" and "Outcome:    aa and aab" in output and RETRY_MS == 60

@@ -196,11 +196,12 @@ def on_vote(self, source: NodeId, vote: Vote) -> None:
     """Count a vote, and call `self.decide` once the outcome is known.
 
     - Commit when every participant of the transaction has voted yes.
-    - Abort on the first no. You may ignore a no from a participant whose yes
-      you have already counted.
+    - Abort on the first no.
     - Ignore votes for a transaction that is already decided.
     - Ignore votes for a transaction that is not in `self.running`. They answer
       Prepares that were sent before a crash.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: is the outcome known yet?
     # BEGIN SOLUTION
@@ -234,6 +235,13 @@ def decide(self, transaction: str, is_commit: bool) -> None:
         self.keep()
     self.tell(transaction)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 12.5</summary>
+#
+# - `on_vote` may ignore a no from a participant whose yes it has already counted.
+#
+# </details>
 
 # %% check=12.5
 check("12.5")
@@ -303,6 +311,8 @@ predict("12.5", "In how many of the two runs does the transfer commit?",
                  "2": "both"})
 
 # %% run
+from diagram_notes import decisions
+
 transfer = ("txn", None, (("append", "ana", -100), ("append", "ben", 100)))
 
 def run_transfer(script, until_ms, role=Participant):
@@ -318,10 +328,14 @@ def restart_at(ms):
     return lambda run: run.at(12, run.crash, "k1").at(ms, run.restart, "k1")
 
 run, early = (run_transfer(restart_at(ms), 140) for ms in (85, 50))
-display(spacetime(run, title="The coordinator restarts at 85 ms"))
+display(spacetime(run, title="The coordinator restarts at 85 ms",
+                  notes=decisions))
 outcomes = [outcome_at(one, "s1") for one in (run, early)]
 reveal("two_restarts", str(outcomes.count("commit")),
        f"Restart at 85 ms: {outcomes[0]}. Restart at 50 ms: {outcomes[1]}.")
+
+# %% claim solved
+assert output.count("votes yes") == 2 and "aborts" in output and "commits" not in output
 
 # %% [markdown]
 # In the first run, the restarted coordinator has no record of the transaction, so it answers "abort".

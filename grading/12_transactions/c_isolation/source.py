@@ -108,12 +108,13 @@ def read_at(self, key: str, time: int) -> tuple[int, ...] | None:
       `time`. Its commit timestamp may be within the snapshot, and this shard
       does not know yet.
     - A transaction always commits after its start timestamp, so a writer that
-      started at `time` or later cannot affect the result. You may still return
-      None for it.
+      started at `time` or later cannot affect the result.
 
     `self.versions` maps a key to its (commit timestamp, value) pairs.
     `self.locks` maps a key to the prepared transaction that writes it.
     `self.prepared[transaction].start` is that transaction's start timestamp.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: could the snapshot change?
     # BEGIN SOLUTION
@@ -121,6 +122,13 @@ def read_at(self, key: str, time: int) -> tuple[int, ...] | None:
         return None
     return tuple(value for at, value in self.versions.get(key, ()) if at <= time)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 12.7</summary>
+#
+# - You may also return None for a prepared writer that started at `time` or later.
+#
+# </details>
 
 # %% check=12.7
 check("12.7")

@@ -36,6 +36,8 @@ predict("13.3", "Both brokers had parcel 2, but a consumer does not find it. "
                  "b2": "at b2, when it restarted"})
 
 # %% run
+from diagram_notes import records
+
 def two_crashes(run):
     run.at(76, run.crash, "b2").at(90, run.crash, "b1")
     run.at(95, run.restart, "b2")
@@ -46,7 +48,12 @@ parcels = [("produce", None, f"parcel {number}") for number in range(1, 11)]
 run = simulate(OldBroker, old_brokers, client=Producer, script=two_crashes,
                workload={"c1": parcels[:2], "billing": []}, until_ms=220,
                delay_ms=(5, 5))
-spacetime(run, title="A follower restarts and becomes the leader")
+spacetime(run, title="A follower restarts and becomes the leader",
+          notes=records)
+
+# %% claim
+assert [*filter(None, map(records, run.trace))][-4:] == [
+    "gets parcel 2", "commits offset 1", "restarts and truncates its log", "reads only parcel 1"]
 
 # %% run
 print(*run.history, sep="\n")
@@ -88,13 +95,18 @@ predict("13.1", "The leader b1 has 9 records, b2 has 7 and b3 has 4. All "
 # (For simplicity, our producer sends its request to every broker, and followers ignore it. Kafka's producers look up the leader first.)
 
 # %% run
+from diagram_notes import records
+
 def one_record(run):
     run.at(8, run.invoke, "c1", "produce", None, "p1")
 
 normal = simulate(OldBroker, {"b1": "OldBroker", "b2": "OldBroker"},
                   client=Producer, workload={"c1": []}, delay_ms=(5, 5),
                   until_ms=41, script=one_record)
-spacetime(normal, title="Replicating one record")
+spacetime(normal, title="Replicating one record", notes=records)
+
+# %% claim
+assert output.index("gets p1") < output.index("commits offset 0")
 
 # %% [markdown]
 # The leader tracks the **in-sync replicas (ISR)**: itself and the followers that are keeping up.
@@ -140,14 +152,15 @@ def advance(self) -> None:
     - Persist it with `self.keep()` before you send any acknowledgement.
     - Acknowledge each pending record below the high watermark once, and remove
       it from `self.pending`. Do this even if the high watermark did not move,
-      because a producer may have retried. You may skip it while the ISR is too
-      small, because the leader then accepts no request with acks="all".
+      because a producer may have retried.
 
     `self.waits_for()` is the ISR, plus any broker that is about to join it.
     The leader, `self.id`, has all of `self.log`. `self.offsets` maps a
     follower to its log end offset; one that is missing has not fetched in this
     epoch and counts as 0. `self.pending` maps an offset to
     (producer, message), ready for `self.send`.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: advance, persist, acknowledge
     # BEGIN SOLUTION
@@ -160,6 +173,14 @@ def advance(self) -> None:
         if offset < self.watermark:
             self.send(*self.pending.pop(offset))
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 13.1</summary>
+#
+# - You may skip the acknowledgements while the ISR is too small, because the leader then accepts no request with
+#   `acks="all"`.
+#
+# </details>
 
 # %% check=13.1
 check("13.1")
@@ -341,10 +362,14 @@ predict("13.4", "b1 has asked to remove b3 from the ISR, with no response "
 demos.reveal_from("pending_shrink", demos.pending_shrink)
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The controller elects the next leader from *its own* copy of the ISR.
 # If that copy differs from the leader's, it could elect a broker that lacks a committed record.
 # The controller may have accepted the change already, or the request may have been lost.
 # During an ISR change, the leader therefore waits for the union of the old and new sets, which is what `waits_for` returns.
+#
+# </details>
 
 # %% claim solved
 assert demos.pending_shrink()[0] == "both"

@@ -167,9 +167,13 @@ moved = sum(old != new for old, new in zip(before, after))
 reveal("round_robin", str(moved), f"D gets {after.count('D')} partitions.")
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The new consumer needs only three partitions, but nine move.
 # The other six just move between existing consumers.
 # A **sticky** assignment avoids this.
+#
+# </details>
 
 # %% claim
 assert (moved, after.count("D"), LOOK_UP_MS) == (9, 3, 300)
@@ -255,8 +259,15 @@ print("the bill:", *run.observe("accounts1")["bill"], sep="\n  ")
 assert run.observe("accounts1")["bill"] == ("parcel 1", "parcel 1", "parcel 3")
 
 # %% run
-display(spacetime(demos.normal_transaction(), title="Read, process, commit"))
+from diagram_notes import wrapped
+
+display(spacetime(demos.normal_transaction(), title="Read, process, commit",
+                  notes=wrapped))
 show_source(Present, Turn, On, Consume, Consumed, Transaction, Member.work)
+
+# %% claim
+assert "sends Consume;" in output
+assert "sends Consumed;" in output
 
 # %% [markdown]
 # One problem remains.

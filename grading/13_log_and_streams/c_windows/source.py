@@ -59,13 +59,17 @@ reveal("wrong_windows", ("none", "few", "several", "most")[(wrong + 1) // 2],
 #
 # The processor has confused two notions of time.
 # **Event time** is when an event happened, and **processing time** is when the system observes it.
-# In the chart below, events that arrive promptly lie on the diagonal, and delayed events lie above it.
+# In the chart below, events that arrive promptly lie on the dashed diagonal, and delayed events lie above it.
 
 # %% claim
 assert (wrong, len(table)) == (5, 6)
 
 # %% run
 two_times(reports)
+
+# %% claim
+diagonal = two_times(reports).layer[1]
+assert diagonal.mark.strokeDash and all(end["event time"] == end["processing time"] for end in diagonal.data.values)
 
 # %% [markdown]
 # ## 2. Watermarks

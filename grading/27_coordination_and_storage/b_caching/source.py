@@ -48,10 +48,16 @@ predict("27.4", "An hour later, the writer gets x. What is the result?",
         key="get_after_slow_fill", options=["0", "1"])
 
 # %% run
+from support.diagram_notes import stale_set
+
 run = demos.slow_fill(NaiveCache)
-display(spacetime(demos.messages(run), title="A slow set and a put"))
+display(spacetime(demos.messages(run), title="A slow set and a put",
+                  notes=stale_set))
 value = demos.read_an_hour_later(run)
 reveal("get_after_slow_fill", str(value))
+
+# %% claim
+assert output.index("stores x = 1") < output.index("nothing to delete") < output.index("stores x = 0")
 
 # %% claim
 assert value == 0
@@ -78,9 +84,13 @@ reveal("reads_after_delete", str(reads))
 assert reads == 20
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Every get misses until the first set arrives.
 # This is a **thundering herd**, or *cache stampede*.
 # It can feed itself: the extra load slows the database, which delays the fill and lets more clients miss.
+#
+# </details>
 #
 # ## 2. Memcache's leases
 # Facebook's memcache solves both problems with one mechanism.

@@ -210,8 +210,7 @@ def on_record_append(self, client: str, request: RecordAppend) -> None:
       middle of a method and then receives the same lease again.
     - Space: records take consecutive ranges, in order of arrival. One that
       would end beyond CHUNK_SIZE gets "full", and all replicas are padded to
-      CHUNK_SIZE with zero bytes. This reply need not wait for the secondaries,
-      and if the local replica was already full, you need not contact them.
+      CHUNK_SIZE with zero bytes.
     - Progress: a request is answered unless one of its own messages is lost,
       its lease ends or this server crashes. Many can be in flight at once.
 
@@ -223,6 +222,8 @@ def on_record_append(self, client: str, request: RecordAppend) -> None:
     `self.replicas` maps them to ChunkReplica objects; use `self.write` to
     change one. `self.volatile` is a dict for your use. A crash empties
     `self.leases` and `self.volatile`.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: where does the record go, and when is it safe to say so?
     # BEGIN SOLUTION
@@ -260,6 +261,14 @@ def on_chunk_written(self, secondary: str, reply: ChunkWritten) -> None:
             del self.volatile[key]
             self.send(client, result)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 27.7</summary>
+#
+# - The reply "full" need not wait for the secondaries.
+# - If the local replica was already full, you need not contact the secondaries.
+#
+# </details>
 
 # %% check=27.7
 check("27.7")
