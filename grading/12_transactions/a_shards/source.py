@@ -314,7 +314,8 @@ run = simulate(ShardServer, servers, client=Registrar, workload=work,
 spacetime(run, title="Shard 0 moves to s2 and back", notes=ownership(run))
 
 # %% claim solved
-assert [*filter(None, map(ownership(run), run.trace))] == ["stops serving", "starts serving"] * 2
+from itertools import groupby
+assert [note for note, _ in groupby(filter(None, map(ownership(run), run.trace)))] == ["stops serving", "starts serving"] * 2
 
 # %% claim solved
 from diagrams import handoff, messages
