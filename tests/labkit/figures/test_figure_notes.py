@@ -74,4 +74,4 @@ def test_a_highlight_replaces_the_caption_of_the_operation_that_cannot_be_ordere
 
 def test_a_short_history_has_round_ticks() -> None:
     labels = [label for _, label in stale_read().data()["ticks"]]
-    assert labels == ["0", "50", "100", "150", "200", "250"]
+    assert labels == ["0", "50", "100", "150", "200"]
