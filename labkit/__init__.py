@@ -85,6 +85,7 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.notebook.study.practice import practice as practice
     from labkit.notebook.study.predictions import predict as predict
     from labkit.notebook.study.predictions import reveal as reveal
+    from labkit.notebook.tour import Tour as Tour
     from labkit.runs.explorer import Walk as Walk
     from labkit.runs.network import Link as Link
     from labkit.runs.search import Bounds as Bounds
@@ -109,6 +110,7 @@ _HOME = {
     "Simulation": "runs.simulation",
     "Stage": "runs.search",
     "System": "nodes.system",
+    "Tour": "notebook.tour",
     "Violation": "nodes.facts",
     "Walk": "runs.explorer",
     "all_orders": "judging.model_checking",

@@ -19,7 +19,7 @@ from labkit.released_paths import current_path
 GROUPS = {
     "Write a node": ("message", "Node", "Client"),
     "Run it in the simulator": ("simulate", "Simulation", "Link"),
-    "Run it as real processes": ("start_cluster", "Cluster"),
+    "Run it as real processes": ("start_cluster", "Cluster", "Tour"),
     "Inspect a run": ("debug", "spacetime", "history_figure", "compare_replicas", "panel", "show_source"),
     "Exercises, checks and hints": (
         "exercise", "check", "replay", "hint", "predict", "reveal", "solution", "progress", "use_answers",

@@ -74,6 +74,8 @@ class Cluster:
         )  # fmt: skip
         self._watch = Watch(self._fleet, system, Decoder(classes), self._derive)
         self.facts, self.faults = self._watch.facts, self._watch.faults
+        self.used_at = time.monotonic()
+        """When the cluster was last given a command, awaited or observed, by ``time.monotonic``."""
 
     # -- inspection -----------------------------------------------------------------------------
 
@@ -93,6 +95,10 @@ class Cluster:
         Starts, crashes, pauses and resumes are never left out. Unlike ``trace``, this stays cheap.
         """
         return self._watch.since(place, most)
+
+    def events_since(self, time_ms: float) -> list[Event]:
+        """Return the events from scenario time `time_ms` on. This is cheaper than ``trace``."""
+        return self._watch.events_since(time_ms * 1000 * self.time_scale)
 
     @property
     def history(self) -> History:
@@ -124,6 +130,7 @@ class Cluster:
 
     def observations(self, *ids: NodeId) -> dict[NodeId, dict[str, Any]]:
         """Return the public state of the given nodes and clients, or of all if no ids are given."""
+        self.used_at = time.monotonic()
         return self._fleet.observe(ids or self._fleet.members)
 
     def storage(self, id: NodeId) -> dict[str, Any]:
@@ -139,6 +146,15 @@ class Cluster:
         """Return True if the node is paused."""
         return self._fleet.members[id].paused
 
+    @property
+    def is_on_ray(self) -> bool:
+        """Whether Ray runs the processes."""
+        return self._fleet.is_on_ray
+
+    def pid_of(self, id: NodeId) -> int:
+        """Return the id of the latest process of this node or client, even if it has crashed."""
+        return self._fleet.members[id].pid
+
     def host_of(self, id: NodeId) -> str:
         """Return the IP address of the machine that runs this node or client."""
         return self._fleet.host_of(id)
@@ -147,6 +163,11 @@ class Cluster:
     def network(self) -> Links:
         """The cluster's links, with the same interface as a simulation's ``network``."""
         return Links(self, self._fleet.network, self._change)
+
+    @property
+    def link_changes(self) -> list[tuple[Any, ...]]:
+        """The changes to the links so far, each as a method of ``network``, its arguments and keywords."""
+        return list(self._fleet.changes)
 
     def recording(self) -> Recording:
         """Return a recording of the run so far."""
@@ -195,6 +216,7 @@ class Cluster:
 
     def _step(self) -> bool:
         """Run the actions that are due and read the logs. Return True if an invariant was violated."""
+        self.used_at = time.monotonic()
         while self._plan and self._plan[0][0] <= self.now_ms * 1000:
             _, _, action, given = heapq.heappop(self._plan)
             action(*given)
@@ -298,6 +320,7 @@ class Cluster:
     def _open(self) -> Fleet:
         if self._watch.is_closed:
             raise ClusterError("this cluster is closed. Start a new one.")
+        self.used_at = time.monotonic()
         return self._fleet
 
     def _change(self, fault: str, change: NetworkChange, method: str, *given: Any, **named: Any) -> None:

@@ -45,7 +45,7 @@ class Fleet:
         seed: str, link: Link, time_scale: float, classes: Mapping[str, type],
     ) -> None:  # fmt: skip
         refuse_while_loading()
-        self.network, self._changes = Network(link=link, fifo=system.fifo), list[tuple[Any, ...]]()
+        self.network, self.changes = Network(link=link, fifo=system.fifo), list[tuple[Any, ...]]()
         self._launcher = launcher_for(launcher, address)
         self._classes, self._folder = classes, str(session().cluster_folder())
         self.clock = Clock(monotonic_ns() // 1000)
@@ -75,6 +75,11 @@ class Fleet:
         """
         place = places[number % len(places)] if id in system.node_ids else places[0]
         return LiveMember(id, place, f"{self._launcher.folder_on(place, self._folder)}/{log_name(id)}")
+
+    @property
+    def is_on_ray(self) -> bool:
+        """Whether the processes are Ray actors."""
+        return type(self._launcher).__module__.endswith("launch_ray")  # importing that module would load Ray
 
     def host_of(self, id: NodeId) -> str:
         """Return the IP address of the machine that runs member `id`."""
@@ -114,7 +119,7 @@ class Fleet:
             "clock": member.clock, "sent": sum(row[KIND] == "send" for row in member.rows),
             "folder": str(Path(member.log).parent),
         }  # fmt: skip
-        return {**self._program, "changes": self._changes, "incarnation": settings}
+        return {**self._program, "changes": self.changes, "incarnation": settings}
 
     def kill(self, id: NodeId) -> list[Row]:
         """Kill a member with SIGKILL, and return its unread log rows."""
@@ -177,10 +182,10 @@ class Fleet:
         """
         getattr(self.network, method)(*given, **named)
         change = (method, list(given), named)
-        self._changes.append(change)
+        self.changes.append(change)
         at_us = self.clock.now_us() + LEAD_US
         up = [id for id, member in self.members.items() if member.up]
-        done = self._broadcast(up, "change_links", len(self._changes), change, at_us)
+        done = self._broadcast(up, "change_links", len(self.changes), change, at_us)
         self.late_us = max([self.late_us, *(there_us - at_us for there_us in done.values())])
         return at_us
 

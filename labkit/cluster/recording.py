@@ -160,6 +160,8 @@ class Recording:
 
     ``lag_ms`` is the longest scheduling delay of a node that was not paused. A timeout that is shorter than
     ``lag_ms`` may have expired because of machine load, rather than because of the program.
+
+    ``snapshots`` holds what a tour displayed before its first step and after each step.
     """
 
     bundle: Bundle
@@ -169,6 +171,7 @@ class Recording:
     observations: dict[NodeId, dict[str, Any]]
     lag_ms: float = 0
     derive: tuple[Derive, ...] = ()
+    snapshots: list[dict[str, Any]] = field(default_factory=list)
     history: History = field(init=False)
     facts: FactBook = field(init=False)
     violation: Violation | None = field(init=False)
@@ -198,7 +201,7 @@ class Recording:
             "said": [[encode(part) for part in event] for event in self.said],
             "observations": {id: encode(tuple(seen.items())) for id, seen in self.observations.items()},
             "lag_ms": self.lag_ms,
-        }
+        } | ({"snapshots": self.snapshots} if self.snapshots else {})
         Path(path).write_text(json.dumps(raw, separators=(",", ":")) + "\n", encoding="utf-8")
 
 
@@ -221,6 +224,7 @@ def load_recording(path: str | Path, classes: Mapping[str, type] | None = None) 
         [[decode(part, known) for part in event] for event in raw["said"]],
         {id: dict(decode(seen, known)) for id, seen in raw["observations"].items()},
         raw["lag_ms"],
+        snapshots=raw.get("snapshots", []),
     )
 
 

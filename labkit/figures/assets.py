@@ -10,6 +10,8 @@ from pathlib import Path
 from labkit.figures.theme import clean, on_dark
 
 _HERE = Path(__file__).parent
+DIAGRAM_SCRIPTS = ("core", "scene", "paint", "signs", "labels", "steps", "spacetime", "pointer")
+TOUR_SCRIPTS, TOUR_STYLES = ("core", "guide", "panel", "tour"), ("replicas", "guide")
 
 
 @cache

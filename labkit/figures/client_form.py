@@ -27,11 +27,14 @@ class _Request:
 
 
 class ClientForm:
-    """The form's contents and the user's requests. `workload` has the planned calls of each client."""
+    """The form's contents and the user's requests. `workload` has the planned calls of each client.
 
-    def __init__(self, workload: Mapping[str, Sequence[Call]]) -> None:
+    The form of a client without a workload is filled in with `example`, or else another client's call.
+    """
+
+    def __init__(self, workload: Mapping[str, Sequence[Call]], example: Call | None = None) -> None:
         self._workload = workload
-        first = next((calls[0] for calls in workload.values() if calls), ("", None, None))
+        first = example or next((calls[0] for calls in workload.values() if calls), ("", None, None))
         self._examples = {client: calls[0] if calls else first for client, calls in workload.items()}
         self._requests: list[_Request] = []
 

@@ -25,6 +25,8 @@ class Figure:
     """
 
     scripts: ClassVar[tuple[str, ...]] = ()
+    styles: ClassVar[tuple[str, ...]] = ()
+    """The stylesheets that the interactive view needs, besides the shared one."""
     nothing = ""
     """The reason why there is nothing to draw. If set, this message is shown instead of the figure."""
 
@@ -46,7 +48,7 @@ class Figure:
 
     def html(self) -> str:
         """Return HTML with the static image and a script that replaces the image with an interactive view."""
-        return embedded(self.scripts, self.data(), self.svg(), self.alt())
+        return embedded(self.scripts, self.data(), self.svg(), self.alt(), self.styles)
 
     def save(self, path: str | Path) -> Path:
         """Save the figure as an SVG image, or as an interactive page if `path` ends in .html."""
@@ -88,10 +90,13 @@ def nothing_yet(source: Any) -> str:
     return f"Nothing to draw yet: {f'exercise {exercise}' if exercise else 'an exercise'} is not written."
 
 
-def embedded(scripts: tuple[str, ...], data: Mapping[str, Any], svg: str, alt: str) -> str:
+def embedded(
+    scripts: tuple[str, ...], data: Mapping[str, Any], svg: str, alt: str, styles: tuple[str, ...] = ()
+) -> str:
     """Return deterministic HTML that shows `svg`, or the interactive view of `data` if scripts can run."""
     name = hashlib.sha256(script_text(data).encode()).hexdigest()[:12]
-    given = f"{script_text(name)}, {script_text(data)}, {script_text(stylesheet())}"
+    css = stylesheet() + "".join(map(stylesheet, styles))
+    given = f"{script_text(name)}, {script_text(data)}, {script_text(css)}"
     return (
         f'<div class="lk-figure" data-lk="{name}">{image(svg, alt)}</div>\n'
         f'<script type="module">\n{module(scripts)}\nmount({given}, render);\n</script>'

@@ -14,7 +14,7 @@ from typing import Any, ClassVar, Protocol
 import anywidget
 import traitlets
 
-from labkit.figures.assets import image, module, stylesheet
+from labkit.figures.assets import DIAGRAM_SCRIPTS, TOUR_SCRIPTS, TOUR_STYLES, image, module, stylesheet
 from labkit.figures.theme import clean
 
 VIEW = "application/vnd.jupyter.widget-view+json"
@@ -117,9 +117,18 @@ class PanelView(Linked):
     state = traitlets.Dict().tag(sync=True)
 
 
-def panel_view(panel: Any) -> PanelView:
+class TourView(PanelView):
+    """The widget of a live tour. ``diagram`` is the data of a space-time diagram to show, if any."""
+
+    _esm = f"const renderDiagram = (() => {{\n{module(DIAGRAM_SCRIPTS)}\nreturn render;\n}})();\n"
+    _esm += source(TOUR_SCRIPTS)
+    _css = stylesheet() + "".join(map(stylesheet, TOUR_STYLES))
+    diagram = traitlets.Dict().tag(sync=True)
+
+
+def panel_view(panel: Any, kind: type[PanelView] = PanelView) -> PanelView:
     """Return a widget for `panel`. A click is applied immediately and shown at the next refresh."""
-    view = PanelView(state=panel.look())
+    view = kind(state=panel.look())
     view.on_msg(lambda _view, command, _buffers: panel.apply(command))
     return view
 

@@ -21,6 +21,7 @@ from labkit.figures.presets import cuts_of_ring, groups_of, preset_labels
 from labkit.figures.replicas import Element, elements, replica_of
 from labkit.figures.ring import Snapshot, ring_layout
 from labkit.figures.theme import clip, node_colours
+from labkit.nodes.system import Call
 from labkit.nodes.trace import Event
 from labkit.state.declaration import VALUE
 from labkit.state.replicas import Replica, comparison
@@ -51,33 +52,55 @@ def panel(cluster: Any, *, speed: float = 0.1, tick_s: float = 0.2) -> Panel:
 
 
 class Panel:
-    """The panel's state and commands. The panel displays as a widget, with a static image as a fallback."""
+    """The panel's state and commands. The panel displays as a widget, with a static image as a fallback.
 
-    def __init__(self, cluster: Any, speed: float = 0.1, tick_s: float = 0.2) -> None:
-        self.cluster, self.speed, self.tick_s = cluster, speed, tick_s
-        system = getattr(cluster, "system", None)
-        self.members = tuple(cluster.trace.nodes)
-        self.nodes = tuple(getattr(system, "node_ids", self.members))
-        self.clients = tuple(name for name in self.members if name not in self.nodes)
-        self.is_simulation = hasattr(cluster, "run") and hasattr(cluster, "now_us")
-        self.playing, self.actions = True, list[str]()
-        self.link = {"delay_ms": 10.0, "loss": 0.0}
-        self.status = dict.fromkeys(self.members, "up")
-        self._read, self._silence, self._ticks_left = 0, 0, 0
-        self._violation: Any = None
-        self._lines: list[str] = []
-        self._form = ClientForm({name: system.calls(name) for name in self.clients} if system else {})
-        self._flights: list[tuple[str, str, str, bool]] = []
+    It draws the members in `shown`, by default all nodes. `example` fills in the client form.
+    """
+
+    def __init__(
+        self,
+        cluster: Any,
+        speed: float = 0.1,
+        tick_s: float = 0.2,
+        *,
+        shown: Sequence[str] = (),
+        example: Call | None = None,
+    ) -> None:
+        self.speed, self.tick_s, self._shown, self._example = speed, tick_s, shown, example
+        self.playing, self._silence, self._ticks_left = True, 0, 0
         self._widget: Any = None
         self._task: asyncio.Task[None] | None = None
+        self._attach(cluster)
+
+    def _attach(self, cluster: Any) -> None:
+        self.cluster, system = cluster, getattr(cluster, "system", None)
+        self.members = tuple(cluster.trace.nodes)
+        servers = tuple(getattr(system, "node_ids", self.members))
+        self.nodes = tuple(self._shown) or servers
+        self.clients = tuple(name for name in self.members if name not in servers)
+        self.is_simulation = hasattr(cluster, "run") and hasattr(cluster, "now_us")
+        self.actions, self.link = list[str](), {"delay_ms": 10.0, "loss": 0.0}
+        self.status = dict.fromkeys(self.members, "up")
+        self._read, self._lines = 0, list[str]()
+        self._violation: Any = None
+        workload = {name: system.calls(name) for name in self.clients} if system else {}
+        self._form = ClientForm(workload, self._example)
+        self._flights: list[tuple[str, str, str, bool]] = []
 
     # -- inspection ---------------------------------------------------------------------------
 
     def look(self) -> dict[str, Any]:
         """Return the nodes' current state and the recent events, as JSON-serializable data."""
         self._read_trace()
-        replicas = self._replicas()
-        nodes = [_node(name, replica) for name, replica in replicas.items()]
+        return self._state(self._replicas())
+
+    def leaders(self) -> list[str]:
+        """Return the running nodes that consider themselves leaders."""
+        return [name for name, replica in self._replicas().items() if _node(name, replica)["leads"]]
+
+    def _state(self, replicas: dict[str, Replica]) -> dict[str, Any]:
+        pid_of = getattr(self.cluster, "pid_of", lambda _name: None)
+        nodes = [_node(name, replica) | {"pid": pid_of(name)} for name, replica in replicas.items()]
         size, places = ring_layout(len(nodes))
         flights, self._flights = self._flights[-FLIGHTS_MAX:], []
         # Cache the result: the first violation never changes, and finding it means scanning the whole run.
@@ -209,8 +232,7 @@ class Panel:
             self._record(f"cut({source!r}, {destination!r})")
 
     def _leader(self) -> str:
-        leaders = [name for name, replica in self._replicas().items() if _node(name, replica)["leads"]]
-        return leaders[-1] if leaders else self.nodes[0]
+        return (self.leaders() or self.nodes[:1])[-1]
 
     def _record(self, call: str) -> None:
         self.actions.append(f"{self._name()}.{call}  # at {self.cluster.now_ms:.0f} ms")
@@ -241,12 +263,15 @@ class Panel:
     def start(self) -> Panel:
         """Start the refresh loop and return self. Raises RuntimeError if no event loop is running."""
         loop = asyncio.get_running_loop()
-        from labkit.figures.live import panel_view
-
-        self._widget = self._widget or panel_view(self)
+        self._widget = self._widget or self._new_widget()
         if self._task is None or self._task.done():
             self._silence, self._task = 0, loop.create_task(self._live())
         return self
+
+    def _new_widget(self) -> Any:
+        from labkit.figures.live import panel_view
+
+        return panel_view(self)
 
     def stop(self) -> Snapshot:
         """Stop refreshing, and return a static snapshot that remains in the saved notebook."""

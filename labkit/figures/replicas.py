@@ -91,28 +91,30 @@ def replica_of(source: Any, id: NodeId, observed: Mapping[str, Any], status: str
 
 def html(comparison: Comparison) -> str:
     """Return the markup of ``elements``, which base.css and replicas.css style."""
-    return _markup(elements(comparison))
+    return markup(elements(comparison))
 
 
 def tables_html(comparison: Comparison) -> str:
     """Return the markup of all the comparison's tables and their legend, without a title."""
-    return _markup(_root(*_tables(comparison.tables)))
+    return markup(_root(*_tables(comparison.tables)))
 
 
-def _markup(part: Element | str) -> str:
+def markup(part: Element | str) -> str:
+    """Return the HTML of an element or a text."""
     if isinstance(part, str):
         return clean(part)
     given = "".join(f' {name}="{clean(value)}"' for name, value in part.attributes.items())
-    return f"<{part.name}{given}>{''.join(map(_markup, part.children))}</{part.name}>"
+    return f"<{part.name}{given}>{''.join(map(markup, part.children))}</{part.name}>"
 
 
-def _element(name: str, *children: Element | str, kind: str = "", **attributes: str) -> Element:
+def element(name: str, *children: Element | str, kind: str = "", **attributes: str) -> Element:
+    """Return an element whose class is `kind`. Empty attributes are left out."""
     attributes["class"] = kind
     return Element(name, {key: value for key, value in attributes.items() if value}, children)
 
 
 def _root(*children: Element) -> Element:
-    return _element("div", *children, kind="lk lk-plain lk-replicas")
+    return element("div", *children, kind="lk lk-plain lk-replicas")
 
 
 def elements(comparison: Comparison) -> Element:
@@ -127,13 +129,13 @@ def elements(comparison: Comparison) -> Element:
     is_folded = bool(declared and others) and not has_undeclared_replicas
     title, colon, step = comparison.title.partition(":")
     parts = [
-        _element("p", _element("b", title), colon + step),
+        element("p", element("b", title), colon + step),
         *_tables(declared if is_folded else declared + others),
     ]
     if is_folded:
         names = Comparison("", others).field_names
         listed = ", ".join(names[:NAMES_MAX]) + (", …" if names[NAMES_MAX:] else "")
-        parts.append(_element("details", _element("summary", f"Other state: {listed}"), *_tables(others)))
+        parts.append(element("details", element("summary", f"Other state: {listed}"), *_tables(others)))
     return _root(*parts)
 
 
@@ -142,7 +144,7 @@ def _most_rows(tables: Sequence[Table]) -> int:
 
 
 def _tables(tables: Sequence[Table]) -> list[Element]:
-    return [_element("div", *map(_table, tables), kind="lk-tables"), _legend(tables)]
+    return [element("div", *map(_table, tables), kind="lk-tables"), _legend(tables)]
 
 
 def _legend(tables: Sequence[Table]) -> Element:
@@ -158,32 +160,32 @@ def _legend(tables: Sequence[Table]) -> Element:
         "* changed in this step": any(cell.is_changed for cell in cells),
         "click a value to see all of it": any("…" in cell.text for cell in cells),
     }
-    return _element("div", " · ".join(sign for sign, is_used in signs.items() if is_used), kind="lk-legend")
+    return element("div", " · ".join(sign for sign, is_used in signs.items() if is_used), kind="lk-legend")
 
 
 def _table(table: Table) -> Element:
     head = (
-        _element("th", name, scope="col", kind="lk-differs" if place in table.differing else "")
+        element("th", name, scope="col", kind="lk-differs" if place in table.differing else "")
         for place, name in enumerate(table.headings, -1)
     )
-    rows = [_element("tr", *head)]
+    rows = [element("tr", *head)]
     for label, cells in table.rows:
         places = (f"{label}, {table.title} {name}" for name in table.columns[1:])
-        rows.append(_element("tr", _element("th", label, scope="row"), *map(_cell, cells, places)))
-    caption = _element("div", _element("b", table.title), " ", table.note, kind="lk-table-title")
-    body = _element("table", _element("tbody", *rows))
+        rows.append(element("tr", element("th", label, scope="row"), *map(_cell, cells, places)))
+    caption = element("div", element("b", table.title), " ", table.note, kind="lk-table-title")
+    body = element("table", element("tbody", *rows))
     # A table that is too wide scrolls, so the keyboard must be able to reach it.
-    return _element("div", caption, body, kind="lk-strip" if table.title else "lk-values", tabindex="0")
+    return element("div", caption, body, kind="lk-strip" if table.title else "lk-values", tabindex="0")
 
 
 def _cell(cell: Cell, place: str) -> Element:
     if not cell.text:
-        return _element("td")
+        return element("td")
     states = {"lk-conflict": cell.is_conflict, "lk-committed": cell.is_committed, "lk-new": cell.is_changed}
-    return _element(
+    return element(
         "td",
         "✗ " if cell.is_conflict else "",
-        _element("b", f"{cell.short_tag} ") if cell.short_tag else "",
+        element("b", f"{cell.short_tag} ") if cell.short_tag else "",
         f"{cell.text}*" if cell.is_changed else cell.text,
         kind=" ".join(["lk-cell", *(name for name, is_on in states.items() if is_on)]),
         style=f"background: {_colour(cell.tag)}40" if cell.tag and not cell.is_conflict else "",

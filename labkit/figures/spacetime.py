@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from labkit.figures.assets import themed_image
+from labkit.figures.assets import DIAGRAM_SCRIPTS, themed_image
 from labkit.figures.axis import Axis
 from labkit.figures.display import Figure, nothing_yet
 from labkit.figures.labels import step_labels
@@ -27,7 +27,7 @@ ARROWS_MAX = 400
 class SpaceTime(Figure):
     """A space-time diagram of one run. ``str()`` returns its text form."""
 
-    scripts = ("core", "scene", "paint", "signs", "labels", "steps", "spacetime", "pointer")
+    scripts = DIAGRAM_SCRIPTS
 
     def __init__(self, scene: Scene, nothing: str = "") -> None:
         self.scene, self.title, self.nothing = scene, scene.title, nothing

@@ -50,24 +50,33 @@ def start_cluster(
     name = "" if client is None else client.__name__
     system = System.of(nodes, node.__name__, client=name, workload=workload, gap_ms=gap_ms, fifo=fifo)
     path = Path("recorded") / f"{recorded}.json"
-    if os.environ.get("LABKIT_CLUSTER") == "recorded" or sys.platform == "emscripten":
+    if not has_processes():
         return _recorded(path)
-    from labkit.cluster import Cluster
-
-    _close_last()
-    cluster = Cluster(_program(node), system, seed=seed, time_scale=time_scale, link=Link(**link),
-                      launcher=launcher or "either", address=address)  # fmt: skip
-    _last.append(cluster)
+    cluster = only_cluster(_program(node), system, seed=seed, time_scale=time_scale, link=Link(**link),
+                           launcher=launcher or "either", address=address)  # fmt: skip
     if recorded and os.environ.get("LABKIT_RECORD") == "1":
         _save_at_end(cluster, path)
     return cluster
 
 
+def has_processes() -> bool:
+    """Whether a notebook may start real processes here."""
+    return os.environ.get("LABKIT_CLUSTER") != "recorded" and sys.platform != "emscripten"
+
+
 _last: list[Any] = []
 
 
+def only_cluster(program: Bundle | type[Node], system: System, **options: Any) -> Any:
+    """Close the previous cluster, and start a new one. A notebook runs only one, to save resources."""
+    from labkit.cluster import Cluster
+
+    _close_last()
+    _last.append(Cluster(program, system, **options))
+    return _last[-1]
+
+
 def _close_last() -> None:
-    """Close the previous cluster. A notebook runs one cluster at a time, to save memory and CPU."""
     while _last:
         _last.pop().close()
 

@@ -555,8 +555,8 @@ assert found is None
 
 # %% [markdown]
 # ## 10. On real processes
-# Five Raft processes serve two clients, named `tea` and `jam` after their commands.
-# We partition the leader and the client `tea` from everybody else for two seconds, and then heal the network.
+# Five processes run your `LogRaft` and serve two clients, named `tea` and `jam` after their commands.
+# In this tour, you partition the leader and the client `tea` from everybody else, and then heal the network.
 
 # %% predict
 predict("9.R", "During the partition, the client tea can reach only the old "
@@ -566,44 +566,17 @@ predict("9.R", "During the partition, the client tea can reach only the old "
                  "failed": "some never succeed",
                  "diverged": "some are acknowledged and then lost"})
 
-# %% cluster recorded=rejoin
-work = {client: [("submit", None, f"{client} {n}") for n in range(1, 19)]
-        for client in ("tea", "jam")}
-cluster = start_cluster(LogRaft, nodes=5, client=ShopClient, workload=work,
-                        gap_ms=60, delay_ms=(1, 10), recorded="rejoin")
-nodes = cluster.system.node_ids
-book = lambda id: cluster.observe(id).get("book", ())
-leaders = lambda: [id for id in nodes
-                   if (state := cluster.observe(id))
-                   and state["role"].value == "leader"]
-await cluster.until(lambda: any(len(book(id)) > 5 for id in leaders()),
-                    timeout_s=60)
-old = next(iter(leaders()), "n1")
-cluster.partition((old, "tea"), [id for id in (*nodes, "jam") if id != old])
-await cluster.run(cluster.now_ms + 2_000)
-cluster.heal()
-await cluster.until(lambda: cluster.finished, timeout_s=90)
-cluster.close()
-
-# %% run
-done = [op for op in cluster.history
-        if op.client == "tea" and op.outcome == "ok"]
-applied = max((book(id) for id in nodes), key=len)
-lost = [op for op in done if op.value not in applied]
-slowest_ms = max((op.returned_us - op.invoked_us for op in done),
-                 default=0) / 1000
-reveal("minority_client",
-       "diverged" if lost else "delayed" if len(done) == 18 else "failed",
-       f"{len(done)} of 18 were acknowledged. "
-       f"The slowest took {slowest_ms:,.0f} ms.")
-
-# %% [markdown]
-# The old leader can append the client's command, but it cannot commit it without a majority, so the client times out and keeps retrying.
-# When the partition heals, the old leader sees the higher term and steps down, and the client's retry succeeds at the new leader.
-# In the terms of lab 07, Raft is CP: the minority side is unavailable.
+# %% cluster recorded=replication_tour
+from tours import replication
+tour = await replication.start()
+tour
 
 # %% claim solved
-assert len(done) == 18 and not lost and cluster.violation is None
+assert tour.passed, tour
+
+# %% [markdown]
+# In the terms of lab 07, Raft is CP: during a partition, the minority side is unavailable.
+# This class keeps its log in memory, so a node that you kill restarts with an empty one. Part c fixes that.
 
 # %% [markdown]
 # ## 11. Measure: batching

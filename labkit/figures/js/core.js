@@ -77,6 +77,15 @@ function isNew(drawn, name, value) {
   return drawn[name] !== before;
 }
 
+/** Build the DOM of an `Element` of figures/replicas.py. A string is returned as it is. */
+function built(part) {
+  if (typeof part === "string") return part;
+  const [name, attributes, children] = part;
+  const made = element(name, attributes);
+  made.append(...children.map(built));
+  return made;
+}
+
 /**
  * Show a replica comparison in `box`. `tree` is a result of `elements` in figures/replicas.py, or null.
  * The box never shrinks, so that the controls below it stay in place. The selected cell stays selected.
@@ -84,17 +93,10 @@ function isNew(drawn, name, value) {
  */
 function drawReplicas(box, tree, fit) {
   if (!isNew(box, "tree", tree)) return;
-  const build = (part) => {
-    if (typeof part === "string") return part;
-    const [name, attributes, children] = part;
-    const made = element(name, attributes);
-    made.append(...children.map(build));
-    return made;
-  };
   const selected = [...box.querySelectorAll("td")].indexOf(document.activeElement);
   const isOpen = box.querySelector("details")?.open;
   box.style.minHeight = isOpen ? "" : `${box.offsetHeight}px`;
-  box.replaceChildren(build(tree ?? ""));
+  box.replaceChildren(built(tree ?? ""));
   if (isOpen) box.querySelector("details")?.setAttribute("open", "");
   fit?.();
   box.querySelectorAll("td")[selected]?.focus({ preventScroll: true });

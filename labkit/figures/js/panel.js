@@ -1,6 +1,7 @@
 // The cluster panel's front end: a ring of nodes with clickable links, their state beside it, and controls.
 
 const NODE_RADIUS = 34;
+const PID_HEIGHT = 14;
 const BUTTONS_PER_ROW = 6;
 
 /** The view of one panel. It draws `state` and sends commands; the logic is in panel.py. */
@@ -35,7 +36,9 @@ class PanelView {
     this.alert = element("div", { role: "alert" }, this.root);
     const body = element("div", { class: "lk-body" }, this.root);
     const figure = element("div", { class: "lk-ring" }, body);
-    this.ring = shape("svg", { viewBox: `0 0 ${this.state.ring.size.join(" ")}` }, figure);
+    const [width, height] = this.state.ring.size;
+    const room = this.state.nodes[0].pid ? PID_HEIGHT : 0;
+    this.ring = shape("svg", { viewBox: `0 ${-room} ${width} ${height + 2 * room}` }, figure);
     element("div", { class: "lk-caption" }, figure, "Click a link to cut it, or a node to crash it.");
     this.buildLinks();
     this.air = shape("g", { "aria-hidden": "true", "pointer-events": "none" }, this.ring);
@@ -86,7 +89,9 @@ class PanelView {
       const rows = [0, 1, 2].map(() => shape("text", { x }, group));
       const act = () => this.send("node", this.node(name).status === "down" ? "restart" : "crash", name);
       activate(group, once(act));
-      return { group, rows };
+      const isLow = y > this.state.ring.size[1] * 0.6;
+      const pid = shape("text", { class: "lk-pid", x, y: y + (isLow ? NODE_RADIUS + PID_HEIGHT + 2 : -NODE_RADIUS - 7) }, this.ring);
+      return { group, rows, pid };
     });
   }
 
@@ -205,7 +210,7 @@ class PanelView {
       const [there, back] = [cuts.has(`${a}>${b}`), cuts.has(`${b}>${a}`)];
       const words = there && back ? "cut" : there ? `cut from ${a} to ${b}` : back ? `cut from ${b} to ${a}` : "up";
       group.setAttribute("aria-label", `link ${a} to ${b}: ${words}`);
-      group.setAttribute("aria-pressed", there || back);
+      if (!this.state.isRecorded) group.setAttribute("aria-pressed", there || back);
       line.setAttribute("stroke-dasharray", there || back ? "4 5" : "");
       // The cross is centred if both directions are cut, and otherwise nearer to the unreachable node.
       const part = there && back ? 0.5 : there ? 0.68 : 0.32;
@@ -215,13 +220,15 @@ class PanelView {
   }
 
   drawNode(node, place) {
-    const { group, rows } = this.circles[place];
+    const { group, rows, pid } = this.circles[place];
     const isDown = node.status === "down";
     const lines = [node.name, node.status === "up" ? node.role : node.status, node.era].filter(Boolean);
     const top = this.places[place][1] + 5 - 7 * (lines.length - 1);
     rows.forEach((row, index) => setUpElement(row, { y: top + 14 * index }, null, lines[index] ?? ""));
     Object.assign(group.dataset, { status: node.status, leads: node.leads });
-    group.setAttribute("aria-label", `${lines.join(" ")}: ${isDown ? "restart" : "crash"} it`);
+    setUpElement(pid, { "data-status": node.status }, null, node.pid ? `pid ${node.pid}` : "");
+    const action = this.state.isRecorded ? "" : `: ${isDown ? "restart" : "crash"} it`;
+    group.setAttribute("aria-label", lines.join(" ") + action);
     const { crash, pause } = this.nodeButtons[place];
     offer(crash, isDown ? "Restart" : "Crash", node.name);
     offer(pause, node.status === "paused" ? "Resume" : "Pause", node.name);

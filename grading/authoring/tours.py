@@ -1,0 +1,91 @@
+"""Play a lab's guided tours in a terminal, or record them: ``python -m grading.authoring.tours 09``."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import os
+import sys
+from contextlib import suppress
+from importlib import import_module
+from pathlib import Path
+
+from grading.authoring.programs import bundle_of, designs, is_project, read_program
+from grading.authoring.stored import wrong_answers
+from grading.content.course import CourseLab, open_lab
+from labkit.loading.bundle import Bundle
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.study.predictions import predict
+from labkit.notebook.tour import Tour
+from labkit.notebook.tour_panel import LiveTour
+from labkit.notebook.tour_recording import save_tour
+
+TOURS_FILE = "tours.py"
+
+
+def tours_of(lab: CourseLab) -> list[Tour]:
+    """Import a lab's tours as its notebooks do. A process can do this for only one lab."""
+    os.chdir(lab.lab.folder)
+    sys.path.insert(0, str(lab.lab.folder))
+    return [one for one in vars(import_module(Path(TOURS_FILE).stem)).values() if isinstance(one, Tour)]
+
+
+def program_of(lab: CourseLab, wrong: str = "") -> Bundle:
+    """Return the reference solution, or the first wrong answer whose name contains `wrong`."""
+    if wrong:
+        found = [answer for answer in wrong_answers(lab) if wrong in answer.name]
+        if not found:
+            raise CourseError(f"no wrong answer of lab {lab.id} has {wrong!r} in its name")
+        return found[0].bundle(lab)
+    if is_project(lab):
+        return bundle_of(lab, read_program(designs(lab)["reference"]))
+    return lab.program(lab.submitted(), ())
+
+
+async def play(lab: CourseLab, tour: Tour, program: Bundle, *, record: bool = False) -> bool:
+    """Play a tour, print its narration, and return whether it passed."""
+    if is_project(lab) and tour.monitor is None:
+        raise CourseError(f"{tour.name} needs a monitor, or its recording would show the solution's state")
+    live = LiveTour(tour, lambda: program)
+    await live.play()
+    print(f"{tour.name}: {'passed' if live.passed else 'failed'}\n{live!r}\n", flush=True)
+    if record:
+        save_tour(live, tour.path_in(lab.lab))
+    return live.passed
+
+
+def main() -> int:
+    """Run the command, and return 0 if all tours passed."""
+    parser = argparse.ArgumentParser(prog="python -m grading.authoring.tours", description=__doc__)
+    parser.add_argument("lab", help="the lab's number")
+    parser.add_argument("names", nargs="*", help="the tours to play (default: all)")
+    parser.add_argument("--ray", action="store_true", help="run on Ray instead of plain processes")
+    choice = parser.add_mutually_exclusive_group()
+    choice.add_argument("--record", action="store_true", help="save each run in the lab's recorded/ folder")
+    choice.add_argument(
+        "--wrong", default="", metavar="TEXT", help="run the wrong answer with TEXT in its name"
+    )
+    given = parser.parse_args()
+    os.environ["LABKIT_CLUSTER"] = "ray" if given.ray else "subprocess"
+    lab = open_lab(given.lab)
+    tours, program = {tour.name: tour for tour in tours_of(lab)}, program_of(lab, given.wrong)
+    if unknown := [name for name in given.names if name not in tours]:
+        parser.error(f"lab {lab.id} has no tour {unknown[0]}; it has {', '.join(tours)}")
+    _ask_predictions(lab)
+    played = [
+        asyncio.run(play(lab, tours[name], program, record=given.record)) for name in given.names or tours
+    ]
+    return int(not all(played))
+
+
+def _ask_predictions(lab: CourseLab) -> None:
+    """Run the lab's prediction cells, so that a step that reveals an unknown key or option fails."""
+    os.environ["LABKIT_STRICT"] = "1"
+    for part in lab.parts:
+        for cell in (cell for cell in part.cells if cell.kind == "predict"):
+            with suppress(NameError):  # the question quotes a notebook variable
+                exec(cell.solved, {"predict": predict})
+
+
+if __name__ == "__main__":
+    sys.exit(main())

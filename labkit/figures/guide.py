@@ -1,0 +1,113 @@
+"""The guide of a tour: the progress through its steps, and the bar that shows the narration and one button.
+
+The cluster panel's tours and lab 07's CAP explorer both use it. A button sends the command in its
+``data-command``. js/guide.js updates the bar in place, and guide.css styles it.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from labkit.figures.replicas import Element, element, markup
+
+TONES = {"": "", "passed": "lk-pass", "failed": "lk-fail", "notice": "lk-warning"}
+
+
+class Narration(NamedTuple):
+    """What the guide says. `tone` is a key of TONES, and `notes` are further lines in smaller type."""
+
+    title: str
+    text: str
+    tone: str = ""
+    notes: tuple[str, ...] = ()
+
+
+class Guide:
+    """The progress through the steps with these `titles`. `shown` is the current narration."""
+
+    def __init__(self, titles: Sequence[str], introduction: Narration) -> None:
+        self.titles, self.shown = titles, introduction
+        self.steps: list[Narration] = []
+        self.is_running = self.is_abandoned = False
+
+    @property
+    def has_next(self) -> bool:
+        """Whether another step can follow."""
+        return len(self.steps) < len(self.titles) and not self.is_abandoned
+
+    def begin(self, text: str = "Running…") -> None:
+        """Show that the next step is running."""
+        done = len(self.steps)
+        self.is_running = True
+        self.shown = Narration(f"Step {done + 1} of {len(self.titles)}: {self.titles[done]}", text)
+
+    def finish(self, text: str, tone: str = "", notes: Iterable[str] = ()) -> None:
+        """Narrate the step that is running. A failed step ends the tour."""
+        self.shown = Narration(self.shown.title, text, tone, tuple(notes))
+        self.steps.append(self.shown)
+        self.is_running, self.is_abandoned = False, tone == "failed"
+
+    def abandon(self, narration: Narration) -> None:
+        """Show `narration`, after which the tour can only start again."""
+        self.shown, self.is_running, self.is_abandoned = narration, False, True
+
+    def bar(self, restart: str = "Restart the tour", others: Iterable[tuple[str, str]] = ()) -> Element:
+        """Return the bar. `restart` is the button's caption after the last step, or "" for no button.
+
+        `others` lists the (caption, command) of secondary buttons.
+        """
+        done, (title, text, tone, notes) = len(self.steps), self.shown
+        caption = f"{'Next' if done else 'Start the tour'}: {self.titles[done]}" if self.has_next else restart
+        words = [element("b", title), element("div", text, kind="lk-guide-text")]
+        words += [element("div", note, kind="lk-guide-note") for note in notes]
+        dots = (element("i", kind="lk-done" * (place < done)) for place in range(len(self.titles)))
+        action = [_button(caption, "tour", "lk-next lk-primary")] if caption else []
+        action += [element("span", *dots, kind="lk-dots"), *(_button(*other) for other in others)]
+        return element(
+            "div",
+            element("div", *words, kind="lk-guide-words", role="status"),
+            element("div", *action, kind="lk-guide-action"),
+            kind=f"lk-guide lk-callout {TONES[tone]}".strip(),
+        )
+
+    def html(self, restart: str = "Restart the tour") -> str:
+        """Return the bar as markup."""
+        return markup(self.bar(restart))
+
+    def text(self) -> str:
+        """Return the narration of the steps so far."""
+        return "\n".join("\n  ".join([f"{one.title}. {one.text}", *one.notes]) for one in self.steps)
+
+
+def _button(caption: str, command: str, kind: str = "") -> Element:
+    return element("button", caption, kind=kind, type="button", **{"data-command": json.dumps([command])})
+
+
+def duration(ms: float) -> str:
+    """Format a duration with a sensible precision.
+
+    >>> duration(2.34), duration(234.5), duration(2345)
+    ('2.3 ms', '234 ms', '2.3 s')
+    """
+    return f"{ms / 1000:.1f} s" if ms >= 999.5 else f"{ms:.0f} ms" if ms >= 9.95 else f"{ms:.1f} ms"
+
+
+def listed(items: Iterable[object]) -> str:
+    """Join items for a sentence.
+
+    >>> listed(["n1", "n2", "n3"]), listed(["n1"]), listed([])
+    ('n1, n2 and n3', 'n1', 'none')
+    """
+    *others, last = [*map(str, items)] or ["none"]
+    return f"{', '.join(others)} and {last}" if others else last
+
+
+def counted(number: int, noun: str, plural: str = "") -> str:
+    """Format a count for a sentence.
+
+    >>> counted(1, "vote"), counted(2, "entry", "entries")
+    ('1 vote', '2 entries')
+    """
+    return f"{number:,} {noun if number == 1 else plural or noun + 's'}"

@@ -1,0 +1,90 @@
+"""``Tour``: the script of a guided tour, in which a learner watches their program on real processes.
+
+A lab declares its tours in ``tours.py``, and a notebook shows one with ``await replication.start()``.
+docs/making_a_lab.md explains how to write one.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from labkit.cluster.waiting import waiting
+from labkit.figures.guide import counted, duration, listed
+from labkit.loading.bundle import Bundle
+from labkit.notebook.course.cells import Cell, written_in
+from labkit.notebook.course.lab import Lab, current_lab_id, is_strict, load_lab
+from labkit.notebook.program.exercise import current_program
+from labkit.notebook.start_cluster import has_processes
+from labkit.notebook.tour_recording import RecordedTour, load_tour, save_tour
+from labkit.notebook.tour_script import Batch, Run, Script, StepFailed
+
+__all__ = ["Batch", "Run", "StepFailed", "Tour", "counted", "duration", "listed"]
+
+NAMED_MAX = 4
+NO_PROCESSES = "Real processes are disabled or unavailable here."
+
+
+@dataclass(eq=False)
+class Tour(Script):
+    """A guided tour of a `system` on real processes. Add three to six steps with ``@tour.step(title)``.
+
+    - `name`: the tour's recording is ``recorded/NAME.json``.
+    - `title`, `introduction`: what the guide says before the first step.
+    - `needs`: the exercises that the system runs, including those of earlier labs. While one of them is not
+      written, or a project is not started, the tour shows its recording.
+    - `link`, `time_scale`, `seed`, `derive`: as for ``Cluster``.
+    - `shown`: the nodes and clients to draw. By default, these are all nodes.
+    - `display`: a function of (id, state, show) that replaces the nodes' ``__display__``.
+    - `monitor`: a function from the cluster to a state for each id, derived from the messages. It replaces
+      the nodes' own state in the script and the recording. A project's tour must have one.
+    - `example`: the operation with which the panel's client form is filled in.
+    """
+
+    @waiting
+    async def start(self, *, recorded: bool = False) -> Any:
+        """Start the processes with the notebook's current program, and return the tour. Use with ``await``.
+
+        The tour then waits for clicks. Under nbval, it plays all steps and stops its processes. With
+        `recorded`, it shows the reference solution's run instead.
+        """
+        lab = load_lab(current_lab_id())
+        if recorded or not has_processes():
+            return self.recorded(lab, "" if recorded else NO_PROCESSES)
+        if reason := self._unsolved(lab):
+            return self.recorded(lab, reason)
+        from labkit.notebook.tour_panel import LiveTour
+
+        tour = LiveTour(self, lambda: current_program(lab).bundle())
+        is_recording = os.environ.get("LABKIT_RECORD") == "1"
+        if is_strict() or is_recording:
+            await tour.play()
+        if is_recording:
+            save_tour(tour, self.path_in(lab))
+        return tour
+
+    def recorded(self, lab: Lab, reason: str = "") -> RecordedTour:
+        """Return the recording of the reference solution's run. `reason` says why it is shown."""
+        return load_tour(self, self.path_in(lab), reason)
+
+    def _unsolved(self, lab: Lab) -> str:
+        """Return a sentence about the code that is still missing, or ""."""
+        program = current_program(lab)
+        if program.code and program.code.unwritten:
+            return "Once you have written and run your program, run this cell again to watch it instead."
+        written = set(_written(program.bundle()))
+        if not (missing := [id for id in self.needs if id not in written]):
+            return ""
+        names = f"exercise{'s' * (len(missing) > 1)} {listed(missing)}"
+        if len(missing) > NAMED_MAX:
+            names = f"the {len(missing)} exercises that this needs, from {missing[0]} to {missing[-1]}"
+        return f"Once you have solved {names}, run this cell again to watch your own code."
+
+
+def _written(bundle: Bundle) -> Iterator[str]:
+    for section in bundle.sections:
+        yield from written_in(Cell(section.name, section.source))
+    for _, base in bundle.bases:
+        yield from _written(base)

@@ -1,0 +1,79 @@
+"""Recorded tours: save the snapshots of a run, and step through them where the tour cannot run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from labkit.cluster.recording import ENDS, load_recording
+from labkit.figures.guide import Guide, Narration
+from labkit.figures.tour import Slides
+from labkit.loading.bundle import Bundle
+from labkit.nodes.trace import Trace
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.start_cluster import Recorded
+from labkit.notebook.study.predictions import reveal
+from labkit.notebook.tour_script import Script
+
+KEPT = ("start", "crash", "pause", "resume", "net", "invoke", *ENDS)
+"""The events in a tour's recording. The others are bulky, and could reveal a project's solution."""
+
+
+class RecordedTour(Slides):
+    """A tour that has already run. `cluster` has its history, and `steps` has the narration of each step.
+
+    Each of the `snapshots` has the ``panel`` that was shown, and the ``text``, ``tone`` and ``reveals`` of
+    the step that led to it. `notice` says whose run this is.
+    """
+
+    def __init__(
+        self, script: Script, snapshots: Sequence[dict[str, Any]], cluster: Any, notice: str
+    ) -> None:
+        self.cluster = cluster
+        introduction = Narration(f"{script.title} (a recording)", script.introduction, "", (notice,))
+        guide = Guide([step.title for step in script.steps], introduction)
+        slides = []
+        for stage, snapshot in enumerate(snapshots):
+            if stage:
+                guide.begin()
+                guide.finish(snapshot["text"], snapshot["tone"], revealed(snapshot["reveals"]))
+            bar = guide.bar("Replay the recording", [("Back", "back")] if stage else [])
+            marks = {"isRecorded": True, "isRunning": False, "caption": notice.partition(". ")[0].rstrip(".")}
+            slides.append({**snapshot["panel"], **marks, "guide": bar, "stage": stage})
+        self.steps, self.passed = guide.steps, guide.shown.tone == "passed"
+        super().__init__(slides, f"{script.title}. {notice}\n{guide.text()}")
+
+    def close(self) -> None:
+        """Do nothing, since a recording has no processes."""
+
+
+def revealed(reveals: Iterable[Sequence[Any]]) -> list[str]:
+    """Return a line for each (prediction key, outcome), with the question and the learner's guess."""
+    lines = [" ".join(repr(reveal(*one)).split()) for one in reveals]
+    return [line.replace(" Outcome: ", ". Outcome: ").removesuffix(".") + "." for line in lines]
+
+
+def load_tour(script: Script, path: Path, reason: str) -> RecordedTour:
+    """Load the recording of the reference solution's tour. `reason` says why it is shown."""
+    if not path.is_file():
+        raise CourseError(f"{path} is missing. Run labkit lab to restore it. {reason}".strip())
+    recording = load_recording(path)
+    notice = f"This is a recording of the reference solution. {reason}".strip()
+    return RecordedTour(script, recording.snapshots, Recorded(recording), notice)
+
+
+def save_tour(tour: Any, path: Path) -> None:
+    """Save a live tour that has passed. The file has no answers, messages, timers or storage."""
+    if not tour.passed:
+        raise CourseError(f"{path.name} was not recorded, because the tour failed:\n{tour!r}")
+    whole = tour.cluster.recording()
+    trace = Trace(whole.trace.nodes, [tuple(event) for event in whole.trace.of_kind(*KEPT)])
+    kept = replace(whole, bundle=_given(whole.bundle), trace=trace, observations={}, snapshots=tour.snapshots)
+    path.parent.mkdir(exist_ok=True)
+    kept.save(path)
+
+
+def _given(bundle: Bundle) -> Bundle:
+    return Bundle(bundle.given, bases=tuple((id, _given(base)) for id, base in bundle.bases))

@@ -1,0 +1,229 @@
+"""A guided tour on plain processes: its steps, its failures, free play, and its recording."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+from collections.abc import Awaitable, Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from labkit import System, Tour
+from labkit.cluster.recording import load_recording
+from labkit.figures.replicas import markup
+from labkit.loading.bundle import Bundle
+from labkit.notebook import tour_panel, tour_script
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.tour import Run
+from labkit.notebook.tour_panel import LiveTour
+from labkit.notebook.tour_recording import load_tour, save_tour
+
+pytestmark = pytest.mark.slow
+
+PROGRAM = Bundle('''
+from labkit import Client, Node, message
+
+@message
+class Put:
+    value: str
+
+class Store(Node):
+    def on_start(self):
+        self.secret_value = None
+
+    def on_message(self, source, message):
+        assert message.value != "poison", "cannot store poison"
+        self.secret_value = message.value
+        self.send(source, message)
+
+    def facts(self):
+        if self.secret_value == "crown":
+            yield "king", self.id
+
+class Writer(Client):
+    def on_invoke(self, operation):
+        self.operation = operation
+        self.send(operation.key, Put(operation.value))
+
+    def on_message(self, source, message):
+        self.complete(self.operation, message.value)
+''')  # fmt: skip
+Step = Callable[[Run], Awaitable[str]]
+
+
+@pytest.fixture(autouse=True)
+def plain_processes(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("LABKIT_CLUSTER", "subprocess")
+
+
+def script(*steps: Step, expects_violation: bool = False, **options: Any) -> Tour:
+    system = System.of(2, "Store", client="Writer", workload={"c1": []})
+    tour = Tour("store_tour", "A store", "Two nodes.", system, **options)
+    for step in steps:
+        tour.step(step.__name__, expects_violation=expects_violation)(step)
+    return tour
+
+
+def played(tour: Tour, act: Callable[[LiveTour], Awaitable[None]] = LiveTour.play) -> LiveTour:
+    async def run() -> LiveTour:
+        live = LiveTour(tour, lambda: PROGRAM)
+        try:
+            await act(live)
+        finally:
+            live.close()
+        return live
+
+    return asyncio.run(run())
+
+
+def guide(live: LiveTour) -> str:
+    return markup(live.look()["guide"])
+
+
+async def click(live: LiveTour) -> None:
+    stage = live.look()["stage"]
+    live.apply({"do": "tour", "given": [stage]})
+    live.apply({"do": "tour", "given": [stage]})  # an impatient second click must do nothing
+    async with asyncio.timeout(60):
+        while live.look()["stage"] == stage:
+            await asyncio.sleep(0.02)
+
+
+async def write(run: Run) -> str:
+    operation = await run.call("c1", "put", "n1", "tea")
+    return f"n1 stored {operation.result} in process {run.pid('n1')}, after {len(run.sent('Put'))} messages."
+
+
+async def cut(run: Run) -> str:
+    run.cluster.cut("c1", "n2")
+    return "n2 is cut off."
+
+
+async def crown_both(run: Run) -> str:
+    await run.finish(run.submit("c1", [("put", "n1", "crown"), ("put", "n2", "crown")]))
+    return "Both are crowned."
+
+
+def test_a_tour_plays_its_steps_and_stops_its_processes() -> None:
+    live = played(script(write, write))
+    pid = live.cluster.pid_of("n1")
+    assert [step.text for step in live.steps] == [f"n1 stored tea in process {pid}, after 2 messages."] * 2
+    assert live.passed
+    assert live.cluster.is_closed
+    assert live.snapshots[-1]["panel"]["nodes"][0]["pid"] == pid != os.getpid()
+
+
+def test_an_exception_in_a_handler_ends_the_tour_and_offers_the_diagram() -> None:
+    async def poison(run: Run) -> str:
+        await run.call("c1", "put", "n1", "poison")
+        return "It was stored."
+
+    async def act(live: LiveTour) -> None:
+        await click(live)
+        assert "Show the run" in guide(live)
+        assert "Restart the tour" in guide(live)
+
+    live = played(script(poison, write), act)
+    (step,) = live.steps
+    assert step.tone == "failed"
+    assert "cannot store poison" in step.text
+    assert "poison" in live.diagram().text()
+
+
+@pytest.mark.parametrize("is_expected", [False, True])
+def test_a_violation_ends_the_tour_unless_it_is_expected(is_expected: bool) -> None:
+    live = played(script(crown_both, write, expects_violation=is_expected))
+    assert live.passed == is_expected
+    assert ("An invariant was violated" in repr(live)) != is_expected
+
+
+def test_a_step_that_times_out_says_what_it_waited_for() -> None:
+    async def wait(run: Run) -> str:
+        await run.until(run.leaders, "a leader", timeout_s=0.01)
+        return "There is a leader."
+
+    live = played(script(wait))
+    assert not live.passed
+    assert "for a leader, and gave up" in live.steps[0].text
+
+
+def test_a_step_waits_longer_on_a_busy_machine(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def wait(run: Run) -> str:
+        await run.until(lambda: run.elapsed_ms > 300, "time to pass", timeout_s=0.001)
+        return "It has passed."
+
+    monkeypatch.setattr(tour_script, "SLOWDOWN_MAX", 10**9)
+    monkeypatch.setattr(os, "getloadavg", lambda: (1e9, 0, 0))
+    assert played(script(wait)).passed
+
+
+def test_the_next_step_undoes_the_learners_faults_and_keeps_the_scripts() -> None:
+    async def act(live: LiveTour) -> None:
+        await click(live)
+        live.cluster.crash("n1")
+        live.cluster.pause("n2")
+        live.cluster.heal()
+        live.cluster.set_link(loss=1)
+        assert f"n1 (process {live.cluster.pid_of('n1')}) was killed" in guide(live)
+        assert "n2 is cut off" not in guide(live)
+        await click(live)
+        assert live.cluster.network.cuts == {("c1", "n2")}
+
+    live = played(script(cut, write), act)
+    assert live.passed
+    assert (
+        live.steps[1].notes[0]
+        == "Before this step, the tour restored the links, restarted n1 and resumed n2."
+    )
+
+
+def test_an_idle_tour_stops_and_can_be_restarted(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def act(live: LiveTour) -> None:
+        first = live.cluster
+        async with asyncio.timeout(60):
+            while "was not used" not in guide(live):  # refreshing the panel is not a use
+                await asyncio.sleep(0.02)
+        assert first.is_closed
+        monkeypatch.setattr(tour_panel, "IDLE_S", 600)
+        await click(live)
+        await click(live)
+        assert live.cluster is not first
+
+    monkeypatch.setattr(tour_panel, "IDLE_S", 0.3)
+    assert played(script(write), act).passed
+
+
+def test_a_second_tour_replaces_the_cluster_of_the_first() -> None:
+    async def act(live: LiveTour) -> None:
+        LiveTour(script(write), lambda: PROGRAM).close()
+        assert live.cluster.is_closed
+        assert "The processes have stopped" in guide(live)
+
+    played(script(write), act)
+
+
+def test_a_recording_has_the_steps_and_with_a_monitor_none_of_the_nodes_state(tmp_path: Path) -> None:
+    def monitor(cluster: Any) -> dict[str, dict[str, int]]:
+        senders = [event.node for event in cluster.trace.of_kind("send")]
+        return {id: {"replies": senders.count(id)} for id in cluster.system.node_ids}
+
+    tour, path = script(write, cut, monitor=monitor), tmp_path / "store_tour.json"
+    live = played(tour)
+    save_tour(live, path)
+    recorded = load_tour(tour, path, "")
+    assert recorded.passed
+    assert recorded.steps == live.steps
+    assert [operation.result for operation in recorded.cluster.history] == ["tea"]
+    assert "This is a recording of the reference solution." in repr(recorded)
+    shown = json.dumps(load_recording(path).snapshots)
+    assert "replies" in shown
+    assert "secret_value" not in shown
+    assert "secret_value" in json.dumps(live.look()["replicas"])
+
+
+def test_a_failed_tour_is_not_recorded(tmp_path: Path) -> None:
+    with pytest.raises(CourseError, match="the tour failed"):
+        save_tour(played(script(crown_both)), tmp_path / "store_tour.json")

@@ -1,0 +1,79 @@
+"""Every lab's guided tours: they pass on real processes, and their notebooks and recordings fit them."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from grading.content.course import open_lab
+
+ROOT = Path(__file__).resolve().parents[2]
+TOURS = [
+    (path.parent.name[:2], variable, name)
+    for path in sorted(ROOT.glob("labs/*/tours.py"))
+    for variable, name in re.findall(
+        r'^(\w+) = Tour\(\s*"(\w+)"', path.read_text(encoding="utf-8"), re.MULTILINE
+    )
+]
+each_tour = pytest.mark.parametrize(("lab", "variable", "name"), TOURS)
+
+
+def play(*arguments: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
+        [sys.executable, "-m", "grading.authoring.tours", *arguments],
+        cwd=ROOT,
+        env=os.environ | {"PYTHONPATH": str(ROOT)},
+        capture_output=True,
+        text=True,
+        timeout=900,
+        check=False,
+    )
+
+
+def test_every_tour_is_discovered() -> None:
+    sources = [path.read_text(encoding="utf-8") for path in ROOT.glob("labs/*/tours.py")]
+    assert 0 < len(TOURS) == sum(len(re.findall(r"\bTour\(", source)) for source in sources)
+
+
+@pytest.mark.slow
+@each_tour
+def test_a_tour_passes_with_the_reference_solution(lab: str, variable: str, name: str) -> None:
+    played = play(lab, name)
+    assert played.returncode == 0, played.stdout + played.stderr
+    assert f"{name}: passed" in played.stdout
+
+
+@pytest.mark.slow
+@pytest.mark.ray
+@pytest.mark.lab("09")
+def test_a_tour_passes_on_ray() -> None:
+    played = play("09", "replication_tour", "--ray")
+    assert played.returncode == 0, played.stdout + played.stderr
+
+
+@each_tour
+def test_a_short_cell_starts_the_tour(lab: str, variable: str, name: str) -> None:
+    cells = [cell for part in open_lab(lab).parts for cell in part.cells if cell.kind == "cluster"]
+    (cell,) = [cell for cell in cells if cell.name == name]
+    assert f"await {variable}.start(" in cell.text
+    assert len(cell.text.splitlines()) <= 3
+
+
+@each_tour
+def test_a_recording_has_three_to_six_steps_and_no_solution(lab: str, variable: str, name: str) -> None:
+    folder = open_lab(lab).lab.folder
+    raw = json.loads((folder / "recorded" / f"{name}.json").read_text(encoding="utf-8"))
+    steps = re.findall(
+        rf"^@{variable}\.step\(", (folder / "tours.py").read_text(encoding="utf-8"), re.MULTILINE
+    )
+    assert 3 <= len(steps) <= 6
+    assert len(raw["snapshots"]) == 1 + len(steps), "record the tour again"
+    assert raw["snapshots"][-1]["tone"] == "passed"
+    assert not raw["bundle"]["sections"]
+    assert not raw["observations"]
