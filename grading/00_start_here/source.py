@@ -23,30 +23,8 @@ from given import *
 # A node that has not heard from a peer for 350 ms suspects that the peer has crashed.
 # Each node follows the lowest-numbered node that it does not suspect, which may be itself.
 #
-# The next cell starts the five processes on your machine, and `await cluster.until(...)` waits until they all follow n1.
-# The first cluster in a notebook takes several seconds, because Ray, which manages the processes, has to start first.
-
-# %% cluster recorded=crew
-cluster = start_cluster(Crew, nodes=5, delay_ms=(2, 12), recorded="crew")
-await cluster.until(lambda: all_follow(cluster, "n1"))
-panel(cluster)
-
-# %% [markdown]
-# This is a live view of your cluster.
-# Each circle is a node and each line is a network link.
-# The leader, n1, is labelled "captain".
-#
-# Try to break it: click a link to cut it, or click a node to crash it.
-# Click again to undo the damage.
-# These faults affect only the five processes, not the rest of your machine.
-
-# %% [markdown]
-# ## 2. Crash the leader
-# You can also inject faults from code.
-# `cluster.crash("n1")` kills n1's process with SIGKILL, so it has no chance to warn the others.
-#
 # Before each experiment, we ask you to predict the result.
-# Run the collapsed cell below to see the question, click an answer, and continue with the cells after it.
+# Run the collapsed cell below to see the question, and click an answer.
 # A collapsed cell shows only its first line, because you do not need to read its code.
 
 # %% predict
@@ -56,37 +34,8 @@ predict("0.C", "After n1 crashes, which node becomes the leader, and how?",
                  "timeout": "n2 once each node times out on n1",
                  "nobody": "none of them"})
 
-# %% run
-repair(cluster)  # undo any faults that you injected in the panel
-cluster.crash("n1")
-survivors = ("n2", "n3", "n4", "n5")
-await cluster.until(lambda: all_follow(cluster, "n2", survivors))
-following = leaders(cluster, while_down="n1")
-reveal("after_crash", "timeout" if "n2" in following.values() else "nobody",
-       describe(following))
-
 # %% [markdown]
-# There was no vote, and no message announced the crash.
-# The heartbeats from n1 stopped, each node's timeout expired, and all four reached the same conclusion independently.
-#
-# So far, the protocol seems to work.
-# If we restart n1, it becomes the leader again.
-
-# %% claim
-assert following["n2"] == "n2" and "n1" not in following
-assert {type(event.data).__name__ for event in cluster.trace.of_kind("send")} == {"Hello"}
-
-# %% run
-repair(cluster)  # restarts n1
-await cluster.until(lambda: all_follow(cluster, "n1"))
-print(describe(leaders(cluster)))
-
-# %% claim
-assert leaders(cluster)["n1"] == "n1"
-
-# %% [markdown]
-# ## 3. Partition the network
-# This time no node crashes.
+# In a second experiment, no node crashes.
 # Instead, we cut every link between two groups: n1 and n2 on one side, and n3, n4 and n5 on the other.
 # This fault is called a **network partition**.
 
@@ -94,15 +43,70 @@ assert leaders(cluster)["n1"] == "n1"
 predict("0.C", "How many leaders are there once the timeouts have expired?",
         key="leaders_in_partition", options=["none", "one", "two"])
 
+# %% [markdown]
+# The next cell starts the five processes on your machine, and guides you through both experiments.
+# The first cluster in a notebook takes several seconds, because Ray, which manages the processes, has to start first.
+
+# %% cluster recorded=naive_election_tour
+from tours import naive_election
+tour = await naive_election.start()
+tour
+
+# %% claim solved
+assert tour.passed, tour
+
+# %% [markdown]
+# You can also break the cluster yourself: click a link to cut it, or click a node to crash it.
+# Click again to undo the damage.
+# These faults affect only the five processes, not the rest of your machine.
+
+# %% [markdown]
+# ## 2. Inject faults from code
+# Everything in the tour is also available in Python.
+# The next cell replaces the tour's cluster with a new one, and `await cluster.until(...)` waits until all nodes follow n1.
+# To watch it, run `panel(cluster)` in a new cell.
+
+# %% cluster recorded=crew
+cluster = start_cluster(Crew, nodes=5, delay_ms=(2, 12), recorded="crew")
+await cluster.until(lambda: all_follow(cluster, "n1"))
+print(describe(leaders(cluster)))
+
+# %% [markdown]
+# `cluster.crash("n1")` kills n1's process with SIGKILL, so it has no chance to warn the others.
+
 # %% run
-repair(cluster)
+cluster.crash("n1")
+survivors = ("n2", "n3", "n4", "n5")
+await cluster.until(lambda: all_follow(cluster, "n2", survivors))
+following = leaders(cluster, while_down="n1")
+print(describe(following))
+
+# %% claim
+assert following["n2"] == "n2" and "n1" not in following
+assert {type(event.data).__name__ for event in cluster.trace.of_kind("send")} == {"Hello"}
+
+# %% [markdown]
+# `cluster.restart("n1")` starts it in a new process, and it becomes the leader again.
+
+# %% run
+cluster.restart("n1")
+await cluster.until(lambda: all_follow(cluster, "n1"))
+print(describe(leaders(cluster)))
+
+# %% claim
+assert leaders(cluster)["n1"] == "n1"
+
+# %% [markdown]
+# ## 3. Split brain
+# `cluster.partition(...)` cuts the links between groups of nodes, and `cluster.close()` stops all processes.
+
+# %% run
+repair(cluster)  # undo any faults of your own
 cluster.partition(("n1", "n2"), ("n3", "n4", "n5"))
 await cluster.until(lambda: all_follow(cluster, "n3", ("n3", "n4", "n5")))
 cluster.close()
 following = leaders(cluster)
-count = len(set(following.values()))
-reveal("leaders_in_partition", ["none", "one", "two"][min(count, 2)],
-       describe(following))
+print(describe(following))
 
 # %% [markdown]
 # Every node followed the protocol, yet the cluster now has two leaders.

@@ -2,11 +2,27 @@
 
 from __future__ import annotations
 
+import asyncio
 import math
 import threading
 import time
 from collections.abc import Callable
 from queue import Empty, SimpleQueue
+
+TOUR_IDLE_S: float = 600
+"""A tour that is not used for this long stops its processes."""
+
+
+def when_idle(used_at: Callable[[], float], expire: Callable[[str], None]) -> None:
+    """Call `expire` with an explanation once the monotonic time ``used_at()`` is TOUR_IDLE_S in the past.
+
+    Unlike ``IdleTimer``, this uses the running event loop, so `expire` cannot race with a cell or a click.
+    """
+    left_s = used_at() + TOUR_IDLE_S - time.monotonic()
+    if left_s > 0:
+        asyncio.get_running_loop().call_later(left_s, when_idle, used_at, expire)
+    else:
+        expire(f"The tour was not used for {TOUR_IDLE_S / 60:g} minutes.")
 
 
 class IdleTimer:

@@ -64,21 +64,28 @@ def has_processes() -> bool:
     return os.environ.get("LABKIT_CLUSTER") != "recorded" and sys.platform != "emscripten"
 
 
-_last: list[Any] = []
+_closers: list[Callable[[], None]] = []
 
 
 def only_cluster(program: Bundle | type[Node], system: System, **options: Any) -> Any:
     """Close the previous cluster, and start a new one. A notebook runs only one, to save resources."""
     from labkit.cluster import Cluster
 
-    _close_last()
-    _last.append(Cluster(program, system, **options))
-    return _last[-1]
+    close_cluster()
+    cluster = Cluster(program, system, **options)
+    on_next_cluster(lambda: cluster.close())  # looked up late, since _save_at_end replaces it
+    return cluster
 
 
-def _close_last() -> None:
-    while _last:
-        _last.pop().close()
+def on_next_cluster(close: Callable[[], None]) -> None:
+    """Call `close` before the notebook starts another cluster."""
+    _closers.append(close)
+
+
+def close_cluster() -> None:
+    """Close the notebook's cluster, if it has one."""
+    while _closers:
+        _closers.pop()()
 
 
 def _program(node: type[Node]) -> Bundle | type[Node]:
@@ -136,6 +143,7 @@ class Recorded:
         self.history, self.violation, self.finished = recording.history, recording.violation, True
         self.now_ms, self.network = 0.0, Network("recorded")  # used by the control panel
         self.lag_ms, self.is_closed = 0.0, True
+        self.is_on_ray, self.link_changes = False, list[Any]()
 
     @waiting
     async def until(self, _condition: Callable[[], Any], timeout_s: float = 30) -> bool:
@@ -166,6 +174,13 @@ class Recorded:
     def recording(self) -> Any:
         """Return the underlying recording."""
         return self._recording
+
+    def events_since(self, time_ms: float) -> list[Any]:
+        """Return the recorded events from `time_ms` on."""
+        return [event for event in self.trace if event.time_us >= time_ms * 1000]
+
+    def pid_of(self, _id: str) -> None:
+        """Return None, since a recording has no processes."""
 
     def host_of(self, _id: str) -> str:
         """Return the loopback address, since recordings are made on one machine."""

@@ -14,6 +14,7 @@ from dataclasses import asdict
 from typing import Any, NamedTuple
 
 from labkit.cluster import Cluster, ClusterError
+from labkit.cluster.idle import when_idle
 from labkit.cluster.waiting import waiting
 from labkit.figures.guide import Guide, Narration, listed
 from labkit.figures.panel import LEADERS, Panel
@@ -30,8 +31,6 @@ from labkit.state.declaration import Display, Show
 from labkit.state.replicas import Replica
 from labkit.state.text import cut
 
-IDLE_S = 600
-"""A tour that is not used for this long stops its processes."""
 PATIENCE_S = 2
 """A step that has waited this long says what it is waiting for."""
 DIAGRAM_EVENTS, ERROR_MAX = 1_500, 400
@@ -166,7 +165,7 @@ class LiveTour(Panel):
         self._is_disturbed = self._expects_violation = self._has_stopped = False
         self._ended_ms, self._actions_seen = 0.0, 0
         self.snapshots = [{"panel": self._snapshot()}]
-        self._close_if_idle(self.cluster)
+        self._close_when_idle(self.cluster)
 
     async def _run_step(self) -> None:
         guide, step = self._guide, self._script.steps[len(self.steps)]
@@ -255,15 +254,13 @@ class LiveTour(Panel):
         text = f"{reason} Restart the tour to get new processes."
         self._guide.abandon(Narration("The processes have stopped", text, "notice"))
 
-    def _close_if_idle(self, cluster: Cluster) -> None:
-        if cluster.is_closed:
-            return
-        left_s = cluster.used_at + IDLE_S - time.monotonic()
-        if left_s > 0:
-            self._loop.call_later(left_s, self._close_if_idle, cluster)
-        else:
-            self._stop(f"The tour was not used for {IDLE_S / 60:g} minutes.")
-            self.close()
+    def _close_when_idle(self, cluster: Cluster) -> None:
+        def expire(reason: str) -> None:
+            if not cluster.is_closed:
+                self._stop(reason)
+                self.close()
+
+        when_idle(lambda: cluster.used_at, expire)
 
     async def _restart(self) -> None:
         self._guide.abandon(Narration(self._script.title, "Starting new processes…"))
@@ -294,12 +291,21 @@ class LiveTour(Panel):
             guide.shown = guide.shown._replace(notes=(*guide.shown.notes, FREE_PLAY))
         if self._violation and guide.shown.text == _described(self._violation):
             state["violation"] = ""  # the guide says it
+        state["link"] = self._link_settings()
         state["caption"] = "Live, on Ray" if self.cluster.is_on_ray else "Live, on plain processes"
         return state | {
             "guide": guide.bar(others=others),
             "stage": self._stage,
             "isRunning": guide.is_running,
         }
+
+    def _link_settings(self) -> dict[str, float]:
+        """Return the values for the sliders, since steps and their restoration also change the links."""
+        link = asdict(self._script.link)
+        for method, ends, changes in self.cluster.link_changes:
+            if method == "set_link" and not all(ends):
+                link |= changes
+        return {"delay_ms": sum(link["delay_ms"]) / 2, "loss": link["loss"]}
 
     def _snapshot(self) -> dict[str, Any]:
         """Return the panel's state for a recording. If there is a monitor, it has nothing of the nodes."""

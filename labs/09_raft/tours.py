@@ -1,4 +1,4 @@
-"""The guided tours of lab 09: log replication (part b) on real processes."""
+"""The guided tours of lab 09: leader election (part a) and log replication (part b) on real processes."""
 
 from __future__ import annotations
 
@@ -23,6 +23,106 @@ def agreed_leader(run, ids=NODES):
 
 def others(id):
     return [other for other in NODES if other != id]
+
+
+# -- part a: election ------------------------------------------------------------------------------
+
+election = Tour(
+    "election_tour",
+    "Leader election on real processes",
+    "Five processes run Raft. Each circle shows a node's role and term, and the leader has a thick border.",
+    System.of(NODES, "Raft"),
+    needs=ELECTION,
+    link=Link(delay_ms=(1, 10)),
+)
+
+
+def victories(events):
+    """Return the (term, leader, event) of each election that was won in these events."""
+    facts = [event for event in events if event.kind == "fact"]
+    return [(event.data[0][1], event.node, event) for event in facts if event.data[0][0] == "leader of term"]
+
+
+def term_of(run, id):
+    return run.states(id)[id]["current_term"]
+
+
+@election.step("Find the leader")
+async def find(run):
+    leader = await run.until(lambda: agreed_leader(run), "all five nodes to follow one leader")
+    voters = [id for id, state in run.states().items() if state["voted_for"] == leader]
+    return (
+        f"{leader} (process {run.pid(leader)}) won term {term_of(run, leader)} with the votes of {listed(voters)}. "
+        "Its heartbeats keep resetting the election timers of the other four."
+    )
+
+
+@election.step("Kill the leader")
+async def kill_leader(run):
+    run.old = await run.until(lambda: agreed_leader(run), "all five nodes to follow one leader")
+    run.old_pid, run.old_term = run.pid(run.old), term_of(run, run.old)
+    run.cluster.crash(run.old)
+    await run.until(lambda: agreed_leader(run, others(run.old)), "the other four nodes to elect a leader")
+    killed, *_ = run.events("crash")
+    term, winner, won = victories(run.events("fact"))[-1]
+    failover_ms = max(0, won.time_us - killed.time_us) / 1000
+    run.reveal("failover_time", "fast" if failover_ms < 50 else "timeout" if failover_ms < 1_000 else "slow")
+    return (
+        f"Process {run.old_pid} was killed, so the heartbeats of {run.old} stopped. "
+        f"An election timer expired, and {winner} won term {term}, {duration(failover_ms)} after the crash."
+    )
+
+
+@election.step("Restart the old leader")
+async def restart(run):
+    saved_term = run.cluster.storage(run.old).get("current_term", 0)
+    run.expect(
+        saved_term >= run.old_term, f"{run.old} led term {run.old_term}, but its disk has term {saved_term}."
+    )
+    run.cluster.restart(run.old)
+    leader = await run.until(lambda: agreed_leader(run), "all five nodes to follow one leader")
+    outcome = "won another election" if leader == run.old else f"learned from a heartbeat that {leader} leads"
+    return (
+        f"{run.old} is now process {run.pid(run.old)}, and it started as a follower with term {saved_term} from "
+        f"its disk. It then {outcome}, so all five nodes are in term {term_of(run, leader)}."
+    )
+
+
+@election.step("Kill a majority")
+async def kill_majority(run):
+    def failed_terms():
+        for id in run.leaders():
+            is_new = term_of(run, id) > first_term
+            run.expect(not is_new, f"{id} became the leader with only two of the five nodes running.")
+            run.cluster.crash(id)  # on a busy machine, it won just before the others were killed
+            run.cluster.restart(id)
+        terms = max(state["current_term"] for state in run.states().values()) - first_term
+        return terms if terms >= 3 else None
+
+    leader = await run.until(lambda: agreed_leader(run), "all five nodes to follow one leader")
+    run.killed, survivors = sorted([leader, *others(leader)[:2]]), others(leader)[2:]
+    for id in run.killed:
+        run.cluster.crash(id)
+    first_term = max(run.cluster.storage(id).get("current_term", 0) for id in NODES)
+    terms = await run.until(failed_terms, "the two survivors to start three elections")
+    return (
+        f"{listed(run.killed)} are dead, and {listed(survivors)} went through {terms} terms in "
+        f"{duration(run.elapsed_ms)} without electing a leader. Two votes are not a majority of five, "
+        "so their terms keep rising."
+    )
+
+
+@election.step("Restart all, and check")
+async def check_election_safety(run):
+    for id in run.killed:
+        run.cluster.restart(id)
+    leader = await run.until(lambda: agreed_leader(run), "all five nodes to follow one leader")
+    won = {(term, winner) for term, winner, _ in victories(run.cluster.trace)}
+    run.expect(len(won) == len(dict(won)), "Two nodes won the same term, which violates Election Safety.")
+    return (
+        f"With a majority back, {leader} leads term {term_of(run, leader)}. "
+        f"In the whole run, {counted(len(won), 'term')} had a leader, and none had two: Election Safety held."
+    )
 
 
 # -- part b: replication ---------------------------------------------------------------------------

@@ -68,8 +68,9 @@ def measure(launcher: str, folder: Path, stack: ExitStack) -> dict[int, float]:
             for student in students:
                 student.run("import os; os.environ['LABKIT_RAY_IDLE_SECONDS'] = '0'")
         closed = pss_mb(students)
+        start = next(cell for cell in cells if "start_cluster(" in cell) + "\npanel(cluster)"
         with ThreadPoolExecutor(count) as pool:
-            list(pool.map(Student.run, students, [cells[1]] * count))
+            list(pool.map(Student.run, students, [start] * count))
         time.sleep(SAMPLE_S)  # wait for the clusters' spare node processes to start
         began, before = time.monotonic(), cpu_s(students)
         time.sleep(SAMPLE_S)

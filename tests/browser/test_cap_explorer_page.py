@@ -172,7 +172,7 @@ def test_the_explorer_runs_on_ray(notebook):
     partition_write_read_and_heal(view)
 
     view.click("Stop processes")
-    assert view.texts(".cx-words b") == ["Stopped"]
+    assert view.texts(".lk-guide-words b") == ["Stopped"]
     deadline = time.monotonic() + 60
     while any(process.exists() for process in processes):
         assert time.monotonic() < deadline, "processes outlived the explorer"

@@ -61,19 +61,22 @@ def test_the_cap_page_says_what_the_live_explorer_says(built, width):
     explorer = cap_explorer.load().cap_explorer()
     with opened(built / "cap/index.html", width) as page:
         for step in explorer.tour().steps.values():
-            page.locator(".cx-next").click()
-            assert page.locator(".cx-text").inner_text() == step.text
+            page.locator(".lk-next").click()
+            assert page.locator(".lk-guide-text").inner_text() == step.text
         button(page, "Reset").click()
         for name in "Isolate Virginia", "Write in Tokyo", "Write in Virginia":
             button(page, name).click()
-        assert page.locator(".cx-text").evaluate("text => text.getBoundingClientRect().top") >= 0
+        assert page.locator(".lk-guide-text").evaluate("text => text.getBoundingClientRect().top") >= 0
         assert page.locator(".cx-controls button:enabled").all_inner_texts() == ["Heal", "Reset"]
         button(page, "Heal").click()
-        assert "The AP store has lost the acknowledged write of €4" in page.locator(".cx-text").inner_text()
+        assert (
+            "The AP store has lost the acknowledged write of €4"
+            in page.locator(".lk-guide-text").inner_text()
+        )
         verdicts = page.locator(".cx-verdict").all_inner_texts()
         assert [text[0] for text in verdicts] == ["✓", "✕"]
         page.locator(".cx-controls").get_by_text("Reset").click()
-        assert "click a link" not in page.locator(".cx-text").inner_text()
+        assert "click a link" not in page.locator(".lk-guide-text").inner_text()
         assert page.locator(".cx-map [role=button]").count() == 0
         button(page, "Cut off Asia").press("Enter")  # this disables the button
         assert page.evaluate("document.activeElement.matches('.cx-controls button:enabled')")

@@ -15,8 +15,9 @@ from labkit.figures.assets import module, stylesheet
 from labkit.figures.display import script_text
 from labkit.figures.history import HistoryFigure
 from labkit.figures.spacetime import SpaceTime
+from labkit.figures.tour import Slides
 
-VIEWS = {"spacetime": SpaceTime.scripts, "history": HistoryFigure.scripts}
+VIEWS = {"spacetime": SpaceTime.scripts, "history": HistoryFigure.scripts, "tour": Slides.scripts}
 """The figures that are interactive without a kernel, and the files in labkit/figures/js that they need."""
 PYGMENTS_STYLE = re.compile(r"<style>pre \{ line-height.*?</style>", re.DOTALL)
 """IPython's colours for a listing. The website's theme has its own."""
@@ -42,6 +43,7 @@ def assets(folder: Path) -> list[str]:
     styles = [
         stylesheet(),
         stylesheet("replicas"),
+        stylesheet("guide"),
         listing.STYLE.removeprefix("<style>").removesuffix("</style>"),
         Path(__file__).with_name("outputs.css").read_text(encoding="utf-8"),
     ]
@@ -58,7 +60,9 @@ def without_assets(html: str) -> str:
     for view, files in VIEWS.items():
         start = f'<script type="module">\n{module(files)}\nmount('
         html = html.replace(start, f'<script type="application/json" data-lk-view="{view}">[')
-    html = html.replace(f", {script_text(stylesheet())}, render);\n</script>", "]</script>")
+    for css in (stylesheet(), stylesheet() + "".join(map(stylesheet, Slides.styles))):
+        html = html.replace(f", {script_text(css)}, render);\n</script>", "]</script>")
+    html = html.replace(" Your guess: none yet.", "")  # in a tour's narration
     html = html.replace(f"<style>{stylesheet('replicas')}</style>", "").replace(listing.STYLE, "")
     return PYGMENTS_STYLE.sub("", html)
 

@@ -13,7 +13,7 @@ from docs.website.notebooks.figures import diagram_data
 from docs.website.notebooks.outputs import Output, note
 
 LOADS_REFERENCE = frozenset({"check", "check_project", "load_project", "replay"})
-LAB_PACKAGES = ("support", "checks")
+LAB_PACKAGES = ("support", "checks", "tours")
 """These packages run the reference solution, or read its recordings."""
 READS_STATE = frozenset({
     "compare_replicas", "debug", "getsource", "handle", "observations", "observe", "panel", "show_source",
@@ -64,6 +64,8 @@ def _bound_by(node: ast.AST) -> list[str]:
 
 
 def _is_harmless(output: Output) -> bool:
+    if 'data-lk-view="tour"' in output.content:  # its snapshots have only what the tour's monitor derives
+        return True
     if output.kind == "widget" or any(mark in output.content for mark in SHOWS_STATE):
         return False
     # A diagram of running nodes has their timers and storage. A scripted one has only messages.

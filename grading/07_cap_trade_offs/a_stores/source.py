@@ -90,11 +90,20 @@ assert atomic.linearizable and atomic.mean_ms > quorum.mean_ms
 # %% [markdown]
 # ### Run it on Ray, or with your own stores
 # Every number above comes from `Node` classes running in the simulator.
-# To change where they run or which stores they are, try one of these calls in a new cell.
+# The next explorer runs the same classes on Ray, with one process for each replica and client.
+
+# %% cluster recorded=primary_backup
+on_ray = cap_explorer(on="processes")
+on_ray
+
+# %% claim solved
+assert on_ray.cp.linearizable and on_ray.ap.stale_reads > 0
+
+# %% [markdown]
+# To change which stores the explorers show, try one of these calls in a new cell.
 #
 # | call | effect |
 # |---|---|
-# | `cap_explorer(on="ray")` | runs every node as a Ray process |
 # | `cap_explorer(cp=STORES["majority"], ap=STORES["last writer wins"])` | uses your stores from labs 05 and 06 |
 # | `cap_explorer(cp=raft_store(), cp_name="Raft")` | uses your Raft store from labs 09 and 10 |
 # | `pacelc_explorer(stores={"Raft": raft_store()})` | adds your Raft store to the PACELC chart |
@@ -173,13 +182,15 @@ assert all(360 < latency_ms(op) < 400 for op in abd.history if op.outcome == "ok
 # Now all four stores go through a partition of four seconds, while Amsterdam keeps writing and Singapore keeps reading.
 # We measure three things.
 #
-# - **Availability**: the share of operations that succeed during the partition. The chart shows each success at 100% and each failure at 0%.
+# - **Availability**: the share of operations that succeed during the partition.
 # - **Latency**: the time from request to successful response.
 # - **Staleness**: how out of date a read is, measured from when its value was overwritten to when the read started.
+#
+# As in the explorer, each strip shows the outcome of a client's latest request. A green one gives its median latency.
 
 # %% chart
 one_writer = run_stores(scenarios.ONE_WRITER)
-timelines(one_writer)
+strips(one_writer)
 
 # %% [markdown]
 # The first two stores are CP.
@@ -497,7 +508,7 @@ check("7.C")
 # %% cluster recorded=primary_backup
 real = {store: await run_on_processes(store) for store in STORES}
 display(summary_table(real))
-timelines(real)
+strips(real)
 
 # %% [markdown]
 # The pattern is the same as in the simulator: the CP stores become unavailable in Singapore, and the AP stores return stale values.

@@ -528,7 +528,7 @@ assert count < 10
 # %% [markdown]
 # ## 8. On real processes
 # So far, the network and the crashes were simulated.
-# The next cells start five real processes, wait for a leader, and kill it with SIGKILL, which gives it no chance to clean up.
+# This tour runs your `Raft` in five real processes, and kills the leader with SIGKILL, which gives it no chance to clean up.
 
 # %% predict
 predict("9.L", "How long after the leader is killed is a new one elected?",
@@ -536,58 +536,17 @@ predict("9.L", "How long after the leader is killed is a new one elected?",
         options={"fast": "in under 50 ms", "timeout": "in a few hundred ms",
                  "slow": "in a second or more"})
 
-# %% cluster recorded=leader_killed
-def leader():
-    """Return (term, id) of the leader with the highest term."""
-    states = {id: cluster.observe(id) for id in cluster.system.node_ids}
-    leaders = [(state["current_term"], id) for id, state in states.items()
-               if state and state["role"].value == "leader"]
-    return max(leaders, default=(0, "n1"))
-
-cluster = start_cluster(Raft, nodes=5, delay_ms=(1, 10),
-                        recorded="leader_killed")
-await cluster.until(lambda: leader()[0])
-panel(cluster)
-
-# %% [markdown]
-# The node with the thick border is the leader.
-# Watch the terms in the panel while the next cell kills it.
-
-# %% run
-first = leader()
-cluster.crash(first[1])
-await cluster.until(lambda: leader() > first)
-killed_us = max((e.time_us for e in cluster.trace.of_kind("crash")), default=0)
-elected_us = max((e.time_us for e in elections(cluster.trace)), default=0)
-failover_ms = (elected_us - killed_us) / 1000
-reveal("failover_time",
-       "fast" if failover_ms < 50 else
-       "timeout" if failover_ms < 1_000 else "slow",
-       f"The new leader was elected {failover_ms:,.0f} ms after the crash.")
+# %% cluster recorded=election_tour
+from tours import election
+tour = await election.start()
+tour
 
 # %% claim solved
-assert any(e.node != first[1] and e.data[0][1] > first[0] for e in elections(cluster.trace))
+assert tour.passed, tour
 
 # %% [markdown]
 # Replacing a failed leader is called **failover**.
-# It normally takes about one election timeout, and longer after a split vote or on a busy machine.
-# Now we restart the killed node in a new process, with its old disk.
-
-# %% run
-cluster.restart(first[1])
-await cluster.until(
-    lambda: cluster.observe(first[1]).get("leader_id") == leader()[1])
-cluster.close()
-spacetime(cluster, title="The leader is killed and rejoins the cluster")
-
-# %% [markdown]
-# The node recovers its term and its vote from disk, starts as a follower, and learns the new term from the next heartbeat.
-# A cross marks the crash. To zoom in, point at it, hold Ctrl and scroll.
-# Find the old leader's last heartbeat and the first RequestVote after it.
-# A shorter election timeout would shrink this gap, but it would also mistake a slow leader for a crashed one more often.
-
-# %% claim solved
-assert cluster.violation is None and cluster.observe(first[1])["current_term"] > first[0]
+# A shorter election timeout would make it faster, but it would also mistake a slow leader for a crashed one more often.
 
 # %% [markdown]
 # ## 9. Measure: choosing the election timeout

@@ -7,7 +7,7 @@ const BUTTONS_PER_ROW = 6;
 /** The view of one panel. It draws `state` and sends commands; the logic is in panel.py. */
 class PanelView {
   constructor(model, el) {
-    Object.assign(this, { model, state: model.get("state"), drawn: {} });
+    Object.assign(this, { model, state: model.get("state"), drawn: {}, sliders: {} });
     this.names = this.state.nodes.map((node) => node.name);
     this.places = this.state.ring.places;
     this.build(el);
@@ -127,7 +127,7 @@ class PanelView {
 
   slider(parent, label, name, max, step, show) {
     const row = element("label", { class: "lk-slider" }, parent, label);
-    const input = element("input", { type: "range", min: 0, max, step, value: this.state.link[name] }, row);
+    const input = element("input", { type: "range", min: 0, max, step }, row);
     const output = element("span", { "aria-hidden": "true" }, row);
     const update = () => {
       output.textContent = show(Number(input.value));
@@ -135,7 +135,10 @@ class PanelView {
     };
     input.addEventListener("input", update);
     input.addEventListener("change", () => this.send("tune", name, Number(input.value)));
-    update();
+    this.sliders[name] = (value) => {
+      input.value = value;
+      update();
+    };
   }
 
   buildClient() {
@@ -178,6 +181,9 @@ class PanelView {
     this.alert.className = `lk-alert lk-callout ${state.isUnwritten ? "lk-warning" : "lk-fail"}`;
     if (this.playButton) this.drawPlayButton();
     for (const [name, made] of this.presets) setText(made, state.presets[name]);
+    for (const [name, set] of Object.entries(this.sliders)) {
+      if (isNew(this.drawn, name, state.link[name])) set(state.link[name]);
+    }
     if (isNew(this.drawn, "links", state.cuts)) this.drawLinks();
     state.nodes.forEach((node, place) => isNew(this.drawn, `node ${place}`, node) && this.drawNode(node, place));
     this.drawTables();

@@ -7,7 +7,7 @@ The grader loads ``given.py`` without this package, so the notebooks import it o
 """
 
 from experiments import scenarios
-from experiments.charts import availability_by_region, pacelc_chart, timelines
+from experiments.charts import availability_by_region, pacelc_chart, strips, timelines
 from experiments.histories import show_history
 from experiments.metrics import availability, linearizability, staleness_ms
 from experiments.outcomes import available_side, inversions, read_outcome
@@ -40,6 +40,7 @@ __all__ = [
     "show_history",
     "slug",
     "staleness_ms",
+    "strips",
     "strongest_model",
     "summary_table",
     "timelines",

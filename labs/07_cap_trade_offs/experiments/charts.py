@@ -2,17 +2,67 @@
 
 from __future__ import annotations
 
+import statistics
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
+
+from explorer.metrics import Request, strip
 
 from experiments.drawing import Row, chart_of, heatmap, titled
 from experiments.metrics import availability, during_partition, end_ms, finished, latency_ms, staleness_ms
 from experiments.runs import Run, captions
 from experiments.tables import measure, pacelc_table, summary_table
 from labkit.figures import charts
+from labkit.figures.guide import duration
 from labkit.figures.theme import BAND, INK, NODE_COLOURS, VIOLATION
 
 AXES = {"availability": "availability (%)", "latency": "latency (ms)", "staleness": "staleness (s)"}
+STRIP_COLOURS = {"fresh": "#8fd6c4", "stale": "#ffd469", "unavailable": "#f7b9b4"}
+"""The colours of the CAP explorer's strips."""
+
+
+def strips(runs: Mapping[str, Run]) -> Any:
+    """The CAP explorer's strips: what each store's clients experienced, with the partition in grey."""
+    alt = charts.enable()
+    spans = {store: list(_spans(run)) for store, run in runs.items()}
+    end_s = max(span["end"] for rows in spans.values() for span in rows)
+    x = alt.X("start:Q", title="time (s)", scale=alt.Scale(domain=[0, end_s], nice=False))
+    colours = alt.Scale(domain=list(STRIP_COLOURS), range=list(STRIP_COLOURS.values()))
+    panels = []
+    for place, (store, run) in enumerate(runs.items(), start=1):
+        time = x if place == len(runs) else x.axis(None)
+        start, end = (ms / 1000 for ms in run.scenario.partition_ms or (0, 0))
+        band = chart_of([{"start": start, "end": end}]).mark_rect(color=BAND).encode(x=time, x2="end:Q")
+        base = chart_of(spans[store]).encode(x=time, y=alt.Y("client:N", title=None))
+        bars = base.mark_bar(size=17).encode(x2="end:Q", color=alt.Color("status:N", title=None, scale=colours))
+        labels = base.mark_text(align="left", dx=4, color=INK).encode(text="label:N")
+        heading = alt.Title(store, fontSize=12, offset=2, anchor="start")
+        panels.append(alt.layer(band, bars, labels).properties(width=520, height=56, title=heading))
+    title = "What the clients saw. The grey band is the partition."
+    return titled(alt.vconcat(*panels, spacing=6), title, captions(runs.values()), repr(summary_table(runs)))
+
+
+def _spans(run: Run) -> Iterator[Row]:
+    stale, operations = staleness_ms(run), [op for op in finished(run) if end_ms(op) >= 0]
+    last_ms = max(map(end_ms, operations))
+    for client, name in run.scenario.clients.items():
+        own = [op for op in operations if op.client == client]
+        statuses = ["unavailable" if op.outcome != "ok" else "stale" if stale.get(op.id) else "fresh" for op in own]
+        requests = [
+            Request(name, op.f, None, status, max(0, end_ms(op) - latency_ms(op)), end_ms(op))
+            for op, status in zip(own, statuses, strict=True)
+        ]
+        for start_ms, until_ms, status in strip(requests, name, last_ms):
+            within = [op for op, one in zip(own, requests, strict=True) if start_ms <= one.start_ms < until_ms]
+            label = _label(status, within, stale) if within and until_ms - start_ms > last_ms / 6 else ""
+            times = {"start": round(start_ms / 1000, 3), "end": round(until_ms / 1000, 3)}
+            yield {"client": f"{name} {own[0].f}s", "status": status, "label": label, **times}
+
+
+def _label(status: str, operations: Sequence[Any], stale: Mapping[int, float]) -> str:
+    if status == "stale":
+        return f"stale by up to {duration(max(stale.get(op.id, 0) for op in operations))}"
+    return status if status == "unavailable" else duration(statistics.median(map(latency_ms, operations)))
 
 
 def timelines(runs: Mapping[str, Run]) -> Any:

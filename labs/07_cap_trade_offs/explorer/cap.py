@@ -6,10 +6,15 @@ import asyncio
 import time
 from collections import deque
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any
 
+from labkit.cluster.idle import when_idle
 from labkit.figures.display import image
+from labkit.figures.guide import Narration
 from labkit.nodes.bundle import loading
+from labkit.notebook.course.lab import is_strict
+from labkit.notebook.start_cluster import close_cluster, has_processes, on_next_cluster
 
 from . import page
 from .deployment import StoreError
@@ -20,7 +25,8 @@ from .session import DEMO_AP, DEMO_CP, TICK_MS, Contender, Session, Ticks
 from .stores import StoreLike
 from .tour import STOPS, Tour, narrate
 
-_on_ray: list[CapExplorer] = []
+STARTING = "Starting one process for each replica and client. This can take a minute."
+BEFORE_START = "Each replica and each client gets a process of its own, 20 in all. Starting them can take a minute."
 
 
 def cap_explorer(
@@ -36,18 +42,25 @@ def cap_explorer(
     - `cp`, `ap`: stores to run instead of the demonstration stores, such as ``STORES["majority"]`` or
       ``raft_store()``. The map shows the price in a replica's attribute `data`, `kept` or `value`.
     - `on`: "simulator", or "ray" for one process per replica and per client, 20 in all. They run until
-      you press "Stop processes", call ``close()``, start another explorer on Ray, or end the kernel.
+      you press "Stop processes", call ``close()``, start another cluster, or leave them alone for ten minutes.
+      With "processes", they start at the first click, on Ray if it is available.
     - `cp_name`, `ap_name`: the headings of the two stores.
     """
-    if on == "ray" and loading():  # every check reloads the learner's own cells; that must start no processes
+    if on in ("ray", "processes") and loading():  # every check reloads the learner's own cells
         on = "simulator"
-    while on == "ray" and _on_ray:
-        _on_ray.pop().close()
+    if on == "processes" and not has_processes():
+        print("Real processes are disabled or unavailable here, so this explorer runs in the simulator.")
+        on = "simulator"
+    contenders = _contender(cp, cp_name, DEMO_CP), _contender(ap, ap_name, DEMO_AP)
+    if on not in ("ray", "processes"):
+        return CapExplorer(Session(*contenders, on))
+    explorer = CapExplorer(Session(*contenders), on)
+    explorer._stop("The CAP explorer on real processes", BEFORE_START, "Start the processes")
     if on == "ray":
-        print("Starting one process for each replica and client. This can take a minute.")
-    explorer = CapExplorer(Session(_contender(cp, cp_name, DEMO_CP), _contender(ap, ap_name, DEMO_AP), on))
-    if on == "ray":
-        _on_ray.append(explorer)
+        print(STARTING)
+        explorer.perform("reset")
+    elif is_strict():
+        explorer._play_through()
     return explorer
 
 
@@ -61,10 +74,10 @@ def _contender(store: StoreLike | None, name: str | None, default: Contender) ->
 class CapExplorer:
     """The explorer. Display it to click through it, or call its methods; both act on the same session."""
 
-    def __init__(self, session: Session) -> None:
-        self.session = session
-        self._tour: Tour | None = Tour(session)
-        self._title, self._text = "The CAP explorer", page.INTRODUCTION
+    def __init__(self, session: Session, on: str = "") -> None:
+        self.session, self._on = session, on or session.on
+        self._tour = Tour(session)
+        self._start_caption, self._is_played = "", False
         self._queue: deque[Ticks] = deque()
         self._commands = 0
         self._widget: Any = None
@@ -113,7 +126,7 @@ class CapExplorer:
 
     def picture(self) -> Picture:
         """The current state as a static picture; ``picture().save("cap.svg")`` writes it to a file."""
-        return Picture(self.session, self._title)
+        return Picture(self.session, self._tour.guide.shown.title)
 
     def preview(self) -> Picture:
         """The tour's read in Singapore during the partition: what a saved notebook shows."""
@@ -123,36 +136,67 @@ class CapExplorer:
         """Stop the stores, and their processes if they run on Ray."""
         self._queue.clear()
         if not self.session.is_closed:
-            self.session.close()
-            self._title, self._text = "Stopped", "Run the cell again to start a new explorer."
-            self._redraw()
+            self._stop("Stopped", "Run the cell again to start a new explorer.")
 
     def html(self) -> str:
         """The live view as it is now."""
-        view = self.session, self._tour, self._title, self._text
-        return page.render(*view, commands=self._commands, is_busy=bool(self._queue))
+        guide = self._tour.guide
+        caption = "Reset for the tour" if guide.is_abandoned else "Restart the tour"
+        bar = guide.html(self._start_caption if self.session.is_closed else caption)
+        return page.render(self.session, bar, commands=self._commands, is_busy=bool(self._queue))
+
+    def _stop(self, title: str, text: str, start_caption: str = "") -> None:
+        """Stop the stores. With a `start_caption`, the next command starts new processes."""
+        self.session.close()
+        self._tour.guide.abandon(Narration(title, text))
+        self._start_caption = start_caption
+        self._redraw()
+
+    def _start_processes(self) -> Ticks:
+        self._start_caption = ""
+        self._tour.guide.abandon(Narration("The CAP explorer on real processes", STARTING))
+        yield
+        close_cluster()
+        self.session = session = Session(*self.session.contenders, self._on)
+        self._tour = Tour(session)
+
+        def suspend(reason: str) -> None:
+            if not session.is_closed:
+                self._queue.clear()
+                self._stop("The processes have stopped", reason, "Restart the tour")
+
+        on_next_cluster(lambda: suspend("Another cell started a new cluster."))
+        with suppress(RuntimeError):  # a script has no event loop
+            when_idle(lambda: max(side.deployment.run.used_at for side in session.sides), suspend)
+
+    def _play_through(self) -> None:
+        """Start the processes, run the whole tour, and stop them."""
+        try:
+            self.perform("reset")
+            self._tour.run()
+        finally:
+            self._is_played = True
+            self.session.close()
 
     def _ticks(self, command: Sequence[str]) -> Ticks:
-        """Run a command, and set the title and the text that explain it."""
-        self.session.require_open()
+        """Run a command, and let the guide explain it."""
+        is_reset = tuple(command) == ("reset",) or (tuple(command) == ("tour",) and not self._tour.next_stop)
         self._commands += 1
-        if tuple(command) == ("reset",) or (tuple(command) == ("tour",) and not self._is_touring):
+        if self._start_caption:
+            yield from self._start_processes()
+            if is_reset:
+                return
+        self.session.require_open()
+        if is_reset:
             self.session.reset()
-            self._tour, self._title, self._text = Tour(self.session), "The CAP explorer", page.INTRODUCTION
-        elif tuple(command) == ("tour",) and self._tour and (stop := self._tour.next_stop):
-            self._title = f"Step {len(self._tour.steps) + 1} of {len(STOPS)}: {stop.title}"
-            self._text = "Running…"
+            self._tour = Tour(self.session)
+        elif tuple(command) == ("tour",):
             yield from self._tour.advance()
-            self._text = self._tour.steps[stop.name].text
         else:
-            self._title, ticks = self._action(command)
-            self._tour, self._text = None, "Running…"
+            title, ticks = self._action(command)
+            self._tour.guide.abandon(Narration(title, "Running…"))
             yield from ticks
-            self._text = narrate(self.session)
-
-    @property
-    def _is_touring(self) -> bool:
-        return self._tour is not None and self._tour.next_stop is not None
+            self._tour.guide.abandon(Narration(title, narrate(self.session)))
 
     def _action(self, command: Sequence[str]) -> tuple[str, Ticks]:
         session = self.session
@@ -179,7 +223,7 @@ class CapExplorer:
     def _clicked(self, command: Sequence[str]) -> None:
         if list(command) == ["close"]:
             self.close()
-        elif not self.session.is_closed:
+        elif not self.session.is_closed or (self._start_caption and not self._queue):
             self._queue.append(self._ticks(command))
             if self._task is None or self._task.done():
                 self._task = asyncio.get_running_loop().create_task(self._animate())
@@ -193,10 +237,9 @@ class CapExplorer:
             except StopIteration:
                 self._queue.popleft()
             except Exception as error:  # a task has no cell in which to raise it
-                self.close()
-                self._text = (
-                    str(error) if isinstance(error, StoreError) else f"{type(error).__name__}: {error}"
-                )
+                self._queue.clear()
+                is_explained = isinstance(error, StoreError)
+                self._stop("Stopped", str(error) if is_explained else f"{type(error).__name__}: {error}")
             if len(self._queue) > 1 and self.session.on == "simulator":
                 await asyncio.sleep(0)
             else:
@@ -209,6 +252,8 @@ class CapExplorer:
             self._widget.html = self.html()
 
     def _repr_mimebundle_(self, **options: Any) -> Any:
+        if self._is_played:
+            return self.picture()._repr_mimebundle_()
         preview = self.preview()
         try:
             loop = asyncio.get_running_loop()

@@ -63,7 +63,7 @@ class Deployment:
         self._first = 0
         self._submitted: Counter[str] = Counter()
         self._finished: Counter[str] = Counter()
-        self.run: Any = _simulation(store, system) if self.is_simulated else _cluster(name, store, system)
+        self.run: Any = _simulation(store, system) if self.is_simulated else _cluster(name, store, system, on)
         try:
             for one, other in permutations(roles.keys() | ids, 2):
                 delay = delays_ms().get((region_of(one), region_of(other)))
@@ -82,6 +82,11 @@ class Deployment:
     def replicas(self) -> dict[str, tuple[str, ...]]:
         """The values that each region's replica holds: usually one, several if it keeps siblings."""
         return self.snapshots[-1].replicas
+
+    @property
+    def pids(self) -> dict[str, int]:
+        """The process id of each region's replica, if the store runs on real processes."""
+        return {} if self.is_simulated else {region: self.run.pid_of(id) for id, region in REGIONS.items()}
 
     def initialize(self) -> None:
         """Heal the network, write the first price and let it spread. Earlier operations are forgotten."""
@@ -185,8 +190,8 @@ def _simulation(store: StoreLike, system: System) -> Simulation:
     return Simulation(program, system, link=LinkSettings(delay_ms=(0.5, 1.0)), events_max=2_000_000)
 
 
-def _cluster(name: str, store: StoreLike, system: System) -> Any:
-    if find_spec("ray") is None:
+def _cluster(name: str, store: StoreLike, system: System, on: str) -> Any:
+    if on == "ray" and find_spec("ray") is None:
         raise StoreError(
             'Ray is not installed here. Call cap_explorer() without on="ray": '
             "the simulator runs the same classes."
@@ -195,7 +200,8 @@ def _cluster(name: str, store: StoreLike, system: System) -> Any:
     from labkit.cluster.ray_refusals import WITHOUT
 
     try:
-        return Cluster(_program(store), system, launcher="ray", link=LinkSettings(delay_ms=(0, 0)))
+        launcher = "ray" if on == "ray" else "either"
+        return Cluster(_program(store), system, launcher=launcher, link=LinkSettings(delay_ms=(0, 0)))
     except ProgramError as error:
         raise StoreError(
             f"{name} can run only in the simulator. Ray needs classes that are defined at the top level "

@@ -15,11 +15,11 @@ from .metrics import DEFINITIONS, Report, strip
 from .picture import LEGEND, MARKER_LEGEND, VERDICTS, figures_of
 from .regions import NAMES, components
 from .session import READ_EVERY_MS, Session, Side
-from .tour import STOPS, Tour
+from .tour import INTRODUCTION as INTRODUCTION
 
-INTRODUCTION = (
-    "Two stores keep the price of tea in five regions. When the network breaks, a CP store stays consistent "
-    "and an AP store stays available. Take the tour, or click a link to cut it and use the buttons below."
+BACKGROUND_READS = (
+    f"The strips and figures also count background reads: for a second after each action, "
+    f"every region reads every {READ_EVERY_MS} ms."
 )
 STATIC_NOTE = "<p><i>This is a static picture of a simulated run. Run the cell to use the controls.</i></p>"
 
@@ -29,10 +29,8 @@ def element(name: str, content: Iterable[str] | str = "", /, **attributes: Any) 
     return tag(name, "".join(content) or " ", **attributes)
 
 
-def render(
-    session: Session, tour: Tour | None, title: str, text: str, *, commands: int, is_busy: bool
-) -> str:
-    """The whole view. `tour` is None once the user has left the tour.
+def render(session: Session, guide: str, *, commands: int, is_busy: bool) -> str:
+    """The whole view, below the markup of the tour's `guide`.
 
     The number of `commands` so far makes every answer to a click differ, which ends the view's busy state.
     """
@@ -41,11 +39,12 @@ def render(
     network = clean(session.describe_network())
     parts = [
         tag("svg", drawing.patterns(), class_="cx-patterns", aria_hidden="true"),
-        _guide(session, tour, title, text),
+        guide,
         element("div", maps, class_="cx-columns"),
         element("div", network, class_="cx-network", data_partitioned=is_partitioned),
         "" if session.is_closed else _controls(session),
         element("div", [_results(session, side) for side in session.sides], class_="cx-columns"),
+        element("div", BACKGROUND_READS, class_="cx-note-reads lk-caption"),
         _legend(session),
     ]
     state = {"data_commands": commands, "data_closed": session.is_closed or None}
@@ -56,22 +55,6 @@ def _button(text: str, *command: str, **attributes: Any) -> str:
     return element("button", clean(text), type="button", data_command=json.dumps(command), **attributes)
 
 
-def _guide(session: Session, tour: Tour | None, title: str, text: str) -> str:
-    done = len(tour.steps) if tour else 0
-    if tour and tour.next_stop:
-        caption = f"{'Next' if done else 'Start the tour'}: {tour.next_stop.title}"
-    else:
-        caption = "Restart the tour" if tour else "Reset for the tour"
-    dots = [element("i", data_done=index < done) for index in range(len(STOPS))]
-    action = [_button(caption, "tour", class_="cx-next lk-primary"), element("span", dots, class_="cx-dots")]
-    words = [element("b", clean(title)), element("div", clean(text), class_="cx-text")]
-    parts = [
-        element("div", words, class_="cx-words", role="status"),
-        "" if session.is_closed else element("div", action, class_="cx-action"),
-    ]
-    return element("div", parts, class_="cx-guide lk-callout")
-
-
 def _controls(session: Session) -> str:
     def row(name: str, buttons: Iterable[str]) -> str:
         return element("div", [element("span", clean(name)), *buttons], class_="cx-row", role="group")
@@ -80,7 +63,7 @@ def _controls(session: Session) -> str:
         return [_button(region, command, region, aria_label=f"{name} {region}") for region in NAMES]
 
     network = [_button("Cut off Asia", "asia"), _button("Heal", "heal"), _button("Reset", "reset")]
-    if session.on == "ray":
+    if session.on != "simulator":
         network.append(_button("Stop processes", "close"))
     rows = [
         row(f"Write {session.next_value} in", per_region("write", "Write in")),
@@ -100,6 +83,9 @@ def _map(session: Session, side: Side, index: int) -> str:
             "svg", drawing.draw_map(session, side, -index), viewBox=f"0 0 {WIDTH} {MAP_HEIGHT}", role="group"
         ),
     ]
+    if pids := side.deployment.pids:
+        text = ", ".join(f"{region} {pid}" for region, pid in pids.items())
+        parts.append(element("div", clean(f"Process ids of the replicas: {text}"), class_="lk-caption"))
     return element("div", parts, class_="cx-store cx-map", role="group", aria_label=f"{side.name}: replicas")
 
 
@@ -146,11 +132,11 @@ def _legend(session: Session) -> str:
         element("span", [tag("svg", rect(0, 0, 22, 13, drawing.fill(name)), width=22, height=13), name])
         for name in LEGEND
     ]
-    where = "Ray processes, with measured delays added" if session.on == "ray" else "the simulator"
+    where = "the simulator" if session.on == "simulator" else "real processes, with measured delays added"
     notes = {
         "Strips": (
-            f"For a second after each action, every region also reads every {READ_EVERY_MS} ms, "
-            "one request at a time. Its strip shows the outcome of its latest request. The clock stops between actions."
+            "A region sends one request at a time, and its strip shows the outcome of the latest one. "
+            "The clock stops between actions."
         ),
         "Links": "Each label is a measured round-trip time. A cut link drops all messages in both directions.",
         **DEFINITIONS,

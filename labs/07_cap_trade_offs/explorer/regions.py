@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from functools import cache
 from itertools import combinations
 
+from labkit.figures.guide import listed as listed
 from labkit.notebook.datasets import one_way_ms
 
 REGIONS = {"n1": "Amsterdam", "n2": "Virginia", "n3": "São Paulo", "n4": "Tokyo", "n5": "Singapore"}
@@ -67,9 +68,3 @@ def region_of(member: str) -> str:
 def delays_ms() -> dict[tuple[str, str], float]:
     """The one-way delay between any two different regions: half of the measured round trip."""
     return one_way_ms(AZURE_NAMES)
-
-
-def listed(names: Iterable[str]) -> str:
-    """Join names as in a sentence: "A, B and C"."""
-    *first, last = names
-    return f"{', '.join(first)} and {last}" if first else last

@@ -137,8 +137,8 @@ class Session:
     """The state of the explorer: two stores, the links that are cut, and a clock."""
 
     def __init__(self, cp: Contender = DEMO_CP, ap: Contender = DEMO_AP, on: str = "simulator") -> None:
-        if on not in ("simulator", "ray"):
-            raise ValueError(f'on must be "simulator" or "ray", not {on!r}.')
+        if on not in ("simulator", "ray", "processes"):
+            raise ValueError(f'on must be "simulator" or "ray" (or "processes", which needs no Ray), not {on!r}.')
         self.contenders, self.on, self.is_closed = (cp, ap), on, False
         self.sides: list[Side] = []
         try:
@@ -198,7 +198,7 @@ class Session:
     def finish(self, ticks: Ticks) -> None:
         """Run an action to its end: instantly in the simulator, in real time on Ray."""
         for _ in ticks:
-            if self.on == "ray":
+            if self.on != "simulator":
                 time.sleep(TICK_MS / 1000)
 
     def describe_network(self) -> str:

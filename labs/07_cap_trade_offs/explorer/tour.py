@@ -5,9 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from labkit.figures.guide import Guide, Narration, duration
+
 from .metrics import Report, Request
 from .regions import ASIA, links_around, listed
 from .session import Session, Side, Ticks
+
+INTRODUCTION = (
+    "Two stores keep the price of tea in five regions. When the network breaks, a CP store stays consistent "
+    "and an AP store stays available. Take the tour, or click a link to cut it and use the buttons below."
+)
 
 
 class Stop(NamedTuple):
@@ -46,6 +53,7 @@ class Tour:
     def __init__(self, session: Session) -> None:
         self.session = session
         self.steps: dict[str, Step] = {}
+        self.guide = Guide([stop.title for stop in STOPS], Narration("The CAP explorer", INTRODUCTION))
 
     @property
     def cp(self) -> Report:
@@ -60,13 +68,14 @@ class Tour:
     @property
     def next_stop(self) -> Stop | None:
         """The step that comes next, or None at the end."""
-        return STOPS[len(self.steps)] if len(self.steps) < len(STOPS) else None
+        return STOPS[len(self.steps)] if self.guide.has_next else None
 
     def advance(self) -> Ticks:
         """Run the next step."""
         stop, session = self.next_stop, self.session
         if stop is None:
             return
+        self.guide.begin()
         if stop.region:
             yield from (session.read if stop.action == "read" else session.write)(stop.region)
         else:
@@ -74,23 +83,18 @@ class Tour:
         cp, ap = map(session.outcome, session.sides)
         text = " ".join(filter(None, [narrate(session), _lesson(stop, session)]))
         self.steps[stop.name] = Step(stop.title, text, cp, ap)
+        self.guide.finish(text)
 
     def run(self, until: str = STOPS[-1].name) -> Tour:
         """Run all steps up to and including the one named `until`."""
         if until not in (names := [stop.name for stop in STOPS]):
             raise ValueError(f"The tour has no step {until!r}. Its steps are: {', '.join(names)}.")
-        while until not in self.steps:
+        while until not in self.steps and self.next_stop:
             self.session.finish(self.advance())
         return self
 
     def __repr__(self) -> str:
-        steps = enumerate(self.steps.values(), start=1)
-        return "\n".join(f"{number}. {step.title}. {step.text}" for number, step in steps)
-
-
-def duration(ms: float) -> str:
-    """A latency with a sensible precision."""
-    return f"{ms / 1000:.1f} s" if ms >= 999.5 else f"{ms:.0f} ms" if ms >= 9.95 else f"{ms:.1f} ms"
+        return self.guide.text()
 
 
 def narrate(session: Session) -> str:

@@ -18,7 +18,7 @@ class ExplorerWidget(Linked):
     Like labkit's panel, it replaces a static picture only while its kernel is alive.
     """
 
-    _esm = module(("core",)) + Path(__file__).with_name("explorer.js").read_text(encoding="utf-8")
-    _css = stylesheet() + STYLESHEET.read_text(encoding="utf-8")
+    _esm = module(("core", "guide")) + Path(__file__).with_name("explorer.js").read_text(encoding="utf-8")
+    _css = stylesheet() + stylesheet("guide") + STYLESHEET.read_text(encoding="utf-8")
     html = traitlets.Unicode().tag(sync=True)
     child = traitlets.Unicode().tag(sync=True)

@@ -215,7 +215,7 @@ def solve_exercises(students):
     if FULL:
         for student, outputs in zip(students, run_all(students), strict=True):
             assert "✓" in outputs
-            assert student.evaluate("cluster.violation is None and len(elections(cluster.trace)) > 1")
+            assert student.evaluate("tour.passed", "await tour.play()")
             assert student.evaluate("__import__('ray').is_initialized()")
     students[-1].edit({LAB.ids[cells[0]]: cells[0].released})
     for student in students:

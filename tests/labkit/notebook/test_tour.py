@@ -12,10 +12,11 @@ from typing import Any
 import pytest
 
 from labkit import System, Tour
+from labkit.cluster import idle
 from labkit.cluster.recording import load_recording
 from labkit.figures.replicas import markup
 from labkit.loading.bundle import Bundle
-from labkit.notebook import tour_panel, tour_script
+from labkit.notebook import tour_script
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.tour import Run
 from labkit.notebook.tour_panel import LiveTour
@@ -187,12 +188,12 @@ def test_an_idle_tour_stops_and_can_be_restarted(monkeypatch: pytest.MonkeyPatch
             while "was not used" not in guide(live):  # refreshing the panel is not a use
                 await asyncio.sleep(0.02)
         assert first.is_closed
-        monkeypatch.setattr(tour_panel, "IDLE_S", 600)
+        monkeypatch.setattr(idle, "TOUR_IDLE_S", 600)
         await click(live)
         await click(live)
         assert live.cluster is not first
 
-    monkeypatch.setattr(tour_panel, "IDLE_S", 0.3)
+    monkeypatch.setattr(idle, "TOUR_IDLE_S", 0.3)
     assert played(script(write), act).passed
 
 

@@ -1,0 +1,86 @@
+"""The guided tour of lab 00: the naive election survives a crash, but not a partition."""
+
+from __future__ import annotations
+
+from labkit import Link, System, Tour
+from labkit.notebook.tour import duration
+
+NODES = ("n1", "n2", "n3", "n4", "n5")
+LEFT, RIGHT = NODES[:2], NODES[2:]
+
+
+def show_crew(_id, state, show):
+    show.field("captain", "follows", agrees=True)
+    show.field("heard", "does not suspect")
+    show.leads(state["role"] == "captain")
+
+
+naive_election = Tour(
+    "naive_election_tour",
+    "Five nodes choose a leader",
+    "Each circle is a process, labelled with its process id (pid), and each line is a network link. "
+    "The leader is labelled “captain”.",
+    System.of(NODES, "Crew"),
+    link=Link(delay_ms=(2, 12)),
+    display=show_crew,
+)
+
+
+def all_follow(run, leader, ids=NODES):
+    captains = [state["captain"] for state in run.states(*ids).values()]
+    return captains == [leader] * len(ids)
+
+
+@naive_election.step("Watch the heartbeats")
+async def watch(run):
+    await run.sleep(1000)
+    heartbeats, elapsed_ms = len(run.sent("Hello")), run.elapsed_ms
+    await run.until(lambda: all_follow(run, "n1"), "all nodes to follow n1")
+    return (
+        f"The nodes sent {heartbeats} heartbeats in {duration(elapsed_ms)}. "
+        "All five follow n1, the lowest-numbered node."
+    )
+
+
+@naive_election.step("Kill n1")
+async def kill(run):
+    run.cluster.crash("n1")
+    await run.until(lambda: all_follow(run, "n2", NODES[1:]), "the others to follow n2")
+    run.reveal("after_crash", "timeout")
+    return (
+        f"Process {run.pid('n1')} was killed, and {duration(run.elapsed_ms)} later the other four all followed n2. "
+        "There was no vote: each of them timed out on n1 and reached the same conclusion."
+    )
+
+
+@naive_election.step("Restart n1")
+async def restart(run):
+    run.cluster.restart("n1")
+    await run.until(lambda: all_follow(run, "n1"), "all nodes to follow n1")
+    return (
+        f"n1 is back as process {run.pid('n1')}, and its heartbeats made it the leader again within "
+        f"{duration(run.elapsed_ms)}. So far, the protocol seems to work."
+    )
+
+
+@naive_election.step("Partition the network")
+async def partition(run):
+    run.cluster.partition(LEFT, RIGHT)
+    await run.until(
+        lambda: all_follow(run, "n1", LEFT) and all_follow(run, "n3", RIGHT), "each side to settle"
+    )
+    run.reveal("leaders_in_partition", "two")
+    return (
+        f"{duration(run.elapsed_ms)} after the links were cut, n3, n4 and n5 had timed out on n1 and n2, and "
+        "followed n3. But n1 is still running and still leads its side, so there are two leaders."
+    )
+
+
+@naive_election.step("Heal, and check")
+async def heal(run):
+    run.cluster.heal()
+    await run.until(lambda: all_follow(run, "n1"), "all nodes to follow n1")
+    return (
+        f"All five nodes followed n1 again {duration(run.elapsed_ms)} after the network healed. "
+        "But the protocol is wrong: during the partition, it broke the rule “at most one leader”."
+    )

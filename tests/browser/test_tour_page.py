@@ -1,0 +1,82 @@
+"""A tour in JupyterLab: live and recorded, with only the keyboard, in both themes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+pytest.importorskip("playwright.sync_api", reason="needs Playwright, which is not installed")
+
+from playwright.sync_api import Locator, expect
+
+from tests.browser.accessibility import needs_axe, violations_in
+from tests.browser.acts import evaluate, output_of, press, write_notebook
+from tests.browser.course import copy_course
+from tests.browser.harness import WHOLE, Notebook, chromium, jupyterlab, open_notebook
+
+pytestmark = [pytest.mark.browser, pytest.mark.lab("00")]
+
+WAIT_MS = 180_000
+CELLS = (
+    "from labkit import check\nfrom tours import naive_election\nawait naive_election.start(recorded=True)",
+    "tour = await naive_election.start()\ntour",
+    "has_run_all = True",
+)
+
+
+@pytest.fixture(scope="module")
+def notebook(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Notebook]:
+    labs = copy_course(tmp_path_factory.mktemp("course"))
+    write_notebook(labs / "00_start_here" / "tour.ipynb", *CELLS)
+    with pytest.MonkeyPatch.context() as settings:
+        settings.setenv("LABKIT_CLUSTER", "subprocess")
+        with jupyterlab(labs, WHOLE) as lab, chromium() as browser:
+            opened = open_notebook(browser, lab, "00_start_here/tour.ipynb")
+            assert opened.run_all(), opened.errors()
+            yield opened
+            assert opened.console_errors == []
+            opened.close()
+
+
+def advance(tour: Locator) -> str:
+    """Press the tour's button, and return the narration that follows."""
+    stage = tour.get_attribute("data-stage") or ""
+    press(tour.locator(".lk-next"), "Enter")
+    expect(tour).not_to_have_attribute("data-stage", stage, timeout=WAIT_MS)
+    expect(tour.locator(".lk-next")).to_be_focused()
+    return tour.locator(".lk-guide-words").inner_text()
+
+
+def test_a_recorded_tour_says_so_and_shows_the_state_of_each_step(notebook: Notebook) -> None:
+    tour = output_of(notebook, 0).locator(".lk-tour")
+    assert "recording of the reference solution" in tour.inner_text()
+    advance(tour)
+    assert "Step 2 of 5: Kill n1" in advance(tour)
+    assert tour.locator(".lk-circle[data-status=down]").count() == 1
+    press(tour.get_by_role("button", name="Back"), "Enter")
+    assert tour.locator(".lk-circle[data-status=down]").count() == 0
+
+
+def test_a_live_tour_waits_for_clicks_and_follows_free_play(notebook: Notebook) -> None:
+    assert evaluate(notebook, "has_run_all, tour.steps") == "(True, [])"
+    tour = output_of(notebook, 1).locator(".lk-tour")
+    pid = evaluate(notebook, "tour.cluster.pid_of('n1')")
+    expect(tour.locator(".lk-pid").first).to_have_text(f"pid {pid}")
+    advance(tour)
+    press(tour.get_by_role("button", name="Crash n1"), "Enter")
+    expect(tour.get_by_role("status")).to_contain_text(f"n1 (process {pid}) was killed", timeout=WAIT_MS)
+    assert "the tour restarted n1" in advance(tour)
+    assert "two leaders" in [advance(tour) for _ in range(3)][1]
+    assert evaluate(notebook, "tour.passed") == "True"
+
+    evaluate(notebook, "tour.close()")
+    expect(tour.get_by_role("status")).to_contain_text("The processes have stopped", timeout=WAIT_MS)
+    assert "Five nodes choose a leader" in advance(tour)
+    assert evaluate(notebook, "tour.cluster.is_closed") == "False"
+
+
+@needs_axe
+@pytest.mark.parametrize("cell", [0, 1])
+def test_axe_finds_no_accessibility_violations_in_a_tour(notebook: Notebook, cell: int) -> None:
+    assert violations_in(output_of(notebook, cell).locator(".lk-tour")) == []
