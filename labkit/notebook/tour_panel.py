@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import asyncio
 import time
+from bisect import bisect_left
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import asdict
+from operator import itemgetter
 from typing import Any, NamedTuple
 
 from labkit.cluster import Cluster, ClusterError
@@ -23,7 +25,7 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes import stops
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, Violation
 from labkit.nodes.message import NodeId
-from labkit.nodes.trace import Trace
+from labkit.nodes.trace import KIND, NODE, TIME, Trace
 from labkit.notebook.start_cluster import only_cluster
 from labkit.notebook.tour_recording import RecordedTour, revealed
 from labkit.notebook.tour_script import Run, Script, State, StepFailed
@@ -33,8 +35,7 @@ from labkit.state.text import cut
 
 PATIENCE_S = 2
 """A step that has waited this long says what it is waiting for."""
-DIAGRAM_EVENTS, ERROR_MAX = 1_500, 400
-FAULTS = ("crash", "pause", "resume", "start", "net")
+DIAGRAM_EVENTS, ERROR_MAX = 500, 400
 FREE_PLAY = "You can now play freely: click a node to kill its process, or a link to cut it."
 
 
@@ -106,19 +107,20 @@ class LiveTour(Panel):
             self.close()
 
     def diagram(self) -> SpaceTime:
-        """Draw the end of the latest step, or the events that led to a violation."""
+        """Draw the events that led to a violation, or else the beginning of the latest step."""
         trace, violation = self.cluster.trace, self._violation
-        end = violation.at + 1 if violation else self._diagram_end(trace)
-        start = max(0, end - DIAGRAM_EVENTS)
-        faults = [row for row in trace.rows[:start] if row[1] in FAULTS]
-        if faults:  # they are still in effect when the excerpt begins
-            faults = [(trace.rows[start][0], *row[1:]) for row in faults]
-        title = "The events before the violation" if violation else "The end of the latest step"
-        return spacetime(Trace(trace.nodes, [*faults, *trace.rows[start:end]]), title=title)
-
-    def _diagram_end(self, trace: Trace) -> int:
-        end_us = self._ended_ms * 1000 * self.cluster.time_scale
-        return sum(row[0] <= end_us for row in trace.rows)
+        if violation:
+            start, end = max(0, violation.at + 1 - DIAGRAM_EVENTS), violation.at + 1
+        else:
+            start = bisect_left(
+                trace.rows, self._began_ms * 1000 * self.cluster.time_scale, key=itemgetter(TIME)
+            )
+            end = start + DIAGRAM_EVENTS
+        title = "The events before the violation" if violation else "The beginning of the latest step"
+        rows = trace.rows[start:end]
+        earlier = [(row[TIME], *fault[1:]) for row in rows[:1] for fault in _lasting(trace.rows[:start])]
+        title += " (earlier faults are drawn at the left edge)" * bool(earlier)
+        return spacetime(Trace(trace.nodes, [*earlier, *rows]), title=title)
 
     def close(self) -> None:
         """Stop the processes."""
@@ -163,14 +165,15 @@ class LiveTour(Panel):
         self._run, self._faults = Run(self.cluster, self), Faults.of(self.cluster)
         self._script_changes: list[Any] = []
         self._is_disturbed = self._expects_violation = self._has_stopped = False
-        self._ended_ms, self._actions_seen = 0.0, 0
-        self.snapshots = [{"panel": self._snapshot()}]
+        self._began_ms, self._actions_seen = 0.0, 0
+        self.snapshots: list[dict[str, Any]] = [{"panel": self._snapshot()}]
         self._close_when_idle(self.cluster)
 
     async def _run_step(self) -> None:
         guide, step = self._guide, self._script.steps[len(self.steps)]
         guide.begin()
         self._expects_violation |= step.expects_violation
+        self._began_ms = self.cluster.now_ms
         self._push()
         notes: list[str] = []
         reveals: list[tuple[str, Any]] = []
@@ -194,8 +197,7 @@ class LiveTour(Panel):
             notes.append("Your own faults may have caused this. Restart the tour to run it without them.")
         guide.finish(text, tone, notes)
         self._script_changes += self.cluster.link_changes[first_change:]
-        self._faults, self._ended_ms = Faults.of(self.cluster), self.cluster.now_ms
-        self._actions_seen = len(self.actions)
+        self._faults, self._actions_seen = Faults.of(self.cluster), len(self.actions)
         self.snapshots.append({"panel": self._snapshot(), "text": text, "tone": tone, "reveals": reveals})
         self._stage += 1
         self._push()
@@ -376,6 +378,13 @@ class LiveTour(Panel):
 
     def __repr__(self) -> str:
         return f"{self._script.title}\n{self._guide.text() or self._script.introduction}"
+
+
+def _lasting(rows: list[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
+    """Return the link changes among `rows`, and the crashes and pauses that have not been undone."""
+    latest = {row[NODE]: row for row in rows if row[KIND] in ("start", "crash", "pause", "resume")}
+    stopped = [row for row in latest.values() if row[KIND] in ("crash", "pause")]
+    return [*(row for row in rows if row[KIND] == "net"), *stopped]
 
 
 def _described(violation: Violation) -> str:

@@ -33,6 +33,19 @@ def test_a_space_time_diagram_can_be_stepped_through(page):
     expect(diagram.locator(".lk-what")).to_have_text(first)
 
 
+def test_a_tour_steps_through_its_recording(page, built_site):
+    tab = page.context.browser.new_page()
+    tab.goto((built_site / "labs/00_start_here/00_start_here.html").as_uri())
+    tour = tab.locator(".lk-tour")
+    expect(tour).to_contain_text("This is a recording")
+    for _ in range(4):
+        tour.locator(".lk-next").click()
+    expect(tour.get_by_role("status")).to_contain_text("there are two leaders")
+    expect(tour.locator(".lk-circle[data-leads=true]")).to_have_count(2)
+    assert "Your guess" not in tour.inner_text()
+    tab.close()
+
+
 def test_the_answer_to_a_prediction_is_hidden_until_it_is_opened(page):
     answers = page.get_by_text(re.compile("Outcome:"))
     expect(answers).to_have_count(page.locator(".lk-question").count())
