@@ -102,6 +102,7 @@ def _save_at_end(cluster: Any, path: Path) -> None:
     close: Callable[[], None] = cluster.close
 
     def save_and_close() -> None:
+        cluster.close = close  # closing it again, perhaps in another folder, saves nothing
         path.parent.mkdir(exist_ok=True)
         cluster.save_recording(path)
         raw = json.loads(path.read_text(encoding="utf-8"))
