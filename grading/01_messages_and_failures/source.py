@@ -635,46 +635,16 @@ check("1.D")
 
 # %% [markdown]
 # ## 8. On real processes
-# The next cell runs your server and client as two processes, over links that lose 20% of the messages.
-# Partway through 15 orders, it kills the server with SIGKILL and starts a new process with the same storage.
+# Now your `DurableServer` and your `RetryingClient` each run in their own process.
+# In this tour, you drop replies, kill the server with SIGKILL, and start a new process with the same storage.
 
-# %% cluster recorded=power_cut
-evening = [("append", "table 4", f"#{n};") for n in range(1, 16)]
-cluster = start_cluster(DurableServer, nodes=1, client=RetryingClient,
-                        workload={"c1": evening[:8]}, gap_ms=60, loss=0.2,
-                        recorded="power_cut")
-await cluster.until(lambda: len(cluster.history) >= 6)
-cluster.crash("n1")
-cluster.restart("n1")
-await cluster.until(lambda: cluster.observe("n1"))  # the new process is up
-for order in evening[8:]:
-    cluster.invoke("c1", *order)
-ended = lambda: sum(bool(op.returned_us) for op in cluster.history)
-await cluster.until(lambda: ended() >= 15)
-tab = dict(cluster.observe("n1").get("tabs", ())).get("table 4", "")
-cluster.close()
-
-# %% [markdown]
-# Each bar below is one operation, from its invocation to its response.
-# The grey band marks the time when the server was down.
-# If the client gave up on an operation, its bar is open on the right, because it could still take effect.
-# The client's later operations may overlap it, so they continue in a new row, labelled `c1/2`.
-#
-# Compare the operations with the final tab, printed below the figure.
-# Every acknowledged order appears exactly once, despite the retries and the crash.
-# An order with an unknown outcome appears either once or not at all.
-
-# %% run
-history_figure(cluster, title="Operations before and after a crash")
-
-# %% run
-unknown = [op.value for op in cluster.history if op.outcome != "ok"]
-print("final tab:      ", tab)
-print("unknown outcome:", " ".join(unknown) or "none")
+# %% cluster recorded=retries_tour
+from tours import retries
+tour = await retries.start()
+tour
 
 # %% claim solved
-assert len(cluster.history) == 15 and len(cluster.trace.of_kind("crash")) == 1
-assert all(tab.count(op.value) in ((1,) if op.outcome == "ok" else (0, 1)) for op in cluster.history)
+assert tour.passed, tour
 
 # %% [markdown]
 # ## 9. The cost of message loss

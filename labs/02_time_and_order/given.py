@@ -17,7 +17,7 @@ from functools import partial
 from math import floor, inf
 from typing import Any, ClassVar
 
-from labkit import Node, NodeId, message, unwritten
+from labkit import Client, Node, NodeId, Operation, message, unwritten
 
 Stamp = int | tuple[int, ...]
 
@@ -168,6 +168,102 @@ class LongHybridClerk(HybridClerk):
     """A HybridClerk that runs for a few seconds, for use on real processes."""
 
     events, pace_ms = 40, (20, 60)
+
+
+# -- part clocks: the guided tour -------------------------------------------------------------------
+
+
+@message
+class Dispatch:
+    """Client to node: send a message to `receiver`. `number` is the client's request number."""
+
+    number: int
+    receiver: str
+
+
+@message
+class Timestamped:
+    """The message that `client` asked for, with the log entry of its send event."""
+
+    client: str
+    number: int
+    sent: Entry
+
+
+@message
+class Timestamps:
+    """Receiver to client: the physical and the hybrid timestamps of a message, each as (send, receive)."""
+
+    number: int
+    physical: tuple[int, int]
+    hybrid: tuple[int | tuple[int, ...], int | tuple[int, ...]]
+
+    def short_form(self) -> str:
+        return f"sent {self.hybrid[0]}, received {self.hybrid[1]}"
+
+
+class OnDemandClerk(HybridClerk):
+    """A HybridClerk that sends a message only when a client asks for one.
+
+    `stamps` lists the timestamps of its events, and `physical` is its physical time at the latest one.
+    """
+
+    def on_start(self) -> None:
+        super().on_start()
+        self.cancel_timer("next")
+        self.stamps: list[Stamp] = []
+        self.physical = 0
+
+    def on_message(self, source: NodeId, message: Any) -> None:
+        match message:
+            case Dispatch(number, receiver):
+                sent = self._note("sends", self.id, number)
+                self.send(receiver, Timestamped(source, number, sent))
+            case Timestamped(client, number, sent):
+                received = self._note("gets", source, number, sent.stamp)
+                self.send(client, Timestamps(number, (sent.wall, received.wall), (sent.stamp, received.stamp)))
+            case _:
+                super().on_message(source, message)
+
+    def _note(self, kind: str, writer: str = "", number: int = 0, received: Any = None) -> Entry:
+        entry = super()._note(kind, writer, number, received)
+        self.stamps.append(entry.stamp)
+        self.physical = entry.wall
+        return entry
+
+    def __display__(self, show: Any) -> None:
+        show.log("stamps", "hybrid timestamps of each node's events", agrees=False)
+        show.field("physical", "physical clock at the latest event")
+        super().__display__(show)
+
+
+class Dispatcher(Client):
+    """Runs the operation ("send", sender, receiver). Its result is the message's Timestamps."""
+
+    timeout_ms = 10_000
+
+    def on_start(self) -> None:
+        self.number = 0
+        self.pending: Operation | None = None
+
+    def on_invoke(self, operation: Operation) -> None:
+        if operation.key not in self.peers or operation.value not in self.peers:
+            self.fail(operation)
+            return
+        self.number, self.pending = self.number + 1, operation
+        self.send(operation.key, Dispatch(self.number, operation.value))
+        self.set_timer("timeout", self.timeout_ms)
+
+    def on_message(self, source: NodeId, message: Any) -> None:
+        if self.pending is not None and message.number == self.number:
+            self.cancel_timer("timeout")
+            self.complete(self.pending, message)
+            self.pending = None
+
+    def on_timer(self, name: str) -> None:
+        if self.pending is not None:
+            self.give_up(self.pending)
+            self.pending = None
 
 
 # -- part clocks: the opening story, and what is drawn ----------------------------------------------

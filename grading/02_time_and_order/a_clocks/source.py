@@ -377,34 +377,24 @@ assert 0.3 < broken < 0.37 and share[HybridClerk] == 0
 
 # %% [markdown]
 # ## 6. On real processes
-# Now we run five processes, with n2's clock 40 ms fast and n3's clock 25 ms slow.
-# We kill n5 partway through.
-# The others are unaffected, because a logical clock never waits for another node.
+# Now three processes run your hybrid clock, and send a message whenever the client c1 asks for one.
+# In this tour, you change a physical clock while they run, and compare the two kinds of timestamp.
 
-# %% cluster recorded=wrong_walls
-cluster = start_cluster(LongHybridClerk, nodes=5, delay_ms=(1, 15),
-                        recorded="wrong_walls")
-cluster.set_clock("n2", skew_ms=40)
-cluster.set_clock("n3", skew_ms=-25)
-events_done = lambda id: cluster.observe(id).get("own", 0)
-await cluster.until(lambda: events_done("n5") >= 20)
-cluster.crash("n5")
-survivors = ("n1", "n2", "n3", "n4")
-await cluster.until(lambda: all(events_done(id) == 40 for id in survivors))
-cluster.close()
-count = inversions(cluster)
-for clock in ("physical", "hybrid"):
-    print(f"{clock} timestamps: {count[clock]} of {count['messages']} "
-          "messages inverted")
-
-# %% [markdown]
-# With physical timestamps, a message is inverted when the sender's clock is ahead of the receiver's by more than the delay.
-# The count can vary from run to run.
-# With hybrid timestamps it is always zero, although the nodes never synchronize their physical clocks.
-# That is why `labkit` itself uses a hybrid clock to merge the traces of a cluster's nodes.
+# %% cluster recorded=clocks_tour
+from tours import clocks
+tour = await clocks.start()
+tour
 
 # %% claim solved
-assert count["messages"] > 0 and count["hybrid"] == 0
+assert tour.passed, tour
+
+# %% [markdown]
+# With physical timestamps, a message is inverted when the sender's clock is ahead of the receiver's
+# by more than the delay.
+# With hybrid timestamps it never is, although the nodes do not synchronize their physical clocks.
+# That is why `labkit` itself uses a hybrid clock to merge the traces of a cluster's nodes.
+#
+# There is a price: one fast clock drags `l` ahead on every node that hears from it, until physical time catches up.
 
 # %% [markdown]
 # ## 7. The cost of clock skew

@@ -502,30 +502,16 @@ assert min(totals[Adding].values()) > 1_000 and set(totals[Counter].values()) ==
 
 # %% [markdown]
 # ## 7. On real processes
-# Nine nodes run as separate processes while three clients post 40 updates each.
-# The cell partitions the cluster, waits for the clients to finish, heals the partition, and waits for the nodes to converge.
+# Now six processes run your flooding and anti-entropy.
+# In this tour, you partition them and kill one with SIGKILL, while a table shows which node has which update.
 
-# %% cluster recorded=gossip
-posts = {f"c{c}": [("post", f"n{3 * c}", f"smoke {c}.{n}") for n in range(40)]
-         for c in (1, 2, 3)}
-cluster = start_cluster(AntiEntropy, nodes=9, client=Watcher, workload=posts,
-                        gap_ms=20, delay_ms=(5, 15), recorded="gossip")
-cluster.partition(["n1", "n2", "n3", "n4", "c1"],
-                  ["n5", "n6", "n7", "n8", "n9", "c2", "c3"])
-await cluster.until(lambda: cluster.finished)
-cluster.heal()
-size = lambda id: len(cluster.observe(id).get("book", ()))
-nodes = cluster.system.node_ids
-await cluster.until(lambda: all(size(id) == 120 for id in nodes))
-cluster.close()
-print({id: size(id) for id in nodes})
-
-# %% [markdown]
-# Every node ends up with all 120 updates.
-# As an experiment, add `cluster.crash("n5")` before the call to `heal` and `cluster.restart("n5")` after it, and run the cell again.
+# %% cluster recorded=gossip_tour
+from tours import gossip
+tour = await gossip.start()
+tour
 
 # %% claim solved
-assert len({cluster.observe(id)["book"] for id in cluster.system.node_ids}) == 1 and size("n1") == 120
+assert tour.passed, tour
 
 # %% [markdown]
 # ## 8. How many nodes does a rumour miss?

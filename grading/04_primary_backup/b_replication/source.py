@@ -518,48 +518,21 @@ assert "not linearizable" in output and seen == 2 and written > 10
 
 # %% [markdown]
 # ## 6. On real processes
-# Now the view service, three servers and two clients each run in their own process.
-# The cell kills the primary with SIGKILL and waits until the new primary has an up-to-date backup.
-# Then it restarts the first server and kills the second primary.
+# Now your view service, three of your servers, and the clients of Ann and Bob each run in their own process.
+# In this tour, you kill a primary with SIGKILL in the middle of a request, and then depose its successor.
 
-# %% cluster recorded=failover
-work = {f"c{c}": [("append", "list", f"{c}.{n};") if n % 3 else ("get", "list")
-                  for n in range(1, 41)] for c in (1, 2)}
-cluster = start_cluster(Store, nodes=members("Store", 3), client=StoreClient,
-                        workload=work, gap_ms=40, delay_ms=(5, 15),
-                        recorded="failover")
-
-def is_replicated(without=None):
-    service = cluster.observe("vs")
-    view = service.get("view", NO_VIEW)
-    return (view.backup and view.primary[0] != without
-            and service["acknowledged"] == view.number)
-
-await cluster.until(lambda: len(cluster.history) > 15 and is_replicated())
-first = primary_of(cluster)
-cluster.crash(first)
-await cluster.until(
-    lambda: len(cluster.history) > 35 and is_replicated(without=first))
-cluster.restart(first)
-second = primary_of(cluster)
-cluster.crash(second)
-await cluster.until(
-    lambda: cluster.finished and is_replicated(without=second), 60)
-print(cluster.observe("vs")["view"])
-cluster.close()
-print(check_linearizable(cluster.history, KeyValue()))
-
-# %% run
-history_figure(cluster, check_linearizable(cluster.history, KeyValue()))
-
-# %% [markdown]
-# Look for the long bars after each crash.
-# Clients stall while the view service detects the failure, the new primary transfers its state, and the clients learn the new view.
-# The history is linearizable, so no acknowledged write was lost, although two primaries were killed.
+# %% cluster recorded=failover_tour
+from tours import failover
+tour = await failover.start()
+tour
 
 # %% claim solved
-assert check_linearizable(cluster.history, KeyValue()) and len(cluster.history) == 80
-assert len({event.node for event in cluster.trace.of_kind("crash")}) == 2
+assert tour.passed, tour
+
+# %% [markdown]
+# A failover is not instant.
+# Clients stall while the view service detects the failure, the new primary transfers its state,
+# and the clients learn the new view.
 
 # %% [markdown]
 # ## 7. Measure the cost

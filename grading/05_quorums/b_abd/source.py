@@ -480,40 +480,26 @@ assert irregular(run.history) is None and "not linearizable" in output
 
 # %% [markdown]
 # ## 7. On real processes
-# Now five replicas and three clients each run in their own process.
-# While the clients work, the cell kills n1 with SIGKILL and isolates n4.
-# Later it restarts n1, which recovers its state from disk.
+# Now three of your replicas and three of your clients each run in their own process.
+# In this tour, a write is interrupted halfway, and Ana and Ben read from different majorities.
 
-# %% cluster recorded=register
-work = {f"c{c}": [("write", None, f"c{c}.{n}") if n % 2 else ("read",)
-                  for n in range(1, 41)] for c in (1, 2, 3)}
-cluster = start_cluster(Replica, nodes=5, client=RegisterClient, workload=work,
-                        delay_ms=(5, 15), recorded="register")
-await cluster.until(lambda: len(cluster.history) > 15)
-cluster.crash("n1")
-await cluster.until(lambda: len(cluster.history) > 35)
-cluster.isolate("n4")
-await cluster.until(lambda: len(cluster.history) > 80)
-cluster.restart("n1")
-await cluster.until(lambda: cluster.finished and cluster.observe("n1"),
-                    timeout_s=60)
-cluster.close()
-completed = sum(op.outcome == "ok" for op in cluster.history)
-print(f"{completed} of {len(cluster.history)} operations completed.")
-history_figure(cluster, check_linearizable(cluster.history, Register()))
-
-# %% [markdown]
-# The history is linearizable, and there is no pause for a failover: the other three replicas always form a majority.
-# On a very busy machine, a few operations may still time out.
-#
-# Now change the cell to isolate n5 as well.
-# There is then no majority until n1 restarts, so operations time out with an unknown outcome, but none returns a wrong value.
+# %% cluster recorded=register_tour
+from tours import register
+tour = await register.start()
+tour
 
 # %% claim solved
-assert check_linearizable(cluster.history, Register()) and len(cluster.history) == 120
+assert tour.passed, tour
+
+# %% [markdown]
+# After the tour, kill two replicas and send a read.
+# Without a majority, operations time out with an unknown outcome, but none returns a wrong value.
+
+# %% claim solved
 def lose_majority(run):
-    run.at(100, run.crash, "n1").at(100, run.isolate, "n4").at(100, run.isolate, "n5")
-stalled = simulate(Replica, nodes=5, client=RegisterClient, workload=work, script=lose_majority).history
+    run.at(100, run.crash, "n1").at(100, run.crash, "n2")
+work = {"box": [("write", None, f"platform {n}") for n in range(20)], "ana": [("read",)] * 20}
+stalled = simulate(Replica, client=RegisterClient, workload=work, script=lose_majority).history
 assert check_linearizable(stalled, Register())
 assert {op.outcome for op in stalled if 100_000 < op.invoked_us < 1_500_000} == {"info"}
 

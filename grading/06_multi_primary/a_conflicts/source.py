@@ -479,41 +479,16 @@ assert [row["count"] for row in rows] == [5, 1, 5, 1, 3, 3, 0, 6]
 
 # %% [markdown]
 # ## 7. On real processes
-# We now run three replicas and four clients, each in its own process.
-# While the clients read and write, we isolate n1 and kill n2 with SIGKILL.
-# Once some operations have timed out, n2 restarts from its disk and the partition heals.
+# Now three replicas with your dotted version vectors, and two clients with your rule for carts, run as processes.
+# To add an item, a client reads the cart, resolves its siblings, and writes the result back.
 
-# %% cluster recorded=carts
-work = {f"c{c}": [op for n in range(8)
-                  for op in (("get", "cart"), ("put", "cart", f"c{c}.{n}"))]
-        for c in (1, 2, 3, 4)}
-cluster = start_cluster(Store, nodes=3, client=Writer, workload=work,
-                        gap_ms=40, delay_ms=(2, 8), recorded="carts")
-
-def timeouts():
-    return len(cluster.trace.of_kind("info"))
-
-await cluster.until(lambda: len(cluster.history) >= 12, timeout_s=60)
-cluster.isolate("n1")
-cluster.crash("n2")
-await cluster.until(lambda: cluster.finished or timeouts() >= 6, timeout_s=60)
-cluster.restart("n2")
-cluster.heal()
-await cluster.until(lambda: cluster.finished
-                    and len(set(held(cluster, "cart").values())) == 1,
-                    timeout_s=60)
-carts = held(cluster, "cart")
-cluster.close()
-lost = unread(cluster.history, "cart") - set(carts["n3"])
-print(f"{len(cluster.history)} operations, of which {timeouts()} timed out")
-print(f"siblings: {carts}\nlost updates: {sorted(lost) or 'none'}")
-
-# %% [markdown]
-# A client that cannot reach its replica times out, and does not know whether its operation took effect.
-# In the end, all three replicas have the same siblings, and no acknowledged write is lost.
+# %% cluster recorded=siblings_tour
+from tours import siblings
+tour = await siblings.start()
+tour
 
 # %% claim solved
-assert len(set(carts.values())) == 1 and carts["n3"] and not lost
+assert tour.passed, tour
 
 # %% [markdown]
 # ## 8. Summary
