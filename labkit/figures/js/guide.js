@@ -18,14 +18,15 @@ function morph(current, wanted) {
   while (current.childNodes.length > children.length) current.lastChild.remove();
 }
 
-/** Morph `root`. If the control that had the focus is then disabled or gone, focus one that can be used. */
-function update(root, wanted) {
+/** Morph `root`. If the control that had the focus is then disabled or gone, focus the first match of `instead`. */
+function update(root, wanted, instead = "button:enabled") {
   const command = root.contains(document.activeElement) && document.activeElement.dataset.command;
   morph(root, wanted);
   if (!command) return;
   const usable = [...root.querySelectorAll("[data-command]:not(:disabled)")];
   if (usable.includes(document.activeElement) && document.activeElement.dataset.command === command) return;
-  (usable.find((control) => control.dataset.command === command) ?? usable[0])?.focus({ preventScroll: true });
+  const same = usable.find((control) => control.dataset.command === command);
+  (same ?? root.querySelector(instead))?.focus({ preventScroll: true });
 }
 
 /** Call `action` with the command of each control in `root` that is clicked, or gets Enter or Space. */

@@ -6,7 +6,7 @@ function showHtml(model, root) {
   const draw = () => {
     const template = document.createElement("template");
     template.innerHTML = model.get("html").replace(/(id="|"url\(#)cx-fill-/g, `$1${prefix}`);
-    update(root, template.content);
+    update(root, template.content, ".cx-controls button:enabled");
   };
   onCommand(root, (command) => {
     root.firstElementChild.setAttribute("aria-busy", "true");
