@@ -50,26 +50,42 @@ def start_cluster(
     name = "" if client is None else client.__name__
     system = System.of(nodes, node.__name__, client=name, workload=workload, gap_ms=gap_ms, fifo=fifo)
     path = Path("recorded") / f"{recorded}.json"
-    if os.environ.get("LABKIT_CLUSTER") == "recorded" or sys.platform == "emscripten":
+    if not has_processes():
         return _recorded(path)
-    from labkit.cluster import Cluster
-
-    _close_last()
-    cluster = Cluster(_program(node), system, seed=seed, time_scale=time_scale, link=Link(**link),
-                      launcher=launcher or "either", address=address)  # fmt: skip
-    _last.append(cluster)
+    cluster = only_cluster(_program(node), system, seed=seed, time_scale=time_scale, link=Link(**link),
+                           launcher=launcher or "either", address=address)  # fmt: skip
     if recorded and os.environ.get("LABKIT_RECORD") == "1":
         _save_at_end(cluster, path)
     return cluster
 
 
-_last: list[Any] = []
+def has_processes() -> bool:
+    """Whether a notebook may start real processes here."""
+    return os.environ.get("LABKIT_CLUSTER") != "recorded" and sys.platform != "emscripten"
 
 
-def _close_last() -> None:
-    """Close the previous cluster. A notebook runs one cluster at a time, to save memory and CPU."""
-    while _last:
-        _last.pop().close()
+_closers: list[Callable[[], None]] = []
+
+
+def only_cluster(program: Bundle | type[Node], system: System, **options: Any) -> Any:
+    """Close the previous cluster, and start a new one. A notebook runs only one, to save resources."""
+    from labkit.cluster import Cluster
+
+    close_cluster()
+    cluster = Cluster(program, system, **options)
+    on_next_cluster(lambda: cluster.close())  # looked up late, since _save_at_end replaces it
+    return cluster
+
+
+def on_next_cluster(close: Callable[[], None]) -> None:
+    """Call `close` before the notebook starts another cluster."""
+    _closers.append(close)
+
+
+def close_cluster() -> None:
+    """Close the notebook's cluster, if it has one."""
+    while _closers:
+        _closers.pop()()
 
 
 def _program(node: type[Node]) -> Bundle | type[Node]:
@@ -86,6 +102,7 @@ def _save_at_end(cluster: Any, path: Path) -> None:
     close: Callable[[], None] = cluster.close
 
     def save_and_close() -> None:
+        cluster.close = close  # closing it again, perhaps in another folder, saves nothing
         path.parent.mkdir(exist_ok=True)
         cluster.save_recording(path)
         raw = json.loads(path.read_text(encoding="utf-8"))
@@ -127,6 +144,7 @@ class Recorded:
         self.history, self.violation, self.finished = recording.history, recording.violation, True
         self.now_ms, self.network = 0.0, Network("recorded")  # used by the control panel
         self.lag_ms, self.is_closed = 0.0, True
+        self.is_on_ray, self.link_changes = False, list[Any]()
 
     @waiting
     async def until(self, _condition: Callable[[], Any], timeout_s: float = 30) -> bool:
@@ -157,6 +175,13 @@ class Recorded:
     def recording(self) -> Any:
         """Return the underlying recording."""
         return self._recording
+
+    def events_since(self, time_ms: float) -> list[Any]:
+        """Return the recorded events from `time_ms` on."""
+        return [event for event in self.trace if event.time_us >= time_ms * 1000]
+
+    def pid_of(self, _id: str) -> None:
+        """Return None, since a recording has no processes."""
 
     def host_of(self, _id: str) -> str:
         """Return the loopback address, since recordings are made on one machine."""
