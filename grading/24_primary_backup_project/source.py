@@ -563,28 +563,24 @@ assert "too high" not in output
 # %% [markdown]
 # ## Your store on Ray
 # After milestone 4, your class can run unchanged as real processes, one for each server and client.
-# The next cell starts them and the view service on Ray, and repeats the opening experiment: it kills two primaries with SIGKILL while three clients are busy.
+# In this tour, your store loses two primaries: one to SIGKILL, and one to a partition.
 
-# %% cluster recorded=failover
-real = await kill_primaries(load_project().Replica)
-failover_chart(real)
-
-# %% [markdown]
-# The line above the charts is the verdict of the linearizability checker. The history must be linearizable in every run, but the timing varies.
-# Compare the gaps in throughput with the scorecard. Most of each gap is the view service's wait for missing pings. What else must happen before a client gets its reply?
-# On a busy machine, a delayed server looks like a crashed one, so you may see extra view changes.
-# `debug(real)` shows every message of the run.
-#
-# Each client waits 20 ms between operations, so the chart does not show your store's maximum throughput.
+# %% cluster recorded=failover_tour
+from tours import failover
+tour = await failover.start()
+tour
 
 # %% claim solved
-assert real.violation is None
-assert "\nlinearizable" in f"\n{output}"
-assert debug(real).steps
-assert len(real.trace.of_kind("crash")) == 2
-assert any(op.outcome == "ok" and op.invoked_us > real.trace.of_kind("crash")[-1].time_us for op in real.history)
+assert tour.passed, tour
 
 # %% [markdown]
+# The panel shows the last view that the view service told each server; `n1#2` is n1 with incarnation 2. Your own attributes are under *Other state*.
+# Most of a failover is the view service's wait for missing pings, which takes 1.2 to 1.5 s at this speed. What else must happen before a client gets its reply?
+# On a busy machine, a delayed server looks like a crashed one, so you may see extra view changes.
+#
+# To chart two failovers under load, as at the top of this page, run `failover_chart(await kill_primaries(load_project().Replica))` in a new cell.
+# Each client waits 20 ms between operations, so that chart does not show your store's maximum throughput.
+#
 # ### Your store in the CAP explorer
 # The **CAP theorem** says that during a network partition, a store cannot be both linearizable and available on every side.
 # The explorer of [lab 07](../07_cap_trade_offs/07a_stores.ipynb) runs two stores in five regions of the world: your store on the left, and on the right a store that always answers from the nearest replica.

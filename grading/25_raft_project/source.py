@@ -699,61 +699,23 @@ assert "too high" not in output
 # %% [markdown]
 # ## Your store on Ray
 # After milestone 4, your class can run unchanged as real processes, one for each server and client.
-# The next cell starts them on Ray, gives three clients 50 gets and appends each, and kills the leader with SIGKILL a third of the way through.
+# In this tour, you partition and kill them while clients append to one key.
 
-# %% cluster recorded=leader_killed
-cluster = await kill_leader_under_load(load_project().Raft)
-
-# %% chart
-timeline(cluster)
-
-# %% run
-from checks.limits import KeyValueModel
-from labkit import check_linearizable
-
-print(check_linearizable(cluster.history, KeyValueModel()))
+# %% cluster recorded=raft_tour
+from tours import raft
+tour = await raft.start()
+tour
 
 # %% claim solved
-assert len(cluster.trace.of_kind("crash")) == 1
-assert cluster.violation is None
-assert [op.outcome for op in cluster.history] == ["ok"] * 150
-assert check_linearizable(cluster.history, KeyValueModel())
+assert tour.passed, tour
 
 # %% [markdown]
-# The history must be linearizable in every run, but the timing varies.
-# Compare the gap in throughput with your election timeout and with the scorecard. The clients also need time to find the new leader.
+# The panel infers each log from the entries that the server has sent or acknowledged. Your own attributes are under *Other state*.
+# Compare the latency of c2's append with your election timeout, which is doubled here. The client also needs time to find the new leader.
 # On a busy machine, a server may be delayed for longer than an election timeout, so you may see extra elections.
-# `spacetime(failover(cluster))` draws the messages from the crash to the next reply.
 #
-# Each client waits 40 ms between operations, so the chart does not show your store's maximum throughput.
-# For more load, pass `operations=300, gap_ms=0` in a new cell; `servers=5` gives a larger cluster.
-#
-# ### Logs that diverge and converge
-# The next cell cuts off the leader together with one client, waits until the other two servers have committed new entries, and kills the leader.
-# Beside the cluster, the panel compares your servers' state. Look for the old leader's uncommitted entry.
-
-# %% cluster recorded=leader_killed
-from labkit import compare_replicas, panel
-from support.divergence import converge_logs, diverge_logs
-
-diverged = await diverge_logs(load_project().Raft)
-diverged and panel(diverged)
-
-# %% [markdown]
-# Watch that entry while the next cell restarts the server: the new leader overwrites it.
-# `compare_replicas` draws the same picture for any cluster or simulated run.
-
-# %% run
-await converge_logs(diverged)
-diverged and compare_replicas(diverged)
-
-# %% claim solved
-if diverged:  # the run is not recorded
-    assert diverged.violation is None
-    assert [op.outcome for op in diverged.history] == ["ok"] * 5
-
-# %% [markdown]
-# To line up the logs by index, even after a snapshot, declare them in `__display__`, as shown above.
+# To chart a failover under load, as at the top of this page, run `timeline(await kill_leader_under_load(load_project().Raft))` in a new cell.
+# Each client waits 40 ms between operations; for more load, pass `operations=300, gap_ms=0`.
 #
 # ### Your store in the CAP explorer
 # The **CAP theorem** says that during a network partition, a store cannot be both linearizable and available on every side.

@@ -778,37 +778,23 @@ assert list(latencies.reference.values()) == [8, 20, 24, 24, 24]
 
 # %% [markdown]
 # ## Your store on Ray
-# After milestone 5, your classes can run unchanged as real processes. After milestone 4, pass `transactions=False`.
-# The next cell repeats the experiment from the top of this page on Ray, with 12 servers, three clients and an administrator. Its 16 processes need up to 2 GB of memory, so close other notebooks first.
-#
-# 1. Groups g1 and g2 join. Clients run gets, appends and transactions of two steps, with a pause of 40 ms after each.
-# 2. Group g3 joins. A migration can be over in a fraction of a second, so the experiment holds it open: it drops all messages from g2 to g3.
-# 3. It waits up to 2 s for the first shard from g1, and 200 ms more. Then it kills g2's leader with SIGKILL and repairs the links. The killed server stays down.
-# 4. After the migration and some more load, the clients read every key that they have used.
+# After milestone 5, your classes can run unchanged as real processes, one for each server and client. The first three steps of this tour need only milestone 4.
+# A migration or a transaction can be over in a fraction of a second, so the tour holds each one open with a partition, and then kills a leader.
 
-# %% cluster recorded=leader_killed_during_migration
-cluster = await join_and_kill_leader(load_project())
-describe(cluster)
-
-# %% chart
-timeline(cluster)
-
-# %% run
-print(verdict(cluster))
+# %% cluster recorded=bank_tour
+from tours import bank
+tour = await bank.start()
+tour
 
 # %% claim solved
-from support.traces import handoffs, in_transit, time_ms
-(crash,) = cluster.trace.of_kind("crash")
-assert "g2" in [move.source for move in in_transit(cluster, time_ms(crash))]
-assert [move.destination for move in handoffs(cluster) if move.end_ms] == ["g3"] * 3
-assert cluster.violation is None
-assert {op.outcome for op in cluster.history} == {"ok"}
-assert verdict(cluster)
+assert tour.passed, tour
 
 # %% [markdown]
-# The isolation checker counts each single-key command as a transaction of one step. Its verdict must be "strict serializable" in every run, but the timing varies, and a busy machine can cause extra view changes.
-# Divide the longest latency into its parts: the view change in g2, your own retry interval, and the client's search for the new owner.
-# Did c1 notice the migration? The clients' pauses limit the throughput, so the chart does not show your store's capacity.
+# The panel shows what the given log and store report. Your own attributes, such as locks, are under *Other state*.
+# Divide the time that the migration took into its parts: the view change in g1, your own polling or retry interval, and the log commits in both groups.
+#
+# To chart a migration under load, as at the top of this page, run `timeline(await join_and_kill_leader(load_project()))` in a new cell. After milestone 4, pass `transactions=False`.
+# Its 16 processes need up to 2 GB of memory, so close other notebooks first. The clients' pauses limit the throughput, so that chart does not show your store's capacity.
 #
 # ### Extra: use your own Raft
 # This is not graded. If you have done project 25, your Raft can replace the given log. [`support/raft_adapter.py`](support/raft_adapter.py) wraps it in a class with the same interface, and its docstring lists the steps.

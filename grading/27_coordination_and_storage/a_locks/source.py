@@ -430,34 +430,19 @@ assert demos.final_file(run) == ("B",)
 # %% [markdown]
 # ## 6. On real processes
 # Now the two servers and the two workers are operating system processes.
-# We stop the holder with SIGSTOP after its read, and continue it with SIGCONT once c2 has written.
-# All timeouts are five times as long, so that a busy machine does not expire a session by accident.
+# In this tour, you stop the holder with SIGSTOP after its read, and continue it with SIGCONT once c2 has written.
 
-# %% cluster recorded=paused_lock_holder
-cluster = start_cluster(FencedStore, {"zk": "ZooKeeper", "store": "FencedStore"},
-                        client=FileWorker, workload={"c1": [], "c2": []},
-                        time_scale=5, recorded="paused_lock_holder")
-acquire_lock, read_file, write_a, _ = edit_under_lock("A")
-write_b = ("write", "report", "B")
-
-await demos.perform(cluster, "c1", acquire_lock, read_file)
-cluster.pause("c1")                             # SIGSTOP
-await demos.perform(cluster, "c2", acquire_lock, read_file, write_b)
-cluster.resume("c1")                            # SIGCONT
-await demos.perform(cluster, "c1", write_a)
-await demos.perform(cluster, "c2", read_file)
-cluster.close()
-for operation in cluster.history:
-    print(operation)
-
-# %% [markdown]
-# To `zk`, a stopped process looks like a crashed one. c2 gets the lock with a higher token, and the storage server rejects c1's write.
+# %% cluster recorded=fencing_tour
+from tours import fencing
+tour = await fencing.start()
+tour
 
 # %% claim solved
-assert demos.write_results(cluster) == {"c1": "rejected", "c2": "accepted"}
-assert demos.final_file(cluster) == ("B",)
+assert tour.passed, tour
 
 # %% [markdown]
+# To `zk`, a stopped process looks like a crashed one. Only the storage server can stop the old holder's write.
+#
 # ## 7. Summary
 # | problem | mechanism |
 # |---|---|

@@ -417,40 +417,19 @@ assert unsafe == ["slow"]
 # The *safety* of read leases therefore depends on bounded clock drift.
 #
 # ## 5. On real processes
-# The database and two clients are now real processes, and the term is one second.
-# The writer changes x twice: first while the lease holder is running, and then while it is frozen with SIGSTOP.
+# The database and two clients are now real processes.
+# In this tour, you compare two puts: one while the lease holder is running, and one while it is frozen with SIGSTOP.
 
-# %% cluster recorded=paused_cache_client
-cluster = start_cluster(LongTermDatabase, {DATABASE: "LongTermDatabase"},
-                        client=LongTermClient, delay_ms=(2, 5),
-                        workload={"reader": [], "writer": []},
-                        recorded="paused_cache_client")
-
-async def perform(count, *operation):
-    cluster.invoke(*operation)
-    await cluster.until(lambda: cluster.violation or count <= sum(
-        op.outcome == "ok" for op in cluster.history), timeout_s=60)
-
-await cluster.run(cluster.now_ms + 1_500)
-await perform(1, "reader", "get", "x")
-await perform(2, "writer", "put", "x", 1)
-await perform(3, "reader", "get", "x")
-cluster.pause("reader")
-await perform(4, "writer", "put", "x", 2)
-cluster.resume("reader")
-await perform(5, "reader", "get", "x")
-cluster.close()
-
-# %% run
-print("Gets returned:", [op.result for op in cluster.history if op.f == "get"])
-print("Puts took (ms):", [round(ms) for ms in demos.latencies(cluster, "put")])
-history_figure(cluster, to_scale=True, title="The lease holder is paused")
+# %% cluster recorded=read_lease_tour
+from tours import read_leases
+tour = await read_leases.start()
+tour
 
 # %% claim solved
-assert "Gets returned: [0, 1, 2]" in output
+assert tour.passed, tour
 
 # %% [markdown]
-# The first put needs only an acknowledgement, but the second must wait for the rest of the term.
+# A put needs an acknowledgement from each lease holder, or must wait for the rest of the term.
 # The pause is safe, because the reader's clock keeps running while its process is stopped.
 #
 # ## 6. Choosing a term

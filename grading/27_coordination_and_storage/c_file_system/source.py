@@ -488,40 +488,18 @@ check("27.F")
 # %% [markdown]
 # ## 7. On real processes
 # The master, four chunkservers and a client now run as real processes.
-# After the first append, we kill cs1, which is normally the primary, and append two more records.
+# In this tour, you kill a chunk's primary, and watch the master restore the third replica.
 
-# %% cluster recorded=chunkserver_failure
-cluster = start_cluster(CloningMaster, gfs_nodes("CloningMaster", 4),
-                        client=GfsClient, delay_ms=(2, 5), time_scale=2,
-                        workload={"c1": [("append", "sales", "A")]},
-                        recorded="chunkserver_failure")
-
-def acknowledged():
-    return sum(one.outcome == "ok" for one in cluster.history)
-
-def survivors():
-    stored = demos.disks(cluster, ("cs2", "cs3", "cs4"))
-    return {server: one for server, one in stored.items() if one.data}
-
-await cluster.until(lambda: acknowledged() >= 1, timeout_s=60)
-cluster.crash("cs1")
-for payload in "BC":
-    cluster.invoke("c1", "append", "sales", payload)
-await cluster.until(lambda: acknowledged() == 3 and len(survivors()) == 3,
-                    timeout_s=60)
-final = survivors()
-cluster.close()
-
-# %% run
-replica_figure(final, "The replicas after cs1 is killed")
+# %% cluster recorded=chunk_failure_tour
+from tours import chunk_failure
+tour = await chunk_failure.start()
+tour
 
 # %% claim solved
-assert len(final) == 3
-assert acknowledged() == 3
-assert set("ABC") <= set(demos.letters(max(final.values(), key=lambda one: one.version).data))
+assert tour.passed, tour
 
 # %% [markdown]
-# The appends resume under a new lease, and a clone restores the third replica, including record A.
+# The table shows the file's first chunk on each disk. A retried append can leave a duplicate, or a hole, which is shown as `-`.
 #
 # ## 8. Break it
 # Our client asks the master before every operation, which would overload the master of a large cluster.

@@ -1,0 +1,87 @@
+"""The state that the tour shows: the current view, and the view that each server was last told.
+
+A cluster has its own copies of the message classes, so messages are recognized by name.
+"""
+
+from __future__ import annotations
+
+import sys
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from given import INITIAL_VIEW, VIEW_SERVICE
+
+from labkit import Cluster, NodeId
+from labkit.nodes.trace import Event
+
+
+class Monitor:
+    """Follows the view service's state, and its messages with the servers, in one cluster."""
+
+    def __init__(self, ids: tuple[NodeId, ...]) -> None:
+        self.view, self.is_acknowledged = INITIAL_VIEW, False
+        self.told = {id: INITIAL_VIEW for id in ids if id != VIEW_SERVICE}
+        self.incarnations: dict[NodeId, int] = {}  # of the servers that have pinged since they started
+        self.position = 0
+
+    def on_event(self, event: Event) -> None:
+        """Note a change of the view, a restart, a ping or its reply."""
+        id, data = event.node, event.data
+        if (event.kind, id) == ("save", VIEW_SERVICE):
+            saved = dict(data)
+            self.view, self.is_acknowledged = saved.get("view", self.view), saved["is_acknowledged"]
+        if id not in self.told:
+            return
+        match event.kind, type(data).__name__:
+            case "start", _:
+                self.told[id] = INITIAL_VIEW
+                self.incarnations.pop(id, None)
+            case "send", "Ping":
+                self.incarnations[id] = data.incarnation
+            case "deliver", "ViewReply" if data.view.number > self.told[id].number:
+                self.told[id] = data.view
+
+    def role(self, id: NodeId) -> str:
+        """Return a server's role in the latest view that it was told."""
+        view, itself = self.told[id], (id, self.incarnations.get(id))
+        for role, server in (("primary", view.primary), ("backup", view.backup)):
+            if server and (server.id, server.incarnation) == itself:
+                return role
+        return "idle"
+
+
+_MONITORS: WeakKeyDictionary[Cluster, Monitor] = WeakKeyDictionary()
+
+
+def monitor_of(cluster: Cluster) -> Monitor:
+    """Return the cluster's monitor, after it has read the new events."""
+    monitor = _MONITORS.setdefault(cluster, Monitor(cluster.system.node_ids))
+    events, monitor.position = cluster.since(monitor.position, sys.maxsize)
+    for event in events:
+        monitor.on_event(event)
+    return monitor
+
+
+def states(cluster: Cluster) -> dict[NodeId, dict[str, Any]]:
+    """Return the state of the view service and of each server for the panel."""
+    monitor = monitor_of(cluster)
+    acknowledged = "yes" if monitor.is_acknowledged else "no"
+    found = {VIEW_SERVICE: _columns(monitor.view) | {"view_acknowledged": acknowledged}}
+    for id, view in monitor.told.items():
+        found[id] = _columns(view) | {"role": monitor.role(id)}
+    return found
+
+
+def display(id: NodeId, state: Any, show: Any) -> None:
+    """Show each node's latest view, and mark the differences."""
+    show.field("view", "latest view from vs", agrees=True)
+    show.field("view_primary", "primary")
+    show.field("view_backup", "backup")
+    if id == VIEW_SERVICE:
+        show.field("view_acknowledged", "acknowledged")
+    show.leads(state.get("role") == "primary")
+
+
+def _columns(view: Any) -> dict[str, Any]:
+    primary, backup = (server.short_form() if server else "none" for server in (view.primary, view.backup))
+    return {"view": view.number, "view_primary": primary, "view_backup": backup}

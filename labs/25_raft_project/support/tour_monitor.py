@@ -1,0 +1,122 @@
+"""The state that the tour shows: each server's role, term and log, as its messages reveal them.
+
+A cluster has its own copies of the message classes, so messages are recognized by name.
+"""
+
+from __future__ import annotations
+
+import sys
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+from weakref import WeakKeyDictionary
+
+from labkit import Cluster, NodeId
+from labkit.nodes.trace import Event
+
+KEY = "x"
+"""The key that the tour uses. The log leaves it out of an append, to fit more entries."""
+
+
+class Entry(NamedTuple):
+    """A log entry, with its command as text."""
+
+    term: int
+    command: str
+
+
+@dataclass
+class Server:
+    """What a server has revealed. Its `log` has the entries that it has sent or acknowledged, by index."""
+
+    role: str = "follower"
+    term: int = 0
+    log: dict[int, Entry] = field(default_factory=dict)
+    last_applied: int = 0
+
+    def index_of(self, command: str) -> int | None:
+        """Return the first index that holds this command, or None."""
+        return min((index for index, entry in self.log.items() if entry.command == command), default=None)
+
+    def has_applied(self, command: str) -> bool:
+        """Whether the log holds this command, and the state machine has reached it."""
+        index = self.index_of(command)
+        return index is not None and index <= self.last_applied
+
+    def store(self, index: int, entry: Entry) -> None:
+        """Add an entry. If it conflicts with an existing one, delete that one and all that follow it."""
+        if self.log.get(index, entry) != entry:
+            self.log = {earlier: kept for earlier, kept in self.log.items() if earlier < index}
+        self.log[index] = entry
+
+
+class Monitor:
+    """Follows the events of one cluster."""
+
+    def __init__(self, ids: tuple[NodeId, ...]) -> None:
+        self.servers = {id: Server() for id in ids}
+        self.position = 0
+        self._leader_logs: dict[int, dict[int, Entry]] = {}  # by term
+
+    def on_event(self, event: Event) -> None:
+        """Update the server at which the event happened."""
+        server = self.servers.get(event.node)
+        if server is None:
+            return
+        if event.kind == "start":
+            server.role, server.last_applied = "follower", 0
+        elif event.kind == "fact" and type(event.data[1]).__name__ in ("Applied", "MachineState"):
+            server.last_applied = event.data[1].index
+        elif event.kind == "send":
+            self._on_send(server, event.data)
+
+    def _on_send(self, server: Server, message: Any) -> None:
+        match type(message).__name__:
+            case "RequestVote":
+                server.role, server.term = "candidate", message.term
+            case "AppendEntries" | "InstallSnapshot":
+                server.role, server.term = "leader", message.term
+                for index, entry in enumerate(getattr(message, "entries", ())):
+                    server.store(message.prev_log_index + 1 + index, Entry(entry.term, _text(entry.command)))
+                self._leader_logs[message.term] = dict(server.log)
+            case "AppendEntriesReply" | "InstallSnapshotReply" if getattr(message, "success", True):
+                server.role, server.term = "follower", message.term
+                for index, entry in sorted(self._leader_logs.get(message.term, {}).items()):
+                    if index <= message.match_index:
+                        server.store(index, entry)
+            case "AppendEntriesReply" | "RequestVoteReply" if message.term > server.term:
+                server.role, server.term = "follower", message.term
+            case "NotLeader" if server.role == "leader":  # it has stepped down, as with CheckQuorum
+                server.role = "follower"
+
+
+_MONITORS: WeakKeyDictionary[Cluster, Monitor] = WeakKeyDictionary()
+
+
+def servers_of(cluster: Cluster) -> dict[NodeId, Server]:
+    """Read the cluster's new events, and return what is known of each server, even if it is down."""
+    monitor = _MONITORS.setdefault(cluster, Monitor(cluster.system.node_ids))
+    events, monitor.position = cluster.since(monitor.position, sys.maxsize)
+    for event in events:
+        monitor.on_event(event)
+    return monitor.servers
+
+
+def states(cluster: Cluster) -> dict[NodeId, dict[str, Any]]:
+    """Return each server's state for the panel."""
+    return {
+        id: {"role": one.role, "term": one.term, "known_log": dict(one.log), "applied": one.last_applied}
+        for id, one in servers_of(cluster).items()
+    }
+
+
+def display(_id: NodeId, state: Any, show: Any) -> None:
+    """Show the logs by index, with the applied entries underlined."""
+    show.log("known_log", "logs as last seen in messages", first_index=None, commit_index=state["applied"])
+    show.leads(state["role"] == "leader")
+
+
+def _text(command: Any) -> str:
+    if command is None:
+        return "no-op"
+    key = None if (command.f, command.key) == ("append", KEY) else command.key
+    return " ".join(str(part) for part in (command.f, key, command.value) if part is not None)

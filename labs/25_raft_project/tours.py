@@ -1,0 +1,144 @@
+"""The guided tour of project 25: logs that diverge and converge, and a power failure."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from checks.limits import KeyValueModel
+from support.tour_monitor import KEY, display, servers_of, states
+
+from labkit import Link, NodeId, System, Tour, check_linearizable
+from labkit.notebook.tour import Run, counted, duration, listed
+
+SERVERS = ("n1", "n2", "n3")
+
+raft = Tour(
+    "raft_tour",
+    "Raft on real processes",
+    "Three processes run Raft with their timers at half speed, and two clients append letters to the key x. "
+    "You will make the logs diverge, and then kill every server.",
+    System.of(SERVERS, "Raft", client="KVClient", workload={"c1": [], "c2": []}),
+    link=Link(delay_ms=(1, 5)),
+    time_scale=2,
+    monitor=states,
+    display=display,
+    example=("get", KEY, None),
+)
+
+
+async def find_leader(run: Run, ids: Sequence[NodeId] = SERVERS) -> NodeId:
+    """Wait until `ids` are in one term, and one of them leads it. Return that server."""
+
+    def agreed_leader() -> NodeId | None:
+        servers = servers_of(run.cluster)
+        leaders = [id for id in ids if servers[id].role == "leader"]
+        return leaders[0] if leaders and len({servers[id].term for id in ids}) == 1 else None
+
+    return await run.until(agreed_leader, f"{listed(ids)} to agree on a leader")
+
+
+async def applied(run: Run, command: str, ids: Sequence[NodeId] = SERVERS) -> int | None:
+    """Wait until `ids` have applied this command at the same index, and return that index."""
+
+    def common_index() -> int | None:
+        servers = [servers_of(run.cluster)[id] for id in ids]
+        indexes = {server.index_of(command) for server in servers}
+        is_applied = all(server.has_applied(command) for server in servers)
+        return indexes.pop() if is_applied and len(indexes) == 1 else None
+
+    return await run.until(common_index, f"{listed(ids)} to apply {command!r}")
+
+
+@raft.step("Append a letter")
+async def append(run: Run) -> str:
+    await find_leader(run)
+    operation = await run.call("c1", "append", KEY, "a")
+    index = await applied(run, "append a")
+    return (
+        f"The servers elected {await find_leader(run)}, and c1's 'append a' took "
+        f"{duration(run.latency_ms(operation))}. All three hold it at index {index}, "
+        "where it is underlined because they have applied it."
+    )
+
+
+@raft.step("Cut off the leader")
+async def partition(run: Run) -> str:
+    old = run.old = await find_leader(run)
+    run.majority = [id for id in SERVERS if id != old]
+    run.cluster.partition((old, "c1"), (*run.majority, "c2"))
+    run.stranded = run.submit("c1", [("append", KEY, "b")])
+    operation = await run.call("c2", "append", KEY, "c")
+    await applied(run, "append c", run.majority)
+    new = await find_leader(run, run.majority)
+    run.expect(not run.stranded.is_done, f"{old} confirmed 'append b' while it was cut off from the others.")
+    index = servers_of(run.cluster)[old].index_of("append b")
+    fate = f"put it at index {index} but cannot commit it" if index else "cannot commit it"
+    return (
+        f"{old} is cut off with c1, which keeps retrying 'append b': {old} {fate}. The other two servers "
+        f"elected {new}, and committed c2's 'append c' after {duration(run.latency_ms(operation))}."
+    )
+
+
+@raft.step("Kill it, and heal the network")
+async def kill(run: Run) -> str:
+    run.expect(not run.stranded.is_done, f"{run.old} confirmed 'append b' while it was cut off.")
+    run.cluster.crash(run.old)
+    run.cluster.heal()
+    await run.finish(run.stranded)
+    index = await applied(run, "append b", run.majority)
+    run.stale_index = servers_of(run.cluster)[run.old].index_of("append b")
+    return (
+        f"{run.old} (process {run.pid(run.old)}) was killed with SIGKILL, and c1's retry reached the "
+        f"majority, which committed 'append b' at index {index}. "
+        + (
+            f"The last known log of {run.old} has it at index {run.stale_index}, from an older term."
+            if run.stale_index
+            else f"{run.old} never sent an entry for it, so its row shows none."
+        )
+    )
+
+
+@raft.step("Restart the old leader")
+async def restart(run: Run) -> str:
+    run.cluster.restart(run.old)
+    await applied(run, "append c")
+    await applied(run, "append b")
+    server = servers_of(run.cluster)[run.old]
+    return (
+        f"{run.old} restarted as process {run.pid(run.old)}, and caught up with the others in term "
+        f"{server.term}. "
+        + (
+            f"Its uncommitted entry at index {run.stale_index} was overwritten with "
+            f"{server.log[run.stale_index].command!r}."
+            if run.stale_index
+            else "It has applied all three appends, in the same order as they have."
+        )
+    )
+
+
+@raft.step("Kill all three servers")
+async def power_failure(run: Run) -> str:
+    for id in SERVERS:
+        run.cluster.crash(id)
+    return (
+        f"Processes {listed(map(run.pid, SERVERS))} were killed, and every state machine was lost with them. "
+        "Only the data that the servers saved to stable storage is left."
+    )
+
+
+@raft.step("Restart, and check the history")
+async def check_history(run: Run) -> str:
+    for id in SERVERS:
+        run.cluster.restart(id)
+    read = await run.call("c2", "get", KEY)
+    history = run.cluster.history
+    run.expect(
+        check_linearizable(history, KeyValueModel()),
+        f"After the restart, a get of x returned {read.result!r}. The history is not linearizable: "
+        "no single copy of the store could have given the clients these results.",
+    )
+    return (
+        f"Three new processes recovered from storage, and a get of x returned {read.result!r} after "
+        f"{duration(run.latency_ms(read))}. The history of {counted(len(history), 'operation')} is "
+        "linearizable: no append was lost or executed twice."
+    )

@@ -1,0 +1,164 @@
+"""The guided tour of project 26: a migration and a transaction, each interrupted by a leader's crash."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from checks.histories import judge_store, store_operations
+from given import SHARDS, GroupId
+from support.tour_monitor import display, monitor_of, states
+
+from labkit import Link, NodeId, System, Tour
+from labkit.notebook.tour import Run, counted, duration, listed
+
+GROUPS = {"g1": ("g1a", "g1b", "g1c"), "g2": ("g2a", "g2b", "g2c")}
+ROLES = {"ctla": "Controller"} | dict.fromkeys((*GROUPS["g1"], *GROUPS["g2"]), "ShardServer")
+ACCOUNTS = tuple(f"a{shard}" for shard in range(SHARDS))
+BALANCE, AMOUNT = 100, 30
+SILENCE_MS = 1_500
+"""How long the tour watches a transaction that cannot commit, in real time."""
+SETTLING_S = 30
+
+bank = Tour(
+    "bank_tour",
+    "A sharded bank on real processes",
+    "A controller and two groups of three replicas run with their timers at half speed. "
+    "You will kill one leader during a migration, and another during a transaction.",
+    System.of(ROLES, client="StoreClient", workload={"c1": [], "c2": []}),
+    link=Link(delay_ms=(1, 5)),
+    time_scale=2,
+    monitor=states,
+    display=display,
+    example=("get", ACCOUNTS[0], None),
+)
+
+
+def stores(run: Run, group: GroupId) -> list[dict[int, dict[str, str]]]:
+    """Return the stores of a group's running replicas."""
+    monitor = monitor_of(run.cluster)
+    return [monitor.store(id) for id in GROUPS[group] if run.cluster.is_up(id)]
+
+
+def holds(run: Run, group: GroupId, shards: Iterable[int]) -> bool:
+    """Whether a group's running replicas have equal stores, with an account in exactly these shards."""
+    first, *others = stores(run, group)
+    is_filled = all(first.values()) and set(first) == set(shards)
+    return is_filled and all(other == first for other in others)
+
+
+def balances(run: Run, group: GroupId, shard: int) -> set[str | None]:
+    """Return the balances that a group's running replicas have for the account in a shard."""
+    return {store.get(shard, {}).get(ACCOUNTS[shard]) for store in stores(run, group)}
+
+
+async def find_leader(run: Run, group: GroupId) -> NodeId:
+    """Wait until a group's running replicas are in one view, with a running leader. Return the leader."""
+
+    def agreed_leader() -> NodeId | None:
+        monitor, running = monitor_of(run.cluster), list(filter(run.cluster.is_up, GROUPS[group]))
+        is_agreed = len({monitor.views[id] for id in running}) == 1
+        return next(filter(monitor.is_leader, running), None) if is_agreed else None
+
+    return await run.until(agreed_leader, f"{group} to agree on a leader")
+
+
+async def join(run: Run, group: GroupId) -> Any:
+    """Let a group join, and return the new configuration."""
+    config = (await run.call("c1", "join", None, (group,))).result
+    run.expect(config, f"The controller rejected the join of {group}.")
+    return config
+
+
+def cut_off_g2(run: Run) -> None:
+    """Cut g2's links to g1, and to the controller, which could otherwise relay their messages."""
+    run.cluster.partition(GROUPS["g2"], ("ctla", *GROUPS["g1"]))
+
+
+@bank.step("Open ten accounts")
+async def open_accounts(run: Run) -> str:
+    config = await join(run, "g1")
+    await run.finish(run.submit("c1", [("put", key, str(BALANCE)) for key in ACCOUNTS]), timeout_s=SETTLING_S)
+    await run.until(lambda: holds(run, "g1", range(SHARDS)), "g1's replicas to store all ten accounts")
+    return (
+        f"g1 joined, and owns all ten shards in configuration {config.number}. Each shard holds one account, "
+        f"from a0 to a9, and c1 put a balance of {BALANCE} in each."
+    )
+
+
+@bank.step("Add a group that is cut off")
+async def add_group(run: Run) -> str:
+    cut_off_g2(run)
+    config = await join(run, "g2")
+    run.staying, run.moving = ([s for s in range(SHARDS) if config.shards[s] == group] for group in GROUPS)
+    run.expect(len(run.staying) == len(run.moving), f"The controller did not balance the shards: {config}.")
+    read = await run.call("c1", "get", ACCOUNTS[run.staying[0]])
+    run.expect(not any(stores(run, "g2")), "g2 has a shard, although it cannot have received any from g1.")
+    return (
+        f"Configuration {config.number} assigns shards {listed(run.moving)} to g2, which is cut off from the "
+        f"other servers, so they cannot move yet. g1 still serves the shards that stay: a get of {read.key} "
+        f"returned {read.result!r} in {duration(run.latency_ms(read))}."
+    )
+
+
+@bank.step("Kill g1's leader, and heal")
+async def migrate(run: Run) -> str:
+    run.killed = await find_leader(run, "g1")
+    run.cluster.crash(run.killed)
+    run.cluster.heal()
+    await run.until(lambda: holds(run, "g2", run.moving), "g2 to install its shards", timeout_s=SETTLING_S)
+    moved_ms = run.elapsed_ms
+    await run.until(lambda: holds(run, "g1", run.staying), "g1 to delete its copies", timeout_s=SETTLING_S)
+    return (
+        f"{run.killed} (process {run.pid(run.killed)}) was killed with SIGKILL, and "
+        f"{await find_leader(run, 'g1')} took over. g2 had its five shards after {duration(moved_ms)}, and "
+        "g1's running replicas have deleted their copies."
+    )
+
+
+@bank.step("Transfer across a partition")
+async def start_transfer(run: Run) -> str:
+    run.cluster.restart(run.killed)
+    await run.until(lambda: holds(run, "g1", run.staying), f"{run.killed} to catch up", timeout_s=SETTLING_S)
+    source, target = ACCOUNTS[run.staying[0]], ACCOUNTS[run.moving[0]]
+    run.before = (await run.call("c1", "txn", None, (("get", source), ("get", target)))).result
+    cut_off_g2(run)
+    run.transfer = run.submit("c1", [("txn", None, (("transfer", source, (target, AMOUNT)),))])
+    await run.sleep(SILENCE_MS)
+    run.expect(not run.transfer.is_done, "The transfer completed, although g1 and g2 could not communicate.")
+    return (
+        f"{run.killed} restarted and caught up, and g2 is cut off again. c1 keeps retrying a transfer of "
+        f"{AMOUNT} from {source} in g1 to {target} in g2, which cannot commit without both groups."
+    )
+
+
+@bank.step("Kill g2's leader, and heal")
+async def commit(run: Run) -> str:
+    old, source, target = await find_leader(run, "g2"), run.staying[0], run.moving[0]
+    run.cluster.crash(old)
+    run.cluster.heal()
+    await run.finish(run.transfer, timeout_s=SETTLING_S)
+    committed_ms = run.elapsed_ms
+    debited, credited = str(int(run.before[0]) - AMOUNT), str(int(run.before[1]) + AMOUNT)
+    await run.until(
+        lambda: (balances(run, "g1", source), balances(run, "g2", target)) == ({debited}, {credited}),
+        f"the replicas to store {debited} in {ACCOUNTS[source]} and {credited} in {ACCOUNTS[target]}",
+    )
+    return (
+        f"{old} (process {run.pid(old)}) was killed, {await find_leader(run, 'g2')} took over, and the "
+        f"transfer completed after {duration(committed_ms)}. It took effect once in each group: "
+        f"{ACCOUNTS[source]} has {debited}, and {ACCOUNTS[target]} has {credited}."
+    )
+
+
+@bank.step("Audit, and check the history")
+async def check_history(run: Run) -> str:
+    audit = await run.call("c2", "txn", None, tuple(("get", key) for key in ACCOUNTS))
+    total = sum(int(value) for value in audit.result if str(value).isdecimal())
+    result = f"One transaction read all ten accounts, and found a total of {total:,}."
+    run.expect(not judge_store(run.cluster), f"{result} The history is not strict serializable.")
+    operations = counted(len(store_operations(run.cluster.history)), "operation")
+    return (
+        f"{result} The history of {operations} is strict serializable: one server that ran them one at a "
+        "time could have given the same results."
+    )
