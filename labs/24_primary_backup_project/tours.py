@@ -114,7 +114,7 @@ async def check_history(run: Run) -> str:
         "no single copy of the store could have given the clients these results.",
     )
     return (
-        f"{run.old} and c1 learned of view {view.number}, and c1's get returned {read.result!r}. The history "
+        f"{run.old} learned of view {view.number}, and c1's get returned {read.result!r}. The history "
         f"of {counted(len(history), 'operation')} is linearizable: no append was lost or executed twice."
     )
 

@@ -57,7 +57,7 @@ async def append(run: Run) -> str:
     return (
         f"The servers elected {await find_leader(run)}, and c1's 'append a' took "
         f"{duration(run.latency_ms(operation))}. All three hold it at index {index}, "
-        "where it is underlined because they have applied it."
+        "where it is underlined because it is committed."
     )
 
 

@@ -35,7 +35,7 @@ fencing = Tour(
 )
 
 
-@fencing.step("Let both ask for the lock")
+@fencing.step("Acquire the lock")
 async def acquire(run: Run) -> str:
     def is_watching() -> bool:
         requests = [send.data.body for send in run.sent("ZkPacket") if send.node == "c2"]
@@ -177,6 +177,11 @@ async def wait_for_expiry(run: Run) -> str:
     run.cluster.pause("reader")
     left_ms = lease_left_ms(run.cluster, "reader")
     write = await put(run, 2)
+    run.expect(
+        lease_left_ms(run.cluster, "reader") < TERM_MS * run.cluster.time_scale / 2,
+        f"The put of 2 completed after {duration(run.latency_ms(write))}, while the paused reader still had "
+        "a valid lease on the old value.",
+    )
     return (
         f"The reader (process {run.pid('reader')}) was stopped with SIGSTOP, with {duration(left_ms)} left "
         f"on a new lease, so it could not acknowledge an invalidation. The put of 2 took "
@@ -226,15 +231,15 @@ async def listed_replicas(run: Run, count: int) -> tuple[NodeId, ...]:
     return await run.until(replicas, f"the master to list {count} current replicas")
 
 
-def version_at(run: Run, id: NodeId) -> int:
+def version_at(run: Run, id: NodeId) -> object:
     """Return the version of the chunk on a chunkserver's disk."""
-    return int(chunk_states(run.cluster)[id].get("chunk_version", 0))
+    return chunk_states(run.cluster)[id]["chunk_version"]
 
 
 def expect_records(run: Run, ids: tuple[NodeId, ...], records: str) -> None:
     """End the tour unless these chunkservers have all of these acknowledged records."""
     states = chunk_states(run.cluster)
-    lacking = [id for id in ids if not set(records) <= set(states[id].get("records", ""))]
+    lacking = [id for id in ids if not set(records) <= set(states[id]["records"])]
     run.expect(not lacking, f"An acknowledged record is missing from the replica on {listed(lacking)}.")
 
 
@@ -253,7 +258,7 @@ async def append(run: Run) -> str:
     )
 
 
-@chunk_failure.step("Kill the primary, and append")
+@chunk_failure.step("Kill the primary")
 async def kill_primary(run: Run) -> str:
     run.spare = next(id for id in CHUNKSERVERS if id not in run.holders)
     run.cluster.isolate(run.spare)
@@ -280,7 +285,7 @@ async def clone(run: Run) -> str:
     )
 
 
-@chunk_failure.step("Restart the old primary, and read")
+@chunk_failure.step("Restart the killed server")
 async def check_read(run: Run) -> str:
     def reports() -> int:
         return sum(event.peer == run.primary for event in run.events("deliver"))

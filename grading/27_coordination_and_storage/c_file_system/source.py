@@ -499,7 +499,7 @@ tour
 assert tour.passed, tour
 
 # %% [markdown]
-# The table shows the file's first chunk on each disk. A retried append can leave a duplicate, or a hole, which is shown as `-`.
+# The table shows the file's first chunk on each disk, and assumes one letter per record. A retried append can leave a duplicate, or a hole, which is shown as `-`.
 #
 # ## 8. Break it
 # Our client asks the master before every operation, which would overload the master of a large cluster.

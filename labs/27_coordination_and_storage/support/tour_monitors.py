@@ -30,7 +30,9 @@ def lock_states(cluster: Cluster) -> States:
     """Return ZooKeeper's sessions and lock znodes, each worker's latest results, and the file."""
     zookeeper = cluster.observe(ZOOKEEPER)
     paths = [path for path in dict(zookeeper.get("znodes", ())) if path.startswith(f"{LOCK}/")]
-    found: States = {id: {} for id in cluster.system.client_ids}
+    found: States = {
+        id: {"token": "none", "lines": "none", "write": "none"} for id in cluster.system.client_ids
+    }
     found[ZOOKEEPER] = {
         "lock_znodes": tuple(path.removeprefix(f"{LOCK}/") for path in paths),
         "session_status": dict(zookeeper.get("sessions", ())),
@@ -114,7 +116,7 @@ def current_replicas(cluster: Cluster) -> tuple[NodeId, ...]:
 
 def chunk_states(cluster: Cluster) -> States:
     """Return the master's list of replicas, and the file's first chunk on each chunkserver's disk."""
-    found: States = {id: {} for id in cluster.system.node_ids}
+    found: States = {id: {"chunk_version": "none", "records": "none"} for id in cluster.system.node_ids}
     for id, state in found.items():
         if replica := dict(cluster.storage(id).get("replicas", ())).get(CHUNK):
             state |= {"chunk_version": replica.version, "records": " ".join(letters(replica.data)) or "none"}
@@ -123,9 +125,9 @@ def chunk_states(cluster: Cluster) -> States:
 
 
 def show_chunks(id: NodeId, _state: Any, show: Any) -> None:
-    """Show one row for the master and for each replica, and mark the differences."""
+    """Show one row for the master and for each chunkserver."""
     if id == GFS_MASTER:
         show.field("current", "live, current replicas")
     else:
-        show.field("chunk_version", "version", agrees=True)
-        show.field("records", agrees=True)
+        show.field("chunk_version", "version")
+        show.field("records")
