@@ -1,5 +1,8 @@
 """The guided tours of lab 27: a paused lock holder, a paused lease holder, and a chunkserver failure."""
 
+# A step sets attributes on the run for later steps.
+# mypy: disable-error-code="attr-defined"
+
 from __future__ import annotations
 
 from given_a_api import ZOOKEEPER
@@ -83,7 +86,7 @@ async def edit(run: Run) -> str:
 async def resume_holder(run: Run) -> str:
     run.cluster.resume("c1")
     write = await run.call("c1", "write", FILE, "A")
-    run.expect(write.result != "accepted", "The storage server accepted c1's write, which erased line B.")
+    run.expect(write.result != "accepted", "The storage server accepted c1's write, although its token is stale.")
     return (
         f"c1 continued where it had stopped, and tried to replace the file, using token {run.token}. "
         "The storage server rejected the write, because a later holder has accessed the file."
