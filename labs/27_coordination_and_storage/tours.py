@@ -86,7 +86,9 @@ async def edit(run: Run) -> str:
 async def resume_holder(run: Run) -> str:
     run.cluster.resume("c1")
     write = await run.call("c1", "write", FILE, "A")
-    run.expect(write.result != "accepted", "The storage server accepted c1's write, although its token is stale.")
+    run.expect(
+        write.result != "accepted", "The storage server accepted c1's write, although its token is stale."
+    )
     return (
         f"c1 continued where it had stopped, and tried to replace the file, using token {run.token}. "
         "The storage server rejected the write, because a later holder has accessed the file."
