@@ -500,6 +500,40 @@ def disks(logs: dict[NodeId, dict[str, Any]], *, title: str) -> Any:
     return log_table(logs, title=title, first=0, names=("offset", "epoch"))
 
 
+def acknowledged(run: Any) -> int:
+    """Return the number of operations that have succeeded."""
+    return sum(operation.outcome == "ok" for operation in run.history)
+
+
+def crashes_after_three(run: Any) -> None:
+    """A script that crashes b2 and b1 after the third acknowledgement, restarts b2 first, and reads the log."""
+    run.network.set_link("b1", "b2", delay_ms=(100, 100))
+    run.run_until(lambda: acknowledged(run) == 3, 1_000)
+    now = run.now_ms
+    run.at(now + 50, run.crash, "b2").at(now + 50, run.crash, "b1")
+    run.at(now + 160, run.restart, "b2")  # after the messages that b1 had in flight
+    run.at(now + 450, run.restart, "b1").at(now + 850, run.invoke, "billing", "read")
+
+
+async def crash_both(cluster: Any) -> None:
+    """Inject the faults of `crashes_after_three` into a cluster of real processes."""
+
+    def is_caught_up(broker: NodeId) -> bool:
+        view = cluster.observe(broker)
+        return view.get("epoch", 0) > 1 and view["watermark"] >= len(view["log"])
+
+    cluster.set_link("b1", "b2", delay_ms=(100, 100))
+    await cluster.until(lambda: acknowledged(cluster) == 3)
+    for broker in ("b2", "b1"):
+        cluster.crash(broker)
+    cluster.restart("b2")
+    await cluster.until(lambda: cluster.observe("b2").get("leader") == "b2")
+    cluster.restart("b1")
+    await cluster.until(lambda: is_caught_up("b1") and is_caught_up("b2"))
+    cluster.invoke("billing", "read")
+    await cluster.until(lambda: cluster.finished and acknowledged(cluster) == 4)
+
+
 def outcome(run: Any) -> dict[str, float]:
     """Return a run's maximum latency, and how many records were sent and lost."""
     is_written = not (run.violation and run.violation.is_unwritten)

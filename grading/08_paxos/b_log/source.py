@@ -673,37 +673,21 @@ assert at_n2 - at_n3 and at_n3 - at_n2 and leader(run) == "n2" and not run.is_up
 
 # %% [markdown]
 # ## 10. On real processes
-# We now run five replicas and two clients, each in its own process.
-# After the first few operations, we kill the leader with SIGKILL.
-# Once the clients are making progress again, the old leader restarts from its disk.
+# In this tour, five processes run your `Replica`, and you kill some of them with SIGKILL.
+# Watch the votes when the leader dies in the middle of a sale.
 
-# %% cluster recorded=log
-work = {c: [("append", "sold", f"{c}.{n} ") if n % 3 else ("get", "sold")
-            for n in range(1, 25)] for c in ("c1", "c2")}
-cluster = start_cluster(Replica, nodes=5, client=LogClient, workload=work,
-                        gap_ms=50, delay_ms=(2, 6), recorded="log")
-
-def completed():
-    return sum(op.outcome == "ok" for op in cluster.history)
-
-await cluster.until(lambda: completed() >= 12, timeout_s=90)
-first, before = leader(cluster), completed()
-cluster.crash(first)
-await cluster.until(lambda: completed() >= min(before + 12, 48), timeout_s=60)
-cluster.restart(first)
-await cluster.until(lambda: cluster.finished, timeout_s=60)
-cluster.close()
-history_figure(cluster, check_linearizable(cluster.history, KeyValue()),
-               to_scale=True, title="A leader crash on real processes")
-
-# %% [markdown]
-# Every operation completes, and the history is linearizable.
-# Look for the long operations at the start of the grey band.
-# They wait for an election timeout of 150 to 300 ms, a round of promises, and the client's retry.
+# %% cluster recorded=recovery_tour
+from tours import recovery
+tour = await recovery.start()
+tour
 
 # %% claim solved
-assert completed() == 48 and check_linearizable(cluster.history, KeyValue())
+assert tour.passed, tour
 assert ELECTION_MS == (150, 300) and HEARTBEAT_MS == 40
+
+# %% [markdown]
+# A new leader cannot tell whether a vote that it finds was part of a majority, so it proposes the command again.
+# A request without a reply can therefore still take effect later.
 
 # %% [markdown]
 # ## 11. Latency and message cost

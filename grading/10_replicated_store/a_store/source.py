@@ -416,55 +416,25 @@ assert dict(fixed.observe("n1")["data"])["ana"] == "".join(f"{n};" for n in rang
 
 # %% [markdown]
 # ## 8. On real processes
-# Now each of five replicas is a process, and three clients append to one key and read it.
-# We kill the leader with SIGKILL, wait until the clients make progress again, and restart it.
-# Then we partition the new leader and the client c1 from everyone else.
+# In this tour, three processes run your `Store`, and two more run your `Clerk`.
+# You drop the replies to one order for a few seconds, and kill the leader with SIGKILL during another.
 
 # %% predict
 predict("10.S",
-        "How many of the 90 operations end without a result, so that their "
+        "How many operations end without a result, so that their "
         "client cannot tell whether they took effect?",
         key="unknown_outcomes",
         options={"none": "none",
                  "few": "1 to 4: those that a fault interrupted",
                  "many": "5 or more"})
 
-# %% cluster recorded=killed_and_cut
-work = {f"c{c}": [("append", "x", f"{c}.{n};") if n % 2 else ("get", "x")
-                  for n in range(1, 31)] for c in (1, 2, 3)}
-cluster = start_cluster(Store, nodes=5, client=Clerk, workload=work, gap_ms=60,
-                        delay_ms=(1, 10), recorded="killed_and_cut")
-await demos.progress(cluster, 15)
-old = demos.current_leader(cluster)
-cluster.crash(old)
-await demos.progress(cluster, 12)
-cluster.restart(old)
-await demos.progress(cluster, 12)
-new = demos.current_leader(cluster)
-others = [node for node in cluster.system.node_ids if node != new]
-cluster.partition((new, "c1"), (*others, "c2", "c3"))
-await demos.progress(cluster, 12, "c2", "c3")
-cluster.heal()
-await cluster.until(lambda: cluster.finished, timeout_s=90)
-cluster.close()
-
-# %% run
-judgement = check_linearizable(cluster.history, KeyValue())
-display(history_figure(cluster, judgement,
-                       title="A leader crash, then a partition"))
-unknown = sum(op.outcome != "ok" for op in cluster.history)
-reveal("unknown_outcomes",
-       "many" if unknown > 4 else "few" if unknown else "none",
-       f"Verdict on {len(cluster.history)} operations: {judgement.verdict}.")
-
-# %% [markdown]
-# The history is linearizable.
-# Sessions make every retry safe, so an outcome stays unknown only if a fault outlasts all 100 attempts.
-# Long bars are operations that had to wait for an election or for the partition to heal.
-# The checker knows nothing about nodes or logs: it sees only the clients' requests and responses.
+# %% cluster recorded=sessions_tour
+from tours import sessions
+tour = await sessions.start()
+tour
 
 # %% claim solved
-assert judgement.verdict == "ok" and len(cluster.history) == 90
+assert tour.passed, tour
 
 # %% [markdown]
 # ## 9. The cost of retries

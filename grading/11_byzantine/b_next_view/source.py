@@ -260,50 +260,20 @@ check("11.V")
 
 # %% [markdown]
 # ## 3. On real processes
-# Now the four replicas and two clients each run in their own process.
-# After eight requests, we suspend the primary with SIGSTOP.
-# We wait until `n2` has given up on view 0, and resume the old primary two seconds later.
+# In this tour, four processes run your `Replica`, and a fifth runs your `Asker`.
+# The primary leaves one backup out of a request, and then you suspend it with SIGSTOP.
 
-# %% cluster recorded=silent_primary
-work = {c: [("write", None, f"{c}.{n}") for n in range(14)]
-        for c in ("c1", "c2")}
-cluster = start_cluster(Replica, nodes=4, client=Asker, workload=work,
-                        gap_ms=60, delay_ms=(2, 6), recorded="silent_primary")
-await cluster.until(lambda: cluster.observe("n2").get("executed", 0) >= 8,
-                    timeout_s=90)
-cluster.pause("n1")
-await cluster.until(lambda: cluster.observe("n2").get("view", 0) > 0,
-                    timeout_s=90)
-await cluster.run(cluster.now_ms + 2_000)
-cluster.resume("n1")
-await cluster.until(lambda: cluster.finished, timeout_s=90)
-await cluster.run(cluster.now_ms + 500)
-seen = {id: cluster.observe(id) for id in ("n1", "n2", "n3", "n4")}
-cluster.close()
-history_figure(cluster, title="The primary is suspended")
-
-# %% run
-for id, state in seen.items():
-    print(f"{id}: view {state['view']}, {len(state['book'])} log entries")
-logs = [state["book"] for state in seen.values()]
-print("the logs agree:", all(x == y for a in logs for b in logs
-                             for x, y in zip(a, b)))
-for client in work:
-    latencies = [round((op.returned_us - op.invoked_us) / 1000)
-                 for op in cluster.history
-                 if (op.client, op.outcome) == (client, "ok")]
-    print(f"{client}, latencies in ms:", *latencies)
-
-# %% [markdown]
-# The latencies jump when the primary is suspended: the next request has to wait for the client's retry and then for the view change.
-# Later requests are slower too, because our simple client always tries `n1` first and has to resend. (In the paper, replies carry the view number, so clients can find the new primary.)
-# All 28 requests complete, and the logs agree.
-# The old primary does no harm when it resumes, because replicas that have left view 0 ignore its pre-prepares.
+# %% cluster recorded=view_change_tour
+from tours import failover
+tour = await failover.start()
+tour
 
 # %% claim solved
-assert [op.outcome for op in cluster.history] == ["ok"] * 28 and seen["n2"]["view"] > 0 and "agree: True" in output
-longest = max((state["book"] for state in seen.values()), key=len)
-assert all(state["book"] == longest[:len(state["book"])] for state in seen.values())
+assert tour.passed, tour
+
+# %% [markdown]
+# Requests that you send after the view change are slow, because our simple client always tries `n1` first and has to resend.
+# In the paper, replies carry the view number, so clients can find the new primary.
 
 # %% [markdown]
 # ## 4. Break it: ignore the certificates

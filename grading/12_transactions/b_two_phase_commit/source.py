@@ -417,56 +417,20 @@ assert output.count("Prepare(") == 2 and "Decision(" not in output
 
 # %% [markdown]
 # ## 6. On real processes
-# Three shards, a coordinator and four clients now each run in their own process, and the clients transfer money among twelve accounts.
-# We slow down the votes of `s1`, kill the coordinator while `s1` is prepared, and restart it 1.5 seconds later.
-# The outage lasts longer than that, because the new process takes time to start.
+# In this tour, your `Coordinator` and two of your `Participant`s each run in their own process.
+# You kill the coordinator with SIGKILL when only one shard has heard its decision.
 
-# %% cluster recorded=bank
-accounts = [f"account {number}" for number in range(12)]
-work = {f"c{c}": [("txn", None, (("append", accounts[(5 * c + n) % 12], -n),
-                                 ("append", accounts[(c + 2 * n) % 12], n)))
-                  for n in range(1, 27)] for c in range(1, 5)}
-shards = ("s1", "s2", "s3")
-bank = {**dict.fromkeys(shards, "Participant"), "k1": "Coordinator"}
-cluster = start_cluster(Participant, bank, client=Payer, workload=work,
-                        gap_ms=40, delay_ms=(2, 6), recorded="bank")
-await cluster.until(lambda: len(cluster.observe("k1").get("decided", ())) > 20,
-                    timeout_s=90)
-cluster.set_link("s1", "k1", delay_ms=(200, 200))
-await cluster.until(lambda: cluster.observe("s1")["prepared"], timeout_s=30)
-cluster.crash("k1")
-cluster.set_link("s1", "k1", delay_ms=(2, 6))
-await cluster.run(cluster.now_ms + 1_500)
-cluster.restart("k1")
-await cluster.until(lambda: cluster.finished, timeout_s=90)
-await cluster.until(lambda: not any(cluster.observe(id)["prepared"]
-                                    for id in shards))
-final = {id: cluster.observe(id) for id in shards}
-cluster.close()
-history_figure(cluster, title="The coordinator is killed and restarted")
-
-# %% run
-from diagrams import in_doubt_at_restart
-
-print("in doubt while the coordinator was down:")
-for id, transactions in in_doubt_at_restart(cluster.trace, "k1").items():
-    print(f"  {id}: {', '.join(transactions) or 'none'}")
-print("in doubt at the end:",
-      sum(len(state["prepared"]) for state in final.values()))
-print("sum of all accounts:", total(final.values()))
-
-# %% [markdown]
-# Bars with a dashed outline are aborted transfers.
-# Some abort even while every node is up, because they find an account locked.
-#
-# No transfer can be decided while the coordinator is down, and any transfer that is in doubt keeps its accounts locked.
-# After the restart, the participants learn the outcomes and release their locks.
-# Every account started at 0, and the accounts still sum to 0.
+# %% cluster recorded=blocking_tour
+from tours import blocking
+tour = await blocking.start()
+tour
 
 # %% claim solved
-assert "in doubt at the end: 0" in output and "sum of all accounts: 0" in output
-assert not any(state["locks"] for state in final.values()) and all(state["versions"] for state in final.values())
-assert all(op.outcome in ("ok", "fail") for op in cluster.history)
+assert tour.passed, tour
+
+# %% [markdown]
+# Here, `s2` could have learned the outcome from `s1`, which is called **cooperative termination**.
+# That does not help when every participant is in doubt, as in section 5.
 
 # %% [markdown]
 # ## 7. Break it: abort on a timeout

@@ -445,35 +445,10 @@ assert len(loss.steps) == 12 and "parcel 1" in loss.what and "parcel 2" in loss.
 assert [told.step.node for told in loss.steps if told.step.kind == "start"] == ["b2"]
 
 # %% [markdown]
-# ## 6. Break it on real processes
-# The counterexample tells us which brokers to kill, and when.
-# Each broker is now a process with its own storage.
+# ## 6. Break it, then run your broker on real processes
+# The counterexample tells us which of the old brokers to crash, and when.
 # We slow down the link from b1 to b2, so that b2 learns of each commit 100 ms late.
-
-# %% run
-def acknowledged(cluster):
-    return sum(operation.outcome == "ok" for operation in cluster.history)
-
-def caught_up(view):
-    return view.get("epoch", 0) > 1 and view["watermark"] >= len(view["log"])
-
-async def crash_both(cluster):
-    cluster.set_link("b1", "b2", delay_ms=(100, 100))
-    await cluster.until(lambda: acknowledged(cluster) == 3)
-    for broker in ("b2", "b1"):
-        cluster.crash(broker)
-    cluster.restart("b2")
-    await cluster.until(lambda: cluster.observe("b2").get("leader") == "b2")
-    cluster.restart("b1")
-    await cluster.until(lambda: all(caught_up(cluster.observe(broker))
-                                    for broker in ("b1", "b2")))
-    cluster.invoke("billing", "read")
-    await cluster.until(lambda: cluster.finished
-                        and acknowledged(cluster) == 4)
-
-# %% [markdown]
-# Both brokers are killed as soon as the third parcel is acknowledged.
-# b2 restarts first and becomes the leader.
+# Both brokers crash just after the third parcel is acknowledged, and b2 restarts first and becomes the leader.
 
 # %% predict
 predict("13.R", "At the end, both of the old brokers are running again. How "
@@ -483,55 +458,35 @@ predict("13.R", "At the end, both of the old brokers are running again. How "
                  "1": "one",
                  "2": "both"})
 
-# %% cluster recorded=old_brokers
-work = {"c1": parcels[:3], "billing": []}
-cluster = start_cluster(OldBroker, old_brokers, client=Producer, workload=work,
-                        delay_ms=(2, 5), recorded="old_brokers")
-await crash_both(cluster)
-old_logs = logs(cluster, "b1", "b2")
-cluster.close()
-print(*cluster.history, sep="\n")
-
 # %% run
+work = {"c1": parcels[:3], "billing": []}
+run = simulate(OldBroker, old_brokers, client=Producer, workload=work,
+               delay_ms=(2, 5), script=crashes_after_three, until_ms=2_000)
+old_logs = logs(run, "b1", "b2")
+print(*run.history, sep="\n")
 display(disks(old_logs, title="The logs of the old brokers"))
 copies = sum(any(record.command == "parcel 3" for record in view["log"])
              for view in old_logs.values())
 reveal("surviving_copies", str(copies))
 
-# %% [markdown]
-# If b2 is killed within those 100 ms, the producer has an acknowledgement for parcel 3, but the consumer does not find it.
-# The record is still in b1's log, which does not help, because b2 is the leader.
-# (On a very busy machine, the kill can come too late. In that case, run the two cells again.)
-#
-# Now we repeat the experiment with your broker.
-
 # %% claim
-# Whether a real kill lands within 100 ms depends on the machine, so test the same scenario in virtual time.
-twin = simulate(OldBroker, old_brokers, client=Producer, workload=work, delay_ms=(2, 5), until_ms=0,
-                script=lambda run: run.network.set_link("b1", "b2", delay_ms=(100, 100)))
-twin.run_until(lambda: acknowledged(twin) == 3, 2_000)
-twin.run(twin.now_ms + 50)
-twin.crash("b2"), twin.crash("b1")
-twin.at(twin.now_ms + 110, twin.restart, "b2")  # after the messages that b1 had in flight
-twin.at(twin.now_ms + 400, twin.restart, "b1").at(twin.now_ms + 800, twin.invoke, "billing", "read")
-twin.run(twin.now_ms + 1_000)
-assert list(twin.history)[-1].result == ("parcel 1", "parcel 2") and len(twin.observe("b1")["log"]) == 3
-
-# %% cluster recorded=new_brokers
-brokers = {"b1": "SteadyBroker", "b2": "SteadyBroker",
-           CONTROLLER: "Controller"}
-cluster = start_cluster(SteadyBroker, brokers, client=Producer, workload=work,
-                        delay_ms=(2, 5), recorded="new_brokers")
-await crash_both(cluster)
-cluster.close()
-print(*cluster.history, sep="\n")
+assert [op.result for op in run.history] == [0, 1, 2, ("parcel 1", "parcel 2")]
+assert [len(view["log"]) for view in old_logs.values()] == [3, 2] and old_logs["b1"]["leader"] == "b2"
 
 # %% [markdown]
-# The consumer reads all three parcels.
-# b2 kept its last record when it restarted, because a follower now truncates only records that are not in its leader's log.
+# The producer has an acknowledgement for parcel 3, but the consumer does not find it.
+# The record is still in b1's log, which does not help, because b2 is the leader.
+#
+# Your `Broker` truncates only records that are not in its leader's log.
+# In this tour, it runs in three processes, and you make their logs diverge.
+
+# %% cluster recorded=isr_tour
+from tours import replication
+tour = await replication.start()
+tour
 
 # %% claim solved
-assert set(list(cluster.history)[-1].result) == {"parcel 1", "parcel 2", "parcel 3"}
+assert tour.passed, tour
 
 # %% [markdown]
 # ## 7. Durability, latency and availability

@@ -1,0 +1,180 @@
+"""The guided tour of lab 10a: client sessions execute a retried command once, even under a new leader."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from labkit import Link, Operation, System, Tour, check_linearizable
+from labkit.consistency.models import KeyValue
+from labkit.notebook.tour import Batch, Run, counted, duration, listed
+from labkit.state.declaration import Show
+
+State = Mapping[str, Any]
+NODES = ("n1", "n2", "n3")
+RAFT = tuple(f"9.{number}" for number in range(1, 12))
+
+
+def summary(state: State) -> State:
+    """Shorten a replica's attributes, or its disk, to the values that the tour shows."""
+    log = tuple({"term": entry.term, "request": label(entry.command)} for entry in state.get("log", ()))
+    saved = {"current_term": state.get("current_term", 0), "log": log}
+    if "role" not in state:
+        return saved
+    return saved | {
+        "role": state["role"].value,
+        "last_applied": state["last_applied"],
+        "cart": dict(state["data"]).get("cart", "").strip(),
+        "sessions": " ".join(f"{client}#{number}" for client, (number, _) in dict(state["sessions"]).items()),
+    }
+
+
+def label(command: Any) -> str:
+    client, number, f, _key, value = command
+    return f"{client}#{number} {value or f}".strip()
+
+
+def monitor(cluster: Any) -> dict[str, State]:
+    seen = cluster.observations(*NODES)
+    return {id: summary(seen.get(id) or cluster.storage(id)) for id in NODES}
+
+
+def display(_id: str, state: State, show: Show) -> None:
+    show.log("log", commit_index=state.get("last_applied"))
+    show.field("cart", agrees=True)
+    show.field("sessions", agrees=True)
+    show.leads(state.get("role") == "leader")
+
+
+sessions = Tour(
+    "sessions_tour",
+    "Client sessions on real processes",
+    "Three processes run the store, with their timers at half speed. "
+    "The client c1 fills a shopping cart, and you will drop the replies to its requests.",
+    System.of(NODES, "Store", client="Clerk", workload={"c1": [], "c2": []}),
+    needs=(*RAFT, "10.1", "10.2", "10.3"),
+    link=Link(delay_ms=(1, 10)),
+    time_scale=2,
+    monitor=monitor,
+    display=display,
+    example=("append", "cart", "fig "),
+)
+
+
+def order(run: Run, item: str) -> Batch:
+    return run.submit("c1", [("append", "cart", f"{item} ")])
+
+
+def drop_replies(run: Run) -> None:
+    for id in NODES:
+        run.cluster.cut(id, "c1")
+
+
+def copies(run: Run, item: str) -> dict[int, int]:
+    """Map the index of each entry for `item` that all running replicas have applied to the entry's term."""
+    states = run.states().values()
+    applied = min(state.get("last_applied", 0) for state in states)
+    entries = enumerate(next(iter(states))["log"][:applied], 1)
+    return {index: entry["term"] for index, entry in entries if entry["request"].endswith(f" {item}")}
+
+
+def is_level(run: Run, item: str) -> bool:
+    """Return whether the running replicas have applied the same entries, including one for `item`."""
+    return len({state.get("last_applied") for state in run.states().values()}) == 1 and bool(
+        copies(run, item)
+    )
+
+
+async def complete(run: Run, batch: Batch, item: str) -> Operation:
+    """Wait until the order is acknowledged and applied, and require that it took effect once."""
+    (operation,) = await run.finish(batch)
+    if operation.outcome != "ok":
+        run.reveal("unknown_outcomes", "few")
+    run.expect(operation.outcome == "ok", f"The client c1 gave up, and does not know if it ordered {item}.")
+    await run.until(lambda: is_level(run, item), f"the running replicas to apply the order of {item}")
+    ordered = sum(one.value == operation.value for one in run.cluster.history)
+    for id, state in run.states().items():
+        run.expect(
+            item in state["cart"], f"The order of {item} was acknowledged, but {id} did not execute it."
+        )
+        run.expect(
+            state["cart"].split().count(item) <= ordered,
+            f"The cart on {id} is {state['cart']!r}: a retry of the request for {item} was executed again.",
+        )
+    return operation
+
+
+def indexes(run: Run, item: str) -> str:
+    return listed([str(index) for index in copies(run, item)])
+
+
+@sessions.step("Order tea")
+async def order_tea(run: Run) -> str:
+    await run.until(run.leaders, "the replicas to elect a leader")
+    operation = await complete(run, order(run, "tea"), "tea")
+    request = run.states()["n1"]["log"][min(copies(run, "tea")) - 1]["request"].split()[0]
+    return (
+        f"The order was acknowledged after {duration(run.latency_ms(operation))}, and all three replicas have "
+        f"applied it. Its log entry names the client and the sequence number, {request}, and so does each "
+        "session table."
+    )
+
+
+@sessions.step("Order jam, and drop the replies")
+async def drop_reply(run: Run) -> str:
+    drop_replies(run)
+    jam = order(run, "jam")
+    await run.until(lambda: len(copies(run, "jam")) > 1, "the retry of c1 to be committed")
+    run.cluster.heal()
+    operation = await complete(run, jam, "jam")
+    return (
+        f"c1 retried until the tour let a reply through, after {duration(run.latency_ms(operation))}, so its "
+        f"request is in the log at indexes {indexes(run, 'jam')}. Only the first copy added jam to the cart, "
+        "because the session table identified the rest as duplicates."
+    )
+
+
+@sessions.step("Order rye, and kill the leader")
+async def kill_leader(run: Run) -> str:
+    drop_replies(run)
+    rye = order(run, "rye")
+    await run.until(lambda: copies(run, "rye"), "all replicas to apply the order of rye")
+    old = max(await run.until(run.leaders, "a leader"), key=lambda id: run.states()[id]["current_term"])
+    run.cluster.crash(old)
+    term = run.cluster.storage(old)["current_term"]
+    await run.until(lambda: max(copies(run, "rye").values()) > term, "a new leader to commit the retry of c1")
+    run.cluster.heal()
+    await complete(run, rye, "rye")
+    return (
+        f"{old} (process {run.pid(old)}) executed the order and was killed before any reply reached c1, which "
+        f"retried under a new leader: rye is at indexes {indexes(run, 'rye')}. It was still added only once, "
+        "because every replica builds the session table from the log."
+    )
+
+
+@sessions.step("Restart the old leader")
+async def restart(run: Run) -> str:
+    (old,) = (id for id in NODES if not run.cluster.is_up(id))
+    run.cluster.restart(old)
+    await run.until(lambda: is_level(run, "rye"), f"{old} to apply the log")
+    return (
+        f"{old} is now process {run.pid(old)}, and it started with an empty cart and an empty session table. "
+        f"It rebuilt both by applying {run.states()[old]['last_applied']} log entries, and skipped the same "
+        "duplicates as the others."
+    )
+
+
+@sessions.step("Check the history")
+async def check_history(run: Run) -> str:
+    cart = ((await run.call("c2", "get", "cart")).result or "").strip()
+    history = run.cluster.history
+    unknown = sum(one.outcome == "info" and one.returned_us is not None for one in history)
+    run.reveal("unknown_outcomes", "many" if unknown > 4 else "few" if unknown else "none")
+    verdict = check_linearizable(history, KeyValue()).verdict
+    run.expect(
+        verdict == "ok", f"The client c2 read {cart!r}, and the linearizability verdict is {verdict!r}."
+    )
+    return (
+        f"The client c2 read {cart!r}, and the history of {counted(len(history), 'operation')} is "
+        "linearizable. The checker sees only requests and responses, so the duplicates are invisible to it."
+    )

@@ -1,0 +1,152 @@
+"""The guided tour of lab 11b: a view change replaces a faulty primary, and keeps what it had committed."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from labkit import Link, System, Tour
+from labkit.notebook.tour import Run, counted, duration, listed
+from labkit.state.declaration import Show
+
+State = Mapping[str, Any]
+NODES = ("n1", "n2", "n3", "n4")
+
+
+def primary_of(view: int) -> str:
+    return NODES[view % len(NODES)]
+
+
+def summary(id: str, state: State) -> State:
+    """Shorten a replica's attributes to the values that the tour shows."""
+    role = "primary" if id == primary_of(state["view"]) else "backup"
+    return {
+        "role": role if state["is_active"] else "changing",
+        "view": state["view"],
+        "book": tuple(request.text for request in state["book"]),
+        "prepared": {
+            number: {"view": certificate.view, "request": certificate.request.text or "null"}
+            for number, certificate in dict(state["prepared"]).items()
+        },
+    }
+
+
+def monitor(cluster: Any) -> dict[str, State]:
+    return {id: summary(id, state) for id, state in cluster.observations(*NODES).items() if state}
+
+
+def display(_id: str, state: State, show: Show) -> None:
+    show.leads(state["role"] == "primary")
+    show.log("book", "executed log")
+    show.log("prepared", "prepared certificates", first_index=None, term="view", agrees=False)
+
+
+failover = Tour(
+    "view_change_tour",
+    "A view change on real processes",
+    "Four processes run PBFT, with their timers ten times slower. "
+    "You will make the primary faulty: first it ignores one backup, and then it falls silent.",
+    System.of(NODES, "Replica", client="Asker", workload={"c1": []}),
+    needs=("11.1", "11.2", "11.3", "11.4", "11.5", "11.6", "11.7"),
+    link=Link(delay_ms=(1, 2)),
+    time_scale=10,
+    monitor=monitor,
+    display=display,
+    example=("write", None, "w"),
+)
+
+
+def common_view(run: Run, ids: Sequence[str] = NODES) -> State | None:
+    """Return the state of one of `ids` if all of them are working in the same view, or None."""
+    states = list(run.states(*ids).values())
+    is_active = len(states) == len(ids) and all(state["role"] != "changing" for state in states)
+    return states[0] if is_active and len({state["view"] for state in states}) == 1 else None
+
+
+async def executed(run: Run, text: str, ids: Sequence[str] = NODES) -> State:
+    """Wait until all of `ids` have executed `text` and are in one view. Return the state of one of them."""
+    await run.until(
+        lambda: all(text in run.states().get(id, {}).get("book", ()) for id in ids),
+        f"{listed(ids)} to execute {text}",
+    )
+    return await run.until(lambda: common_view(run, ids), f"{listed(ids)} to be in one view")
+
+
+def others(id: str) -> list[str]:
+    return [other for other in NODES if other != id]
+
+
+@failover.step("Submit request x")
+async def normal_case(run: Run) -> str:
+    request = await run.call("c1", "write", None, "x")
+    view = (await executed(run, "x"))["view"]
+    return (
+        f"{primary_of(view)} (process {run.pid(primary_of(view))}) is the primary of view {view}, and all four "
+        f"replicas have prepared and executed x. The client accepted its position, {request.result}, after "
+        f"{duration(run.latency_ms(request))}."
+    )
+
+
+@failover.step("Hide request y from a backup")
+async def exclude(run: Run) -> str:
+    view = (await run.until(lambda: common_view(run), "all replicas to be in one view"))["view"]
+    primary, victim = primary_of(view), primary_of(view - 1)
+    run.cluster.cut(primary, victim)
+    run.cluster.cut("c1", victim)  # a retry would start its view-change timer
+    await run.call("c1", "write", None, "y")
+    await executed(run, "y", others(victim))
+    run.expect(
+        "y" not in run.states()[victim]["book"], f"{victim} executed y, although {primary} was cut off."
+    )
+    return (
+        f"The pre-prepare for y never reached {victim}, but {listed(others(victim))} are a quorum, so they "
+        f"executed y and the client has its result. {victim} has neither y nor a certificate for it."
+    )
+
+
+@failover.step("Suspend the primary, submit z")
+async def change_view(run: Run) -> str:
+    before = await run.until(lambda: common_view(run), "all replicas to be in one view")
+    old, victim = primary_of(before["view"]), primary_of(before["view"] - 1)
+    position = run.states()[old]["book"].index("y") + 1
+    run.cluster.pause(old)
+    run.cluster.heal()
+    request = await run.call("c1", "write", None, "z")
+    view = (await executed(run, "z", others(old)))["view"]
+    book = run.states()[victim]["book"]
+    run.expect(
+        book[position - 1 : position] == ("y",), f"The view change lost y: {victim} has {listed(book)}."
+    )
+    return (
+        f"{old} got SIGSTOP, so the backups timed out and moved to view {view} under {primary_of(view)}, and "
+        f"z took {duration(run.latency_ms(request))}. Their certificates carried y into the new view, so "
+        f"{victim} has now executed it too, at the same position, {position}."
+    )
+
+
+@failover.step("Resume the old primary")
+async def resume(run: Run) -> str:
+    (old,) = filter(run.cluster.is_paused, NODES)
+    old_view = run.states()[old]["view"]
+    run.cluster.resume(old)
+    view = (await executed(run, "z"))["view"]
+    return (
+        f"Process {run.pid(old)} woke up as the primary of view {old_view}, which the others had left. "
+        f"{old} then validated the new-view message that was waiting for it, joined view {view}, and executed z."
+    )
+
+
+@failover.step("Check the history")
+async def check_history(run: Run) -> str:
+    done = [one for one in run.cluster.history if one.outcome == "ok"]
+    books = [state["book"] for state in run.states().values()]
+    for one in done:
+        entries = [book[one.result - 1] for book in books if len(book) >= one.result]
+        run.expect(
+            set(entries) == {one.value},
+            f"The client was told that {one.value} is at position {one.result}, but the logs disagree.",
+        )
+    return (
+        f"The client accepted {counted(len(done), 'result')}, and the logs have each request at the position "
+        "that the client was told. No two replicas executed different requests at one position, in any view."
+    )
