@@ -132,7 +132,7 @@ async def resume(run: Run) -> str:
     view = (await executed(run, "z"))["view"]
     return (
         f"Process {run.pid(old)} woke up as the primary of view {old_view}, which the others had left. "
-        f"{old} then validated the new-view message that was waiting for it, joined view {view}, and executed z."
+        f"{old} then accepted the new-view message that was waiting for it, joined view {view}, and executed z."
     )
 
 

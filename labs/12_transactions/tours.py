@@ -105,7 +105,7 @@ async def commit(run: Run) -> str:
         await settle(run)
         if operation.outcome == "ok":
             return (
-                f"Both shards voted yes, and k1 (process {run.pid('k1')}) committed the transfer in "
+                f"Both shards voted yes, and k1 (process {run.pid('k1')}) committed Ana's transfer to Ben in "
                 f"{duration(run.latency_ms(operation))}. Ana's balance is {balance(run, 's2', 'ana')} and "
                 f"Ben's is {balance(run, 's1', 'ben')}."
             )

@@ -12,6 +12,8 @@ from labkit.state.declaration import Show
 State = Mapping[str, Any]
 BROKERS = ("b1", "b2", "b3")
 NODES = {**dict.fromkeys(BROKERS, "Broker"), "ctrl": "Controller"}
+SHARED = ("leader", "epoch", "isr", "log", "watermark")
+"""The values on which brokers that are in sync agree."""
 
 
 def summary(id: str, state: State) -> State:
@@ -67,7 +69,7 @@ async def in_sync(run: Run, brokers: Sequence[str] = BROKERS) -> State:
     def common() -> State | None:
         states = [run.states()[id] for id in brokers]
         first = states[0]
-        is_same = all(state | {"role": ""} == first | {"role": ""} for state in map(dict, states))
+        is_same = all(state[name] == first[name] for state in states for name in SHARED)
         is_committed = first["watermark"] == len(first["log"])
         is_isr = first["isr"].split() == list(brokers) and first["leader"] in brokers
         return first if is_same and is_committed and is_isr else None
@@ -104,7 +106,7 @@ async def shrink(run: Run) -> str:
     run.cluster.isolate(follower)
     parcel = await produce(run, "c1", "parcel 3")
     state = await in_sync(run, others(follower))
-    shrunk_us = [event.time_us for event in run.sent("Lead") if follower not in event.data.isr]
+    shrunk_us = [event.time_us or 0 for event in run.sent("Lead") if follower not in event.data.isr]
     run.expect(
         min(shrunk_us, default=0) <= (parcel.returned_us or 0),
         f"Parcel 3 was acknowledged while {follower} was still in the ISR and did not have it.",
@@ -123,7 +125,8 @@ async def grow(run: Run) -> str:
     await in_sync(run)
     return (
         f"{follower} fetched parcel 3, and the leader asked the controller to add it to the ISR again. "
-        f"After {duration(run.elapsed_ms)}, all three brokers were in sync, so any of them could become the leader."
+        f"After {duration(run.elapsed_ms)}, all three brokers were in sync, so any of them could "
+        "become the leader."
     )
 
 
@@ -139,9 +142,9 @@ async def diverge(run: Run) -> str:
     run.expect(not stranded.acknowledged, f"{old} acknowledged parcel 4, which no other broker has.")
     offset = values(run.states()[old]).index("parcel 4")
     return (
-        f"{old} appended parcel 4 from c1 but cannot commit it, and does not know that {state['leader']} leads "
-        f"epoch {state['epoch']}. The logs have diverged: at offset {offset}, {old} has parcel 4, and the other "
-        f"two have committed {values(state)[offset]}."
+        f"{old} appended parcel 4 from c1 but cannot commit it, and does not know that {state['leader']} "
+        f"leads epoch {state['epoch']}. The logs have diverged: at offset {offset}, {old} has parcel 4, and "
+        f"the other two have committed {values(state)[offset]}."
     )
 
 
@@ -156,8 +159,8 @@ async def truncate(run: Run) -> str:
     )
     state = await in_sync(run)
     return (
-        f"{old} became a follower, truncated its log to the divergence point, offset {offset}, and fetched "
-        f"{values(state)[offset]} in place of parcel 4. A retry by c1 committed parcel 4 at offset "
+        f"{old} became a follower, truncated its divergent log, and fetched {values(state)[offset]} for "
+        f"offset {offset}. A retry by c1 committed parcel 4 at offset "
         f"{retried[0].result}, in epoch {state['log'][retried[0].result]['epoch']}."
     )
 
