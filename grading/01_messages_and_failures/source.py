@@ -31,12 +31,18 @@ predict("1.7", "What ends up on table 4's tab?", key="naive_tab",
                  "missing": "only one of the orders"})
 
 # %% run
+from diagram_notes import orders
+
 waiter = {"c1": [("append", "table 4", "espresso;"),
                  ("append", "table 4", "tea;"),
                  ("get", "table 4")]}
 run = simulate(NaiveServer, nodes=1, client=NaiveClient, workload=waiter,
                seed=0, loss=0.25)
-spacetime(run, title="The reply to the first order is lost")
+spacetime(run, title="The reply to the first order is lost", notes=orders)
+
+# %% claim
+assert output.count("executes espresso") == 2
+assert "get returns espresso;espresso;tea;" in output
 
 # %% [markdown]
 # Each arrow is a message, and an arrow that ends in a cross was lost.
@@ -386,9 +392,15 @@ check("1.R")
 # In the next run, the network duplicates messages as well as losing them.
 
 # %% run
+from diagram_notes import orders
+
 run = simulate(KeyValueServer, nodes=1, client=RetryingClient, workload=waiter,
                seed=3, loss=0.2, duplication=0.3)
-spacetime(run, title="The server executes a retry as a new order")
+spacetime(run, title="The server executes a retry as a new order",
+          notes=orders)
+
+# %% claim solved
+assert output.count("executes tea") == 2
 
 # %% [markdown]
 # Look at the second order, the tea.
@@ -499,15 +511,21 @@ assert list(fixed.history)[-1].result == "espresso;tea;"
 # Suppose the café has a power cut: the server crashes at 100 ms and restarts 30 ms later.
 
 # %% run
+from diagram_notes import orders
+
 def power_cut(run):
     run.at(100, run.crash, "n1").at(130, run.restart, "n1")
 
 run = simulate(AtMostOnceServer, nodes=1, client=RetryingClient,
                workload=waiter, seed=8, loss=0.2, script=power_cut)
-spacetime(run, title="A crash loses acknowledged orders")
+spacetime(run, title="A crash loses acknowledged orders", notes=orders)
+
+# %% claim solved
+assert "executes tea" in output
+assert "get returns None" in output
 
 # %% [markdown]
-# The server acknowledged both the espresso and the tea, yet the final `get` returns None (click the last arrow to see the reply).
+# The server acknowledged both the espresso and the tea, yet the final `get` returns None.
 # The orders were not **durable**.
 #
 # `self.storage.save(name=value, ...)` writes to stable storage, and `self.storage.get(name, default)` reads from it.
@@ -635,46 +653,16 @@ check("1.D")
 
 # %% [markdown]
 # ## 8. On real processes
-# The next cell runs your server and client as two processes, over links that lose 20% of the messages.
-# Partway through 15 orders, it kills the server with SIGKILL and starts a new process with the same storage.
+# Now your `DurableServer` and your `RetryingClient` each run in their own process.
+# In this tour, you drop replies, kill the server with SIGKILL, and start a new process with the same storage.
 
-# %% cluster recorded=power_cut
-evening = [("append", "table 4", f"#{n};") for n in range(1, 16)]
-cluster = start_cluster(DurableServer, nodes=1, client=RetryingClient,
-                        workload={"c1": evening[:8]}, gap_ms=60, loss=0.2,
-                        recorded="power_cut")
-await cluster.until(lambda: len(cluster.history) >= 6)
-cluster.crash("n1")
-cluster.restart("n1")
-await cluster.until(lambda: cluster.observe("n1"))  # the new process is up
-for order in evening[8:]:
-    cluster.invoke("c1", *order)
-ended = lambda: sum(bool(op.returned_us) for op in cluster.history)
-await cluster.until(lambda: ended() >= 15)
-tab = dict(cluster.observe("n1").get("tabs", ())).get("table 4", "")
-cluster.close()
-
-# %% [markdown]
-# Each bar below is one operation, from its invocation to its response.
-# The grey band marks the time when the server was down.
-# If the client gave up on an operation, its bar is open on the right, because it could still take effect.
-# The client's later operations may overlap it, so they continue in a new row, labelled `c1/2`.
-#
-# Compare the operations with the final tab, printed below the figure.
-# Every acknowledged order appears exactly once, despite the retries and the crash.
-# An order with an unknown outcome appears either once or not at all.
-
-# %% run
-history_figure(cluster, title="Operations before and after a crash")
-
-# %% run
-unknown = [op.value for op in cluster.history if op.outcome != "ok"]
-print("final tab:      ", tab)
-print("unknown outcome:", " ".join(unknown) or "none")
+# %% cluster recorded=retries_tour
+from tours import retries
+tour = await retries.start()
+tour
 
 # %% claim solved
-assert len(cluster.history) == 15 and len(cluster.trace.of_kind("crash")) == 1
-assert all(tab.count(op.value) in ((1,) if op.outcome == "ok" else (0, 1)) for op in cluster.history)
+assert tour.passed, tour
 
 # %% [markdown]
 # ## 9. The cost of message loss

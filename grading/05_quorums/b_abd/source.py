@@ -36,9 +36,15 @@ predict("5.9", "Ana has read platform 4. What can Ben's later reads return?",
                  "either": "platform 9 or platform 4", "nothing": "no value"})
 
 # %% run
+from diagram_notes import values
+
 night = dict(client=NaiveClient, script=slow_cables(6), delay_ms=(2, 2))
 run = simulate(NaiveReplica, workload=STATION, until_ms=62, **night)
-spacetime(run, title="The second update has reached only n1")
+spacetime(run, title="The second update has reached only n1", notes=values)
+
+# %% claim
+assert output.count("stores platform 4") == 1
+assert output.index("reads platform 4") < output.rindex("reads platform 9")
 
 # %% [markdown]
 # The signal box sends platform 4 at 9 ms, and n1 receives it at 11 ms.
@@ -181,10 +187,14 @@ for n, crashes in tolerated.items():
 reveal("four_replicas", str(tolerated[4]))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # A majority of four is three, so the fourth replica does not help.
 # With majority quorums, tolerating f crashes takes 2f + 1 replicas, which is why clusters usually have an odd size.
 # Primary-backup (lab 04) needs only f + 1, because it relies on a separate view service to decide which replicas count.
 # Any two majorities intersect, so it does not matter which replicas reply.
+#
+# </details>
 #
 # ### Exercise 5.7: count the replies
 # The network may duplicate a reply, or deliver it long after its phase has ended.
@@ -287,17 +297,24 @@ def read_newest(self) -> None:
       `self.number`.
     - Do not complete the read before a majority has the value. The given
       `on_majority` completes it when the write-back ends.
-    - If a majority is already known to have that tag, you may skip the
-      write-back and call `self.end(value)`.
 
     `self.replies` maps each replica of the majority to its QueryReply.
     `self.update(tag, value)` starts the phase.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: what must later reads see?
     # BEGIN SOLUTION
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     self.update(newest.tag, newest.value)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 5.9</summary>
+#
+# - If a majority is already known to have the newest tag, you may skip the write-back and call `self.end(value)`.
+#
+# </details>
 
 # %% check=5.9
 check("5.9")
@@ -480,40 +497,26 @@ assert irregular(run.history) is None and "not linearizable" in output
 
 # %% [markdown]
 # ## 7. On real processes
-# Now five replicas and three clients each run in their own process.
-# While the clients work, the cell kills n1 with SIGKILL and isolates n4.
-# Later it restarts n1, which recovers its state from disk.
+# Now three of your replicas and three of your clients each run in their own process.
+# In this tour, a write is interrupted halfway, and Ana and Ben read from different majorities.
 
-# %% cluster recorded=register
-work = {f"c{c}": [("write", None, f"c{c}.{n}") if n % 2 else ("read",)
-                  for n in range(1, 41)] for c in (1, 2, 3)}
-cluster = start_cluster(Replica, nodes=5, client=RegisterClient, workload=work,
-                        delay_ms=(5, 15), recorded="register")
-await cluster.until(lambda: len(cluster.history) > 15)
-cluster.crash("n1")
-await cluster.until(lambda: len(cluster.history) > 35)
-cluster.isolate("n4")
-await cluster.until(lambda: len(cluster.history) > 80)
-cluster.restart("n1")
-await cluster.until(lambda: cluster.finished and cluster.observe("n1"),
-                    timeout_s=60)
-cluster.close()
-completed = sum(op.outcome == "ok" for op in cluster.history)
-print(f"{completed} of {len(cluster.history)} operations completed.")
-history_figure(cluster, check_linearizable(cluster.history, Register()))
-
-# %% [markdown]
-# The history is linearizable, and there is no pause for a failover: the other three replicas always form a majority.
-# On a very busy machine, a few operations may still time out.
-#
-# Now change the cell to isolate n5 as well.
-# There is then no majority until n1 restarts, so operations time out with an unknown outcome, but none returns a wrong value.
+# %% cluster recorded=register_tour
+from tours import register
+tour = await register.start()
+tour
 
 # %% claim solved
-assert check_linearizable(cluster.history, Register()) and len(cluster.history) == 120
+assert tour.passed, tour
+
+# %% [markdown]
+# After the tour, kill two replicas and send a read.
+# Without a majority, operations time out with an unknown outcome, but none returns a wrong value.
+
+# %% claim solved
 def lose_majority(run):
-    run.at(100, run.crash, "n1").at(100, run.isolate, "n4").at(100, run.isolate, "n5")
-stalled = simulate(Replica, nodes=5, client=RegisterClient, workload=work, script=lose_majority).history
+    run.at(100, run.crash, "n1").at(100, run.crash, "n2")
+work = {"box": [("write", None, f"platform {n}") for n in range(20)], "ana": [("read",)] * 20}
+stalled = simulate(Replica, client=RegisterClient, workload=work, script=lose_majority).history
 assert check_linearizable(stalled, Register())
 assert {op.outcome for op in stalled if 100_000 < op.invoked_us < 1_500_000} == {"info"}
 

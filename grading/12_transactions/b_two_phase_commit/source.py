@@ -196,11 +196,12 @@ def on_vote(self, source: NodeId, vote: Vote) -> None:
     """Count a vote, and call `self.decide` once the outcome is known.
 
     - Commit when every participant of the transaction has voted yes.
-    - Abort on the first no. You may ignore a no from a participant whose yes
-      you have already counted.
+    - Abort on the first no.
     - Ignore votes for a transaction that is already decided.
     - Ignore votes for a transaction that is not in `self.running`. They answer
       Prepares that were sent before a crash.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: is the outcome known yet?
     # BEGIN SOLUTION
@@ -234,6 +235,13 @@ def decide(self, transaction: str, is_commit: bool) -> None:
         self.keep()
     self.tell(transaction)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 12.5</summary>
+#
+# - `on_vote` may ignore a no from a participant whose yes it has already counted.
+#
+# </details>
 
 # %% check=12.5
 check("12.5")
@@ -303,6 +311,8 @@ predict("12.5", "In how many of the two runs does the transfer commit?",
                  "2": "both"})
 
 # %% run
+from diagram_notes import decisions
+
 transfer = ("txn", None, (("append", "ana", -100), ("append", "ben", 100)))
 
 def run_transfer(script, until_ms, role=Participant):
@@ -318,10 +328,14 @@ def restart_at(ms):
     return lambda run: run.at(12, run.crash, "k1").at(ms, run.restart, "k1")
 
 run, early = (run_transfer(restart_at(ms), 140) for ms in (85, 50))
-display(spacetime(run, title="The coordinator restarts at 85 ms"))
+display(spacetime(run, title="The coordinator restarts at 85 ms",
+                  notes=decisions))
 outcomes = [outcome_at(one, "s1") for one in (run, early)]
 reveal("two_restarts", str(outcomes.count("commit")),
        f"Restart at 85 ms: {outcomes[0]}. Restart at 50 ms: {outcomes[1]}.")
+
+# %% claim solved
+assert output.count("votes yes") == 2 and "aborts" in output and "commits" not in output
 
 # %% [markdown]
 # In the first run, the restarted coordinator has no record of the transaction, so it answers "abort".
@@ -417,56 +431,20 @@ assert output.count("Prepare(") == 2 and "Decision(" not in output
 
 # %% [markdown]
 # ## 6. On real processes
-# Three shards, a coordinator and four clients now each run in their own process, and the clients transfer money among twelve accounts.
-# We slow down the votes of `s1`, kill the coordinator while `s1` is prepared, and restart it 1.5 seconds later.
-# The outage lasts longer than that, because the new process takes time to start.
+# In this tour, your `Coordinator` and two of your `Participant`s each run in their own process.
+# You kill the coordinator with SIGKILL when only one shard has heard its decision.
 
-# %% cluster recorded=bank
-accounts = [f"account {number}" for number in range(12)]
-work = {f"c{c}": [("txn", None, (("append", accounts[(5 * c + n) % 12], -n),
-                                 ("append", accounts[(c + 2 * n) % 12], n)))
-                  for n in range(1, 27)] for c in range(1, 5)}
-shards = ("s1", "s2", "s3")
-bank = {**dict.fromkeys(shards, "Participant"), "k1": "Coordinator"}
-cluster = start_cluster(Participant, bank, client=Payer, workload=work,
-                        gap_ms=40, delay_ms=(2, 6), recorded="bank")
-await cluster.until(lambda: len(cluster.observe("k1").get("decided", ())) > 20,
-                    timeout_s=90)
-cluster.set_link("s1", "k1", delay_ms=(200, 200))
-await cluster.until(lambda: cluster.observe("s1")["prepared"], timeout_s=30)
-cluster.crash("k1")
-cluster.set_link("s1", "k1", delay_ms=(2, 6))
-await cluster.run(cluster.now_ms + 1_500)
-cluster.restart("k1")
-await cluster.until(lambda: cluster.finished, timeout_s=90)
-await cluster.until(lambda: not any(cluster.observe(id)["prepared"]
-                                    for id in shards))
-final = {id: cluster.observe(id) for id in shards}
-cluster.close()
-history_figure(cluster, title="The coordinator is killed and restarted")
-
-# %% run
-from diagrams import in_doubt_at_restart
-
-print("in doubt while the coordinator was down:")
-for id, transactions in in_doubt_at_restart(cluster.trace, "k1").items():
-    print(f"  {id}: {', '.join(transactions) or 'none'}")
-print("in doubt at the end:",
-      sum(len(state["prepared"]) for state in final.values()))
-print("sum of all accounts:", total(final.values()))
-
-# %% [markdown]
-# Bars with a dashed outline are aborted transfers.
-# Some abort even while every node is up, because they find an account locked.
-#
-# No transfer can be decided while the coordinator is down, and any transfer that is in doubt keeps its accounts locked.
-# After the restart, the participants learn the outcomes and release their locks.
-# Every account started at 0, and the accounts still sum to 0.
+# %% cluster recorded=blocking_tour
+from tours import blocking
+tour = await blocking.start()
+tour
 
 # %% claim solved
-assert "in doubt at the end: 0" in output and "sum of all accounts: 0" in output
-assert not any(state["locks"] for state in final.values()) and all(state["versions"] for state in final.values())
-assert all(op.outcome in ("ok", "fail") for op in cluster.history)
+assert tour.passed, tour
+
+# %% [markdown]
+# Here, `s2` could have learned the outcome from `s1`, which is called **cooperative termination**.
+# That does not help when every participant is in doubt, as in section 5.
 
 # %% [markdown]
 # ## 7. Break it: abort on a timeout

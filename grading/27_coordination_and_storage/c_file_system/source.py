@@ -210,8 +210,7 @@ def on_record_append(self, client: str, request: RecordAppend) -> None:
       middle of a method and then receives the same lease again.
     - Space: records take consecutive ranges, in order of arrival. One that
       would end beyond CHUNK_SIZE gets "full", and all replicas are padded to
-      CHUNK_SIZE with zero bytes. This reply need not wait for the secondaries,
-      and if the local replica was already full, you need not contact them.
+      CHUNK_SIZE with zero bytes.
     - Progress: a request is answered unless one of its own messages is lost,
       its lease ends or this server crashes. Many can be in flight at once.
 
@@ -223,6 +222,8 @@ def on_record_append(self, client: str, request: RecordAppend) -> None:
     `self.replicas` maps them to ChunkReplica objects; use `self.write` to
     change one. `self.volatile` is a dict for your use. A crash empties
     `self.leases` and `self.volatile`.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: where does the record go, and when is it safe to say so?
     # BEGIN SOLUTION
@@ -260,6 +261,14 @@ def on_chunk_written(self, secondary: str, reply: ChunkWritten) -> None:
             del self.volatile[key]
             self.send(client, result)
     # END SOLUTION
+
+# %% [markdown]
+# <details><summary>Also accepted in exercise 27.7</summary>
+#
+# - The reply "full" need not wait for the secondaries.
+# - If the local replica was already full, you need not contact the secondaries.
+#
+# </details>
 
 # %% check=27.7
 check("27.7")
@@ -488,40 +497,18 @@ check("27.F")
 # %% [markdown]
 # ## 7. On real processes
 # The master, four chunkservers and a client now run as real processes.
-# After the first append, we kill cs1, which is normally the primary, and append two more records.
+# In this tour, you kill a chunk's primary, and watch the master restore the third replica.
 
-# %% cluster recorded=chunkserver_failure
-cluster = start_cluster(CloningMaster, gfs_nodes("CloningMaster", 4),
-                        client=GfsClient, delay_ms=(2, 5), time_scale=2,
-                        workload={"c1": [("append", "sales", "A")]},
-                        recorded="chunkserver_failure")
-
-def acknowledged():
-    return sum(one.outcome == "ok" for one in cluster.history)
-
-def survivors():
-    stored = demos.disks(cluster, ("cs2", "cs3", "cs4"))
-    return {server: one for server, one in stored.items() if one.data}
-
-await cluster.until(lambda: acknowledged() >= 1, timeout_s=60)
-cluster.crash("cs1")
-for payload in "BC":
-    cluster.invoke("c1", "append", "sales", payload)
-await cluster.until(lambda: acknowledged() == 3 and len(survivors()) == 3,
-                    timeout_s=60)
-final = survivors()
-cluster.close()
-
-# %% run
-replica_figure(final, "The replicas after cs1 is killed")
+# %% cluster recorded=chunk_failure_tour
+from tours import chunk_failure
+tour = await chunk_failure.start()
+tour
 
 # %% claim solved
-assert len(final) == 3
-assert acknowledged() == 3
-assert set("ABC") <= set(demos.letters(max(final.values(), key=lambda one: one.version).data))
+assert tour.passed, tour
 
 # %% [markdown]
-# The appends resume under a new lease, and a clone restores the third replica, including record A.
+# The table shows the file's first chunk on each disk, and assumes one letter per record. A retried append can leave a duplicate, or a hole, which is shown as `-`.
 #
 # ## 8. Break it
 # Our client asks the master before every operation, which would overload the master of a large cluster.
