@@ -37,6 +37,7 @@ PATIENCE_S = 2
 """A step that has waited this long says what it is waiting for."""
 DIAGRAM_EVENTS, ERROR_MAX = 500, 400
 FREE_PLAY = "You can now play freely: click a node to kill its process, or a link to cut it."
+FREE_PLAY_TITLE = "Free play"
 
 
 class Faults(NamedTuple):
@@ -45,6 +46,7 @@ class Faults(NamedTuple):
     status: dict[NodeId, str]
     pids: dict[NodeId, int]
     link_changes: int
+    cuts: frozenset[tuple[NodeId, NodeId]]
 
     @classmethod
     def of(cls, cluster: Cluster) -> Faults:
@@ -53,7 +55,8 @@ class Faults(NamedTuple):
         status = {
             id: "paused" if cluster.is_paused(id) else "up" if cluster.is_up(id) else "down" for id in ids
         }
-        return cls(status, {id: cluster.pid_of(id) for id in ids}, len(cluster.link_changes))
+        pids = {id: cluster.pid_of(id) for id in ids}
+        return cls(status, pids, len(cluster.link_changes), frozenset(cluster.network.cuts))
 
     def changes_since(self, before: Faults) -> list[str]:
         """Describe the differences from `before`, as clauses."""
@@ -75,7 +78,7 @@ class LiveTour(Panel):
         self._script, self._program = script, program
         self._loop = asyncio.get_running_loop()
         self._action: asyncio.Task[None] | None = None
-        self._stage, self._is_played = 0, False
+        self._stage = 0
         super().__init__(self._new_cluster(), shown=script.shown, example=script.example)
         self._begin()
 
@@ -94,7 +97,7 @@ class LiveTour(Panel):
         """Run the next step, as the tour's button does. Use with ``await``."""
         self._notice_changes()
         if self._guide.has_next and not self._guide.is_running:
-            await self._run_step()
+            await self._advance()
 
     @waiting
     async def play(self) -> None:
@@ -159,15 +162,25 @@ class LiveTour(Panel):
 
     def _begin(self) -> None:
         script = self._script
+        self._close_when_idle(self.cluster)
         self._guide = Guide(
             [step.title for step in script.steps], Narration(script.title, script.introduction)
         )
         self._run, self._faults = Run(self.cluster, self), Faults.of(self.cluster)
         self._script_changes: list[Any] = []
-        self._is_disturbed = self._expects_violation = self._has_stopped = False
+        self._is_disturbed = self._expects_violation = self._has_stopped = self._is_played = False
         self._began_ms, self._actions_seen = 0.0, 0
         self.snapshots: list[dict[str, Any]] = [{"panel": self._snapshot()}]
-        self._close_when_idle(self.cluster)
+
+    async def _advance(self) -> None:
+        """Do what the button says. A tour that was stopped before its first step gets new processes first."""
+        wants_step = self._guide.has_next
+        if self._has_stopped or not wants_step:
+            await self._restart()
+        if wants_step and self._guide.has_next:
+            await self._run_step()
+        self._stage += 1
+        self._push()
 
     async def _run_step(self) -> None:
         guide, step = self._guide, self._script.steps[len(self.steps)]
@@ -199,8 +212,6 @@ class LiveTour(Panel):
         self._script_changes += self.cluster.link_changes[first_change:]
         self._faults, self._actions_seen = Faults.of(self.cluster), len(self.actions)
         self.snapshots.append({"panel": self._snapshot(), "text": text, "tone": tone, "reveals": reveals})
-        self._stage += 1
-        self._push()
 
     def _explained(self, error: Exception) -> str:
         errors = [] if self.is_over else self._run.events("error")
@@ -215,10 +226,7 @@ class LiveTour(Panel):
         cluster, wanted, now = self.cluster, self._faults, Faults.of(self.cluster)
         undone = []
         if now.link_changes != wanted.link_changes:
-            cluster.heal()
-            cluster.set_link(**asdict(self._script.link))
-            for method, given, named in self._script_changes:
-                getattr(cluster.network, method)(*given, **named)
+            self._restore_links(now)
             undone.append("restored the links")
         for id, status in wanted.status.items():
             if status == now.status[id]:
@@ -234,6 +242,22 @@ class LiveTour(Panel):
             )
         return [f"Before this step, the tour {listed(undone)}."] if undone else []
 
+    def _restore_links(self, now: Faults) -> None:
+        """Undo the learner's link changes. Healing all links would briefly open the script's partition."""
+        cluster, wanted = self.cluster, self._faults
+        must_heal = any(
+            change[0] in ("heal", "slow") for change in cluster.link_changes[wanted.link_changes :]
+        )
+        if must_heal:
+            cluster.heal()
+        else:
+            for source, destination in sorted(now.cuts - wanted.cuts):
+                cluster.network.heal(source, destination)
+        cluster.set_link(**asdict(self._script.link))
+        for method, given, named in self._script_changes:
+            if must_heal or method == "set_link":
+                getattr(cluster.network, method)(*given, **named)
+
     def _notice_changes(self) -> None:
         """Replace a narration that no longer describes the cluster."""
         guide = self._guide
@@ -243,18 +267,23 @@ class LiveTour(Panel):
             self._stop("The cluster was closed, or another cell started a new one.")
             return
         changes = Faults.of(self.cluster).changes_since(self._faults)
-        if not changes and len(self.actions) == self._actions_seen:
+        if not changes and len(self.actions) == self._actions_seen and guide.shown.title != FREE_PLAY_TITLE:
             return
         self._is_disturbed = True
         text = f"Since the {'last step' if self.steps else 'start'}, {listed(changes)}." * bool(changes)
         if changes and guide.has_next:
             text += " The next step first undoes your faults."
-        guide.shown = Narration("Free play", text or "The panel shows the effect of your actions.")
+        guide.shown = Narration(FREE_PLAY_TITLE, text or "The panel shows the effect of your actions.")
 
     def _stop(self, reason: str) -> None:
         self._has_stopped = True
-        text = f"{reason} Restart the tour to get new processes."
-        self._guide.abandon(Narration("The processes have stopped", text, "notice"))
+        guide, script = self._guide, self._script
+        if guide.has_next and not self.steps:  # as after Run All, if a later cell starts a cluster
+            note = f"{reason} The processes below have stopped, so the button first starts new ones."
+            guide.shown = Narration(script.title, script.introduction, notes=(note,))
+        else:
+            text = f"{reason} Restart the tour to get new processes."
+            guide.abandon(Narration("The processes have stopped", text, "notice"))
 
     def _close_when_idle(self, cluster: Cluster) -> None:
         def expire(reason: str) -> None:
@@ -274,8 +303,6 @@ class LiveTour(Panel):
             self._begin()
         except Exception as error:
             self._guide.abandon(Narration("The processes did not start", str(error), "failed"))
-        self._stage += 1
-        self._push()
         self._show_progress()
 
     # -- the panel ------------------------------------------------------------------------------
@@ -350,9 +377,7 @@ class LiveTour(Panel):
         elif name != "tour":
             super().apply(command)
         elif command.get("given") == [self._stage]:  # otherwise, the click was meant for an earlier button
-            self._action = self._loop.create_task(
-                self._run_step() if self._guide.has_next else self._restart()
-            )
+            self._action = self._loop.create_task(self._advance())
             self._show_progress()
 
     def _show_progress(self) -> None:
@@ -409,7 +434,8 @@ def _all_of(state: State) -> Display:
 def _displayed(id: NodeId, replica: Replica, display: Callable[[NodeId, State, Show], None]) -> Replica:
     """Apply a script's `display` to a replica. A process reports a dict as pairs, so those are converted."""
     show, state = Show(), dict(replica.attributes)
-    with suppress(LookupError):  # a node that is down or still starting lacks attributes
+    # A node that is down or still starting lacks attributes, and a wrong program may have any value in them.
+    with suppress(LookupError, AttributeError, TypeError, ValueError):
         display(id, {**replica.storage, **state}, show)
     for field in show.display().fields.values():
         if field.is_dict and field.name in state:

@@ -183,7 +183,10 @@ def test_the_next_step_undoes_the_learners_faults_and_keeps_the_scripts() -> Non
 
 def test_an_idle_tour_stops_and_can_be_restarted(monkeypatch: pytest.MonkeyPatch) -> None:
     async def act(live: LiveTour) -> None:
+        await click(live)
         first = live.cluster
+        monkeypatch.setattr(idle, "TOUR_IDLE_S", 0.3)
+        live._close_when_idle(first)
         async with asyncio.timeout(60):
             while "was not used" not in guide(live):  # refreshing the panel is not a use
                 await asyncio.sleep(0.02)
@@ -193,17 +196,60 @@ def test_an_idle_tour_stops_and_can_be_restarted(monkeypatch: pytest.MonkeyPatch
         await click(live)
         assert live.cluster is not first
 
-    monkeypatch.setattr(idle, "TOUR_IDLE_S", 0.3)
     assert played(script(write), act).passed
 
 
 def test_a_second_tour_replaces_the_cluster_of_the_first() -> None:
     async def act(live: LiveTour) -> None:
+        await click(live)
         LiveTour(script(write), lambda: PROGRAM).close()
         assert live.cluster.is_closed
         assert "The processes have stopped" in guide(live)
 
     played(script(write), act)
+
+
+@pytest.mark.parametrize("act", [click, LiveTour.play])
+def test_a_tour_that_is_replaced_before_its_first_step_starts_with_one_click(
+    act: Callable[[LiveTour], Awaitable[None]],
+) -> None:
+    async def replace_and_act(live: LiveTour) -> None:
+        LiveTour(script(write), lambda: PROGRAM).close()
+        assert "Two nodes." in guide(live)
+        assert "Start the tour: write" in guide(live)
+        assert "first starts new ones" in guide(live)
+        await act(live)
+
+    assert played(script(write), replace_and_act).passed
+
+
+def test_undoing_the_learners_cut_does_not_open_the_scripts() -> None:
+    async def act(live: LiveTour) -> None:
+        await click(live)
+        live.cluster.cut("c1", "n1")
+        await click(live)
+        assert live.cluster.network.cuts == {("c1", "n2")}
+
+    live = played(script(cut, write), act)
+    assert live.passed
+    assert [given for method, given, _ in live.cluster.link_changes if method == "heal"] == [["c1", "n1"]]
+
+
+def test_the_guide_forgets_a_fault_that_was_undone_from_code() -> None:
+    async def act(live: LiveTour) -> None:
+        live.cluster.pause("n1")
+        assert "is paused" in guide(live)
+        live.cluster.resume("n1")
+        assert "is paused" not in guide(live)
+
+    played(script(write), act)
+
+
+def test_a_value_of_an_unexpected_type_does_not_break_the_display() -> None:
+    def display(_id: str, state: Any, show: Any) -> None:
+        show.leads(state["secret_value"].value == "leader")
+
+    assert played(script(write, display=display)).passed
 
 
 def test_a_recording_has_the_steps_and_with_a_monitor_none_of_the_nodes_state(tmp_path: Path) -> None:
