@@ -220,6 +220,28 @@ def test_without_ray_the_error_points_to_the_simulator(monkeypatch):
         explorer.cap_explorer(on="ray")
 
 
+@pytest.mark.slow
+def test_an_idle_explorer_stops_its_processes_and_offers_to_restart(monkeypatch):
+    async def leave_alone():
+        cap = explorer.cap_explorer(on="processes")
+        try:
+            cap.perform("reset")
+            clusters = [side.deployment.run for side in cap.session.sides]
+            async with asyncio.timeout(120):
+                while not cap.session.is_closed:
+                    await asyncio.sleep(0.05)
+            assert [cluster.is_closed for cluster in clusters] == [True, True]
+            return cap.html()
+        finally:
+            cap.close()
+
+    monkeypatch.setenv("LABKIT_CLUSTER", "subprocess")
+    monkeypatch.setattr("labkit.cluster.idle.TOUR_IDLE_S", 2)
+    page = asyncio.run(leave_alone())
+    assert "was not used" in page
+    assert "Restart the tour" in page
+
+
 def test_loading_a_learners_cell_for_a_check_does_not_start_ray(monkeypatch):
     monkeypatch.setattr(load("deployment"), "find_spec", lambda name: None)
     cell = Section("own cell", 'from explorer import cap_explorer\ncap = cap_explorer(on="ray")')
