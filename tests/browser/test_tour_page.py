@@ -72,6 +72,8 @@ def test_a_live_tour_waits_for_clicks_and_follows_free_play(notebook: Notebook) 
 
     evaluate(notebook, "tour.close()")
     expect(tour.get_by_role("status")).to_contain_text("The processes have stopped", timeout=WAIT_MS)
+    assert "nodes are running" not in tour.inner_text()
+    assert "Click a link" not in tour.inner_text()
     assert "Five nodes choose a leader" in advance(tour)
     assert evaluate(notebook, "tour.cluster.is_closed") == "False"
 

@@ -39,7 +39,7 @@ class PanelView {
     const [width, height] = this.state.ring.size;
     const room = this.state.nodes[0].pid ? PID_HEIGHT : 0;
     this.ring = shape("svg", { viewBox: `0 ${-room} ${width} ${height + 2 * room}` }, figure);
-    element("div", { class: "lk-caption" }, figure, "Click a link to cut it, or a node to crash it.");
+    this.invitation = element("div", { class: "lk-caption" }, figure, "Click a link to cut it, or a node to crash it.");
     this.buildLinks();
     this.air = shape("g", { "aria-hidden": "true", "pointer-events": "none" }, this.ring);
     this.buildNodes();
@@ -177,6 +177,7 @@ class PanelView {
     const { state } = this;
     this.clock.textContent = state.isOver ? "The cluster is closed." : `${(state.now / 1000).toFixed(2)} s`;
     this.controls.disabled = state.isOver;
+    this.invitation.style.visibility = state.isOver ? "hidden" : "";
     setText(this.alert, state.violation);
     this.alert.className = `lk-alert lk-callout ${state.isUnwritten ? "lk-warning" : "lk-fail"}`;
     if (this.playButton) this.drawPlayButton();
@@ -277,7 +278,8 @@ class PanelView {
     const words = leaders.map((node) => `${node.name}${node.era && ` (${node.era})`}`).join(" and ");
     const up = this.state.nodes.filter((node) => node.status === "up").length;
     const leading = words && `${words} ${leaders.length > 1 ? "lead" : "leads"}. `;
-    setText(this.announcement, `${leading}${up} of ${this.names.length} nodes are running.`);
+    const current = `${leading}${up} of ${this.names.length} nodes are running.`;
+    setText(this.announcement, this.state.isOver ? "This is the last state before the processes stopped." : current);
   }
 
   stop() {
