@@ -61,11 +61,11 @@ async def find(run):
 async def kill_leader(run):
     run.old = await run.until(lambda: agreed_leader(run), "all five nodes to follow one leader")
     run.old_pid, run.old_term = run.pid(run.old), term_of(run, run.old)
+    killed_ms = run.cluster.now_ms  # the crash event is logged later, once the process is gone
     run.cluster.crash(run.old)
     await run.until(lambda: agreed_leader(run, others(run.old)), "the other four nodes to elect a leader")
-    killed, *_ = run.events("crash")
     term, winner, won = victories(run.events("fact"))[-1]
-    failover_ms = max(0, won.time_us - killed.time_us) / 1000
+    failover_ms = max(0, won.time_us / 1000 - killed_ms)
     run.reveal("failover_time", "fast" if failover_ms < 50 else "timeout" if failover_ms < 1_000 else "slow")
     return (
         f"Process {run.old_pid} was killed, so the heartbeats of {run.old} stopped. "
@@ -161,10 +161,55 @@ def common_log(run, ids=NODES):
     return logs.pop() if len(states) == len(ids) and len(logs) == 1 and is_applied else None
 
 
+async def acknowledged(run, *batches):
+    """Wait until the clients have their acknowledgements, and return the operations."""
+    done = await run.finish(*batches)
+    abandoned = [repr(one.value) for one in done if one.outcome != "ok"]
+    run.expect(not abandoned, f"No leader acknowledged {listed(abandoned)} before the client gave up.")
+    return done
+
+
+def commands_of(run, id):
+    return [entry.command for entry in run.states(id)[id]["log"]]
+
+
+def expect_stranded(run):
+    """End the tour unless 'tea 2' is unacknowledged, and only in the old leader's log."""
+    holders = [id for id in NODES if "tea 2" in commands_of(run, id)]
+    run.expect(
+        holders == [run.old],
+        f"Only {run.old} should have 'tea 2', but these nodes have it: {listed(holders)}.",
+    )
+    run.expect(not run.stranded.acknowledged, f"{run.old} acknowledged 'tea 2', which no other node has.")
+
+
+async def expect_no_lost_write(run):
+    """End the tour unless all nodes apply each acknowledged command at its index. Return those operations."""
+
+    def caught_up():
+        books = {id: state["book"] for id, state in run.states().items()}
+        return books if len(books) == len(NODES) and min(map(len, books.values())) >= last_index else None
+
+    done = [operation for operation in run.cluster.history if operation.outcome == "ok"]
+    last_index = max(one.result for one in done)
+    books = await run.until(caught_up, "all five nodes to apply every acknowledged command")
+    for one in done:
+        for id, book in books.items():
+            applied = book[one.result - 1]
+            if applied != one.value and one.client == "tea":
+                run.reveal("minority_client", "diverged")
+            run.expect(
+                applied == one.value,
+                f"{one.value!r} was acknowledged at index {one.result}, but {id} applied {applied!r} there. "
+                "The state machines have diverged, so an acknowledged write is lost.",
+            )
+    return done
+
+
 @replication.step("Submit two commands")
 async def submit(run):
     leader = await run.until(lambda: agreed_leader(run), "the nodes to elect a leader")
-    done = await run.finish(order(run, "tea", 1, first=leader), order(run, "jam", 1, first=leader))
+    done = await acknowledged(run, order(run, "tea", 1, first=leader), order(run, "jam", 1, first=leader))
     log = await run.until(lambda: common_log(run), "all five nodes to apply the same log")
     return (
         f"Both commands were acknowledged within {duration(max(map(run.latency_ms, done)))}. "
@@ -174,21 +219,17 @@ async def submit(run):
 
 @replication.step("Cut off the leader")
 async def partition(run):
-    def stranded():
-        state = run.states(run.old)[run.old]
-        return state if state["log"] and state["log"][-1].command == "tea 2" else None
-
     run.old = await run.until(lambda: agreed_leader(run), "the nodes to agree on a leader")
     run.cluster.partition((run.old, "tea"), (*others(run.old), "jam"))
     run.stranded = order(run, "tea", 2, first=run.old)
-    state = await run.until(stranded, f"{run.old} to append 'tea 2'")
-    run.index = 1 + [entry.command for entry in state["log"]].index("tea 2")
+    await run.until(lambda: "tea 2" in commands_of(run, run.old), f"{run.old} to append 'tea 2'")
+    run.index = 1 + commands_of(run, run.old).index("tea 2")
     new = await run.until(lambda: agreed_leader(run, others(run.old)), "the majority to elect a leader")
-    run.expect(not run.stranded.acknowledged, f"{run.old} acknowledged 'tea 2', which no other node has.")
+    expect_stranded(run)
     return (
         f"{run.old} (process {run.pid(run.old)}) and the client tea are cut off, so {run.old} appended 'tea 2' "
-        f"at index {run.index} but cannot commit it. After {duration(run.elapsed_ms)}, the other four "
-        f"nodes had elected {new}, while {run.old} still considers itself the leader."
+        f"at index {run.index}, as it will every retry, but cannot commit it. After {duration(run.elapsed_ms)}, "
+        f"the other four nodes had elected {new}, which {run.old} does not know."
     )
 
 
@@ -196,44 +237,85 @@ async def partition(run):
 async def diverge(run):
     majority = others(run.old)
     leader = await run.until(lambda: agreed_leader(run, majority), "the majority to agree on a leader")
-    done = await run.finish(order(run, "jam", 2, 3, first=leader))
+    done = await acknowledged(run, order(run, "jam", 2, 3, first=leader))
     log = await run.until(lambda: common_log(run, majority), "the majority to apply the same log")
-    run.expect(not run.stranded.acknowledged, f"{run.old} acknowledged 'tea 2', which no other node has.")
+    expect_stranded(run)
     return (
         f"The majority committed 'jam 2' and 'jam 3', each within {duration(max(map(run.latency_ms, done)))}, "
-        f"while tea keeps retrying. The logs have diverged: at index {run.index}, {run.old} has 'tea 2' "
+        f"while 'tea 2' is still unacknowledged. The logs have diverged: at index {run.index}, {run.old} has 'tea 2' "
         f"and the others have {log[run.index - 1].command!r}."
+    )
+
+
+def refusals(run):
+    """Return a term and the nodes, two or more, that refused the old leader although they had not voted in it."""
+    stood = {(event.node, event.data.term) for event in run.sent("RequestVote")}
+    refused = {}
+    for event in run.sent("RequestVoteReply"):
+        term = event.data.term
+        had_vote = (run.old, term) in stood and (event.node, term) not in stood
+        if event.peer == run.old and had_vote and not event.data.vote_granted:
+            refused.setdefault(term, set()).add(event.node)
+    return next(((term, sorted(ids)) for term, ids in refused.items() if len(ids) >= 2), None)
+
+
+@replication.step("Let the stale node ask for votes")
+async def stale_candidate(run):
+    def timed_out():
+        ids = sorted({event.node for event in run.sent("RequestVote")} - {run.old, *run.leaders()})
+        return ids[:3] if len(ids) >= 3 else None
+
+    def has_won():
+        return any(winner == run.old and term > old_term for term, winner, _ in victories(run.events("fact")))
+
+    expect_stranded(run)
+    old_term = term_of(run, run.old)
+    await run.until(lambda: agreed_leader(run, others(run.old)), "the majority to agree on a leader")
+    run.cluster.partition(*[(id,) for id in others(run.old)])
+    voters = await run.until(timed_out, "three followers to time out")
+    for id in voters:
+        run.cluster.network.heal(run.old, id)
+        run.cluster.network.heal(id, run.old)
+    try:
+        await run.until(lambda: has_won() or refusals(run), f"{run.old} to ask for votes")
+    finally:  # this explains a violated invariant better than the invariant does
+        run.expect(
+            not has_won(),
+            f"{run.old} won an election without 'jam 2' and 'jam 3' in its log, so it overwrites these acknowledged "
+            "writes. A node must refuse a candidate whose log is less up-to-date than its own (exercise 9.1).",
+        )
+    term, refusers = refusals(run)
+    return (
+        f"Now the only working links between nodes join {run.old} to {listed(voters)}, so only {run.old} can reach a "
+        f"majority. It stepped down and asked for votes in term {term}, but {listed(refusers)} refused, because "
+        "its log ends in an older term than theirs."
     )
 
 
 @replication.step("Heal the network")
 async def heal(run):
+    (first,) = run.stranded.operations
+    has_given_up = run.stranded.is_done and not run.stranded.acknowledged  # after about eight minutes
     run.cluster.heal()
-    (retried,) = await run.finish(run.stranded)
+    (retried,) = await acknowledged(run, order(run, "tea", 2) if has_given_up else run.stranded)
+    await expect_no_lost_write(run)
     log = await run.until(lambda: common_log(run), "all five nodes to apply the same log")
-    if retried.outcome != "ok":
-        run.reveal("minority_client", "failed")
-    run.expect(retried.outcome == "ok", "The client tea gave up on 'tea 2' before a leader committed it.")
     return (
-        f"{run.old} saw a higher term and stepped down, and its entry at index {run.index} was overwritten with "
-        f"{log[run.index - 1].command!r}. The client's retry committed 'tea 2' at index {retried.result}, "
-        f"{duration(run.latency_ms(retried))} after its first attempt."
+        f"A node with an up-to-date log was elected, and {run.old} now has {log[run.index - 1].command!r} at index "
+        f"{run.index}, like the others. The client's retry committed 'tea 2' at index {retried.result}, "
+        f"{duration((retried.returned_us - first.invoked_us) / 1000)} after its first attempt."
     )
 
 
 @replication.step("Check the history")
 async def check_history(run):
-    await run.until(lambda: common_log(run), "all five nodes to apply the same log")
-    done = [operation for operation in run.cluster.history if operation.outcome == "ok"]
-    await run.until(
-        lambda: all(len(state["book"]) >= max(one.result for one in done) for state in run.states().values()),
-        "all five nodes to apply every acknowledged command",
+    done = await expect_no_lost_write(run)
+    log = await run.until(lambda: common_log(run), "all five nodes to apply the same log")
+    run.reveal("minority_client", "delayed")
+    commands, submitted = [entry.command for entry in log], [one.value for one in run.cluster.history]
+    twice = sorted(
+        {repr(command) for command in commands if commands.count(command) > submitted.count(command)}
     )
-    books = [state["book"] for state in run.states().values()]
-    lost = [repr(one.value) for one in done if any(book[one.result - 1] != one.value for book in books)]
-    run.reveal("minority_client", "diverged" if lost else "delayed")
-    run.expect(not lost, f"Acknowledged, but not applied at that index on every node: {listed(lost)}.")
-    twice = sorted({repr(command) for command in books[0] if books[0].count(command) > 1})
     return (
         f"The clients got {counted(len(done), 'acknowledgement')}, and all five nodes applied each of those "
         "commands at the index that its client was told. "

@@ -57,6 +57,21 @@ def test_a_tour_passes_on_ray() -> None:
     assert played.returncode == 0, played.stdout + played.stderr
 
 
+@pytest.mark.slow
+@pytest.mark.lab("09")
+@pytest.mark.parametrize(
+    ("wrong", "narration"),
+    [
+        ("who asks first is right", "won an election without 'jam 2' and 'jam 3'"),
+        ("what is there already is right", "an acknowledged write is lost|An invariant was violated"),
+    ],
+)
+def test_the_replication_tour_reports_a_lost_write(wrong: str, narration: str) -> None:
+    played = play("09", "replication_tour", "--wrong", wrong)
+    assert "replication_tour: failed" in played.stdout, played.stdout + played.stderr
+    assert re.search(narration, played.stdout), played.stdout
+
+
 @each_tour
 def test_a_short_cell_starts_the_tour(lab: str, variable: str, name: str) -> None:
     cells = [cell for part in open_lab(lab).parts for cell in part.cells if cell.kind == "cluster"]

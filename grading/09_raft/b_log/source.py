@@ -556,7 +556,7 @@ assert found is None
 # %% [markdown]
 # ## 10. On real processes
 # Five processes run your `LogRaft` and serve two clients, named `tea` and `jam` after their commands.
-# In this tour, you partition the leader and the client `tea` from everybody else, and then heal the network.
+# In this tour, you partition the leader and the client `tea` from everybody else, test the election restriction, and then heal the network.
 
 # %% predict
 predict("9.R", "During the partition, the client tea can reach only the old "
