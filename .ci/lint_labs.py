@@ -1,7 +1,7 @@
 """Check the types and the formatting of each lab's code: python .ci/lint_labs.py [LAB ...]
 
 Every lab has modules named `given` and `checks`, and every notebook has one named `hidden`, so mypy cannot
-check them in one run. Labs 00 to 13 were released without these checks and are left out.
+check them in one run. Labs 00 to 13 were released without these checks, so only their newer files get them.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from pathlib import Path
 from labkit.released_paths import with_current_imports
 
 FIRST_TYPED_LAB = "14"
+NEWER_FILES = ("tours.py", "diagram_notes.py", "diagrams.py")
 
 
 def modules_of(lab: Path) -> dict[str, Path]:
@@ -33,6 +34,8 @@ def modules_of(lab: Path) -> dict[str, Path]:
 
 def problems_of(lab: Path) -> str:
     """Return what mypy and the formatter report about a lab, or an empty string."""
+    if lab.name < FIRST_TYPED_LAB:
+        return _problems_of_newer_files(lab)
     modules = modules_of(lab)
     folder = Path("build", "typed", lab.name)
     shutil.rmtree(folder, ignore_errors=True)
@@ -46,19 +49,29 @@ def problems_of(lab: Path) -> str:
     return report + _failure("ruff", "format", "--check", *map(str, modules.values()))
 
 
+def _newer_files(lab: Path) -> list[str]:
+    return [str(lab / name) for name in NEWER_FILES if (lab / name).exists()]
+
+
+def _problems_of_newer_files(lab: Path) -> str:
+    if not (files := _newer_files(lab)):
+        return ""
+    return _failure("mypy", "--follow-imports=silent", *files) + _failure("ruff", "format", "--check", *files)
+
+
 def _failure(*command: str) -> str:
     done = subprocess.run([sys.executable, "-m", *command], capture_output=True, text=True)
     return done.stdout + done.stderr if done.returncode else ""
 
 
 def main(ids: list[str]) -> int:
-    """Check the labs with these numbers, or all typed labs, and return the exit code."""
+    """Check the labs with these numbers, or all that have typed files, and return the exit code."""
     labs = {path.name[:2]: path for path in sorted(Path("labs").glob("[0-9][0-9]_*"))}
     if unknown := [id for id in ids if id not in labs]:
         print(f"There is no lab {unknown[0]} in {Path('labs').resolve()}.", file=sys.stderr)
         return 2
     failed = False
-    for id in ids or [id for id in labs if id >= FIRST_TYPED_LAB]:
+    for id in ids or [id for id, lab in labs.items() if id >= FIRST_TYPED_LAB or _newer_files(lab)]:
         problems = problems_of(labs[id])
         print(f"lab {id}:\n{problems}" if problems else f"lab {id}: no issues")
         failed |= bool(problems)

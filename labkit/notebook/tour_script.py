@@ -120,6 +120,10 @@ class Run:
     def __getattr__(self, name: str) -> Any:
         raise AttributeError(f"no earlier step has set run.{name}")
 
+    def __setattr__(self, name: str, value: Any) -> None:
+        """Tell type checkers that a step may set any attribute."""
+        super().__setattr__(name, value)
+
     # -- looking --------------------------------------------------------------------------------
 
     def states(self, *ids: NodeId) -> dict[NodeId, State]:

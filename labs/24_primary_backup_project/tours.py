@@ -1,8 +1,5 @@
 """The guided tour of project 24: a failover, and a deposed primary that must not answer."""
 
-# A step sets attributes on the run for later steps.
-# mypy: disable-error-code="attr-defined"
-
 from __future__ import annotations
 
 from typing import Any

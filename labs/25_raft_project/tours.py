@@ -1,8 +1,5 @@
 """The guided tour of project 25: logs that diverge and converge, and a power failure."""
 
-# A step sets attributes on the run for later steps.
-# mypy: disable-error-code="attr-defined"
-
 from __future__ import annotations
 
 from collections.abc import Sequence

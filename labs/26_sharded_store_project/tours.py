@@ -1,8 +1,5 @@
 """The guided tour of project 26: a migration and a transaction, each interrupted by a leader's crash."""
 
-# A step sets attributes on the run for later steps.
-# mypy: disable-error-code="attr-defined"
-
 from __future__ import annotations
 
 from collections.abc import Iterable

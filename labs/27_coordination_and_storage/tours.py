@@ -1,8 +1,5 @@
 """The guided tours of lab 27: a paused lock holder, a paused lease holder, and a chunkserver failure."""
 
-# A step sets attributes on the run for later steps.
-# mypy: disable-error-code="attr-defined"
-
 from __future__ import annotations
 
 from given_a_api import ZOOKEEPER
