@@ -76,7 +76,8 @@ def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> Cause
     for place, (changed, submitted) in enumerate(zip(run.calls, other.calls, strict=False)):
         if changed.event != submitted.event:
             return None
-        if place in window and place in places and (found := contrast(changed, submitted)):
+        takes_effect = place in window and place in places
+        if takes_effect and (found := contrast(changed, submitted, run.calls[:place])):
             found["later"] = later_difference(run.calls[place:], other.calls[place:])
             values = _values(announced.calls[place].reports)
             return (

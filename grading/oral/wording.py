@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, TypedDict
 
 from grading.oral.harm import CALL_MAX
@@ -20,8 +21,11 @@ from labkit.state.text import brief, cut, listed, readable
 from labkit.state.values import MISSING, is_private, is_same
 
 MESSAGE_MAX, LATER_MAX, VALUE_MAX = 150, 110, 60
+DIFFERS = "(different in the omitted part)"
 _INTERNAL_COUNTER = re.compile(r"\w+\._\w+ \d+→\d+")
 """Matches an update such as ``log._commit 3→4``, which is the bookkeeping of given code."""
+_GUESS = re.compile(r"\. Before that, .*| \(\S+ has restarted during this run\)|\. [^.]* or reordered\.")
+"""Matches the hints that help a student to look for an unknown bug. On a sheet, they suggest wrong causes."""
 
 
 class Contrast(TypedDict):
@@ -66,6 +70,11 @@ def updates_of(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> 
     return {text: name for text, name in updates.items() if not _INTERNAL_COUNTER.fullmatch(text)}
 
 
+def first_line(message: str) -> str:
+    """Return the first line of a check's message, without its guesses about the cause."""
+    return _GUESS.sub("", message.partition("\n")[0])
+
+
 def joined(items: Sequence[str], limit: int) -> str:
     """Join as many items as fit in about `limit` characters, and count the others.
 
@@ -93,9 +102,16 @@ def lasting(submitted: Snapshot, changed: Snapshot, final: Snapshot) -> list[str
     return [f"{one.name} = {brief(one.new)}" for one in kept if not is_private(final.attributes, one.path)]
 
 
-def contrast(changed: Call, submitted: Call) -> Contrast | None:
-    """Compare two calls that have the same input and the same state before. Return None if they agree."""
-    new, old = (_single(call.done) for call in (changed, submitted))
+def contrast(changed: Call, submitted: Call, earlier: Iterable[Call] = ()) -> Contrast | None:
+    """Compare two calls that have the same input and the same state before. Return None if they agree.
+
+    A value that the `earlier` calls have left in the node's storage does not count as saved again.
+    """
+    submitted = _with_same_crash(submitted, changed)
+    stored = dict(
+        _saved(one for call in earlier if call.event.node == changed.event.node for one in call.done)
+    )
+    new, old = (_without_repeated_saves(_single(call.done), stored) for call in (changed, submitted))
     only_new, only_old = _without(new, old), _without(old, new)
     # The state of a node that crashes in this step is lost.
     state = [] if changed.cut is not None else differences(submitted.state, changed.state)
@@ -107,22 +123,51 @@ def contrast(changed: Call, submitted: Call) -> Contrast | None:
     common = [
         text for text, name in updates.items() if name not in attributes and changed.event.kind != "start"
     ]
+    ends_alike = _ending(changed) == _ending(submitted)
+    old_texts = [
+        *effects_of(only_old),
+        *([] if ends_alike else _ending(submitted)),
+        *(text for one in state for text in _left(one, one.old)),
+    ]
+    new_texts = [
+        *effects_of(only_new),
+        *_hidden_differences(only_new, only_old),
+        *([] if ends_alike else _ending(changed)),
+        *(text for one in state for text in _left(one, one.new)),
+    ]
+    shared = effects_of(sorted(_without(new, only_new), key=_importance))
     return Contrast(
-        submitted=[
-            *effects_of(only_old),
-            *_ending(submitted),
-            *(text for one in state for text in _left(one, one.old)),
+        submitted=old_texts,
+        changed=[f"{text} {DIFFERS}" if text in old_texts else text for text in new_texts],
+        both=[
+            *(text for text in shared if text not in old_texts + new_texts),
+            *(_ending(changed) if ends_alike else []),
+            *common,
         ],
-        changed=[
-            *effects_of(only_new),
-            *_hidden_differences(only_new, only_old),
-            *_ending(changed),
-            *(text for one in state for text in _left(one, one.new)),
-        ],
-        both=[*effects_of(sorted(_without(new, only_new), key=_importance)), *common],
         attributes=attributes,
         later="",
     )
+
+
+def _saved(effects: Iterable[Effect]) -> Iterator[tuple[str, Any]]:
+    return (field for effect in effects if effect[0] == "save" for field in effect[1].items())
+
+
+def _without_repeated_saves(effects: Sequence[Effect], stored: Mapping[str, Any]) -> list[Effect]:
+    updated = {name for name, value in _saved(effects) if not is_same(stored.get(name, MISSING), value)}
+    return [one for one in effects if one[0] != "save" or updated & one[1].keys()]
+
+
+def _with_same_crash(submitted: Call, changed: Call) -> Call:
+    """Move a crash in the submitted call to the point at which the changed call crashes, if there is one.
+
+    The simulator crashes a node after a number of effects, so a removed save seems to move the crash.
+    """
+    if changed.cut is None:
+        return submitted
+    skipped = changed.effects[changed.cut :]
+    cut = len(submitted.effects) - len(skipped)
+    return replace(submitted, cut=cut) if submitted.effects[cut:] == skipped else submitted
 
 
 def later_difference(changed: Sequence[Call], submitted: Sequence[Call]) -> str:
@@ -139,7 +184,9 @@ def later_difference(changed: Sequence[Call], submitted: Sequence[Call]) -> str:
                 for side, effects in sides.items()
                 if effects
             ]
-            return f"{input_of(new.event, VALUE_MAX)}: {'; '.join(texts)}" if place else ""
+            starts = (call.event.node for call in changed[1:place] if call.event.kind == "start")
+            when = "after its restart, " if new.event.node in starts else ""
+            return f"{when}{input_of(new.event, VALUE_MAX)}: {'; '.join(texts)}" if place else ""
     return ""
 
 
@@ -159,7 +206,7 @@ def _texts(effect: Effect, limit: int) -> Iterator[str]:
             yield f"cancels timer {readable(name, VALUE_MAX)}"
         case "fact", _, report if hasattr(report, "entry"):  # from a replicated log that a lab provides
             yield f"applies the log entry {readable(report.entry, limit)}"
-        case "fact", _, report if is_message(report):
+        case "fact", (str(), str(), int(), int()), report if is_message(report):  # from ``trace_report``
             yield f"reports {readable(report, limit)}"
         case "ok", _, result:
             yield f"completes its operation with the result {readable(result, VALUE_MAX)}"
