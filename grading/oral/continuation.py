@@ -16,6 +16,7 @@ from typing import Any
 from grading.oral.bank import Clients
 from grading.oral.harm import WRONG_RESULT, Harm, keys_of, no_progress, wrong_read
 from grading.oral.runs import MeteredProgram, Observation
+from grading.oral.wording import first_line
 from labkit.judging.verdict import Undecided
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -78,7 +79,7 @@ class Schedule:
             stuck = run.continue_with(continuation)
             harm = wrong_read(run.history) or self._wrong_result(run)
             if stuck and continuation.requires_progress and not (harm or run.violation):
-                harm = no_progress(stuck, self.clients.progress_ms, continuation.servers)
+                harm = no_progress(stuck, run.now_us, self.clients.progress_ms, continuation.servers)
             passes = not (harm or run.violation or stuck)
             return Observation(program.calls, run, harm is not None, passes, harm)
         return Observation(program.calls)  # the run reached a limit
@@ -90,7 +91,8 @@ class Schedule:
         with suppress(Undecided):
             if self.experiment.judge and (found := self.experiment.judge(history_only)):
                 witness = next((one for one in found.about if isinstance(one, Operation)), None)
-                return Harm(WRONG_RESULT, cut(found.what.partition("\n")[0], VERDICT_MAX), witness)
+                verdict = cut(first_line(found.what), VERDICT_MAX).removesuffix(".")
+                return Harm(WRONG_RESULT, f"The check reports: {verdict}.", witness)
         return None
 
 

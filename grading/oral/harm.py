@@ -47,18 +47,21 @@ def wrong_read(history: Iterable[Operation]) -> Harm | None:
     reads.sort(key=lambda one: one.operation.returned or 0)
     for read in reads:
         writes = [one for one in accesses if one.key == read.key and one.f != "get"]
+        if not all(isinstance(one.value, str | None) for one in writes):
+            continue  # the rules look for substrings
         if harm := _duplicate(read, writes) or _missing(read, writes, reads):
             return harm
     return None
 
 
-def no_progress(operation: Operation, waited_ms: float, down: Sequence[str]) -> Harm:
-    """Describe an operation that has no reply, `waited_ms` after the last fault and the last reply."""
-    text = f"{call_of(operation)}, invoked at {time_of(operation.invoked_us)}, gets no result"
+def no_progress(operation: Operation, now_us: int | None, waited_ms: float, down: Sequence[str]) -> Harm:
+    """Describe an operation that has no reply at `now_us`, `waited_ms` after the last fault and reply."""
     servers = f"only {', '.join(down)} down" if down else "all servers up"
-    return Harm(
-        NO_PROGRESS, f"{text} in {waited_ms:,.0f} ms on a reliable network, with {servers}.", operation
+    text = (
+        f"{call_of(operation)}, invoked at {time_of(operation.invoked_us)}, has no result at "
+        f"{time_of(now_us)}, after {waited_ms:,.0f} ms of a reliable network with {servers}."
     )
+    return Harm(NO_PROGRESS, text, operation)
 
 
 def keys_of(history: Iterable[Operation]) -> list[str]:

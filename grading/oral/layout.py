@@ -18,7 +18,7 @@ from grading.oral.candidates import CONTEXT_LINES, DiffLine
 from grading.oral.harm import NO_PROGRESS
 from grading.oral.preparation import ChangeQuestion
 from grading.oral.story import Row
-from grading.oral.wording import joined
+from grading.oral.wording import first_line, joined
 from labkit.state.text import cut
 
 LINES = 134
@@ -69,7 +69,13 @@ class Answer:
     def report(self) -> str:
         """The first line of the check's message, unless the harm says the same."""
         is_about_history = self.change["is_about_history"] and self.change["harm"] not in ("", NO_PROGRESS)
-        return "" if is_about_history else cut(self.change["check"]["what"].partition("\n")[0], REPORT_MAX)
+        return "" if is_about_history else cut(first_line(self.change["check"]["what"]), REPORT_MAX)
+
+    @property
+    def follows_violation(self) -> bool:
+        """Whether the property is violated before the decisive step."""
+        marks = (row["mark"] for row in self.change["rows"])
+        return "violation" in takewhile(lambda mark: mark != "decisive", marks)
 
     @property
     def diff(self) -> list[Code]:
@@ -92,7 +98,7 @@ class Answer:
         """The estimated number of lines."""
         change = self.change
         harm = change["harm_text"] + change["harm"] if change["harm"] else " " * (TEXT_WIDTH + 20)
-        texts = [f"{harm}{'':90}", f"{change['invariant']}{self.report}{'':45}"]
+        texts = [f"{harm}{'':90}", f"{change['invariant'] or ' ' * 35}{self.report}{'':45}"]
         rows = [
             f"{row['event']}: {results}{'':{MARK_WIDTHS.get(row['mark'], 0)}}" for row, results in self.rows
         ]

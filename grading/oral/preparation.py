@@ -179,7 +179,7 @@ def _shortfall(search: Search) -> str:
 
 
 def _question(finding: Finding) -> ChangeQuestion:
-    failure, cause = finding.failure, finding.cause
+    failure, cause, story = finding.failure, finding.cause, finding.story
     candidate, check, harm = failure.candidate, failure.outcome.scenario.check, cause.run.harm
     violation = failure.outcome.violation
     return ChangeQuestion(
@@ -191,13 +191,13 @@ def _question(finding: Finding) -> ChangeQuestion:
         milestone=check.exercise,
         check=_check_result(finding),
         harm=harm.kind if harm else "",
-        harm_text=f"{harm.text} {finding.story.final_state()}".strip() if harm else "",
-        rows=finding.story.rows(),
+        harm_text=" ".join(filter(None, [harm.text, story.final_state(), story.cluster()])) if harm else "",
+        rows=story.rows(),
         contrast=cause.contrast,
         values=cause.values,
         is_first=cause.place == cause.first_place,
         is_decisive=cause.is_decisive,
-        violates_at_once=finding.story.violates_at_once,
+        violates_at_once=story.violates_at_once,
         is_about_history=violation is not None and not violation.at and violation.rule != check.title,
     )
 

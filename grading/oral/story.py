@@ -26,6 +26,8 @@ from labkit.state.values import fields_of
 
 ROWS_MAX = 25
 MESSAGE_MAX, FAULT_MAX = 120, 170
+NAMED_MAX = 6
+"""The largest number of servers that an answer lists."""
 LATE_US = 50_000
 """A message that took longer than this is described as late."""
 RARE = 3
@@ -84,6 +86,10 @@ class Story:
         final = next(step.state for step in reversed(self._steps) if step.node == node)
         values = lasting(self._cause.submitted_state, self._decisive.state, final)[:2]
         return f"At the end, {node} has {' and '.join(values)}, as after the marked step." if values else ""
+
+    def cluster(self) -> str:
+        """Name the servers of a small system. The rows alone do not show that a server has no peers."""
+        return f"Servers in this run: {', '.join(self._servers)}." if len(self._servers) <= NAMED_MAX else ""
 
     # -- choosing -------------------------------------------------------------------------------
 
@@ -255,6 +261,8 @@ class Story:
             return Row(time=time, event=self._fault_texts[one], results=[], mark="fault", rank=rank)
         is_decisive = one is self._decisive
         event = input_of(one.event, 2 * MESSAGE_MAX if is_decisive else MESSAGE_MAX) + _delay(one)
+        if one.is_restart and one not in self._outline():  # a row of faults has the restart itself
+            event = f"{one.node} runs on_start after its restart"
         mark = {self._first: "first", self._violating: "violation", self._decisive: "decisive"}.get(one, "")
         results = [] if is_decisive else self._results(one)
         return Row(time=_time(one.event.time_us), event=event, results=results, mark=mark, rank=rank)
@@ -265,6 +273,8 @@ class Story:
         value = self._harm.value if self._harm else ""
         shown = [one for one in done if one[0] not in ("save", "set_timer", "cancel_timer")]
         replies = [one for one in shown if one[0] == "send" and one[1] not in self._servers]
+        operations = (self._harm.write, self._harm.witness) if self._harm else ()
+        replies.sort(key=lambda one: all(one[1] != op.client for op in operations if op))
         others = [one for one in shown if one not in replies]
         updates = updates_of(step.state_before, step.state, [value] if value else ())
         wanted = [*self._cause.contrast["attributes"], *self._unsaved]
@@ -274,7 +284,7 @@ class Story:
         saved = list(dict.fromkeys(name for one in done if one[0] == "save" for name in one[1]))
         is_silent = not any(one[0] == "send" for one in done)
         quiet = ["sends nothing"] * is_silent + [f"saves {', '.join(saved)}"] * bool(saved and not results)
-        return [*effects_of(replies, MESSAGE_MAX), *results[:3], *lost, *results[3:], *quiet]
+        return [*effects_of(replies, MESSAGE_MAX), *results[:1], *lost, *results[1:], *quiet]
 
 
 def _steps_of(run: Observation) -> list[RunStep]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from grading.oral.harm import DUPLICATE, LOST_WRITE, MISSED_WRITE, STALE_READ, wrong_read
+from grading.oral.harm import DUPLICATE, LOST_WRITE, MISSED_WRITE, STALE_READ, no_progress, wrong_read
 from labkit import History
 
 
@@ -26,6 +26,7 @@ def put(value):
         ([append("1;"), append("11;"), get("1;11;")], None),
         ([append("+"), append("+"), get("++")], None),
         ([append("a"), put("b"), get("b")], None),
+        ([put(1), get(1)], None),
         ([append("a"), ("txn", None, (("transfer", "y", ("x", 1)),), (True,)), get("1")], None),
         ([append("1;"), append("11;"), get("1;11;11;")], DUPLICATE),
         ([append("a"), get(None), get(None)], LOST_WRITE),
@@ -50,6 +51,14 @@ def test_a_read_may_miss_a_concurrent_write():
     history.ok(write.id, 1)
     history.ok(read.id, None)
     assert wrong_read(history) is None
+
+
+def test_a_stall_is_timed_from_the_last_fault_and_not_from_the_invocation():
+    operation = History().invoke("c1", "get", "x", time_us=1_000_000)
+    assert no_progress(operation, 11_000_000, 5_000, ()).text == (
+        "c1's get('x'), invoked at 1,000 ms, has no result at 11,000 ms, "
+        "after 5,000 ms of a reliable network with all servers up."
+    )
 
 
 def test_an_abandoned_put_may_overwrite_a_later_write():

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from grading.authoring.programs import Runner, bundle_of, designs, open_project, public_checks, read_program
@@ -168,6 +170,7 @@ def test_a_removed_save_is_explained_by_a_restart_after_the_decisive_step(monkey
     *_, question = raft_question(monkeypatch, "restarts", "self.storage.save(log=self.log)", "pass")
     assert question["harm"] == LOST_WRITE
     assert [text.partition(" =")[0] for text in question["contrast"]["submitted"]] == ["saves log"]
+    assert re.search(r"Servers in this run: n1(, n\d)*\.$", question["harm_text"])
     marks = [row["mark"] for row in question["rows"]]
     assert any("restarts" in row["event"] for row in question["rows"][marks.index("decisive") :])
 

@@ -53,6 +53,39 @@ def test_a_sheet_prints_on_two_pages_even_with_long_lines_and_names(tmp_path):
             assert pages == [2, 2], words
 
 
+def printed(tmp_path, **fields):
+    paths = sheet_paths(tmp_path, "ada")
+    write_sheets(
+        paths, "Ada", "Lab 25", {"changes": [change(1) | fields], "shortfall": "", "sources": []}, []
+    )
+    return paths[1].read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize(
+    "guess",
+    [
+        " (n2 has restarted during this run)",
+        ". Before that, n1 restarted, and 10 messages arrived late (Request)",
+        ". The read is stale, or a write was lost, repeated or reordered.",
+    ],
+)
+def test_the_checks_guess_about_the_cause_is_not_printed(tmp_path, guess):
+    page = printed(tmp_path, check={"title": "a check", "what": f"n2 voted twice{guess}"})
+    assert "The check reports: n2 voted twice</p>" in page
+
+
+def test_a_report_that_names_its_scenario_is_not_presented_as_the_cause(tmp_path):
+    what = "no operation completed after a client stopped"
+    page = printed(tmp_path, invariant="", check={"title": "a check", "what": what})
+    assert f"(its scenario need not be the cause): {what}" in page
+
+
+def test_a_marked_step_after_the_violation_is_not_presented_as_its_cause(tmp_path):
+    rows, warning = change(1)["rows"][:2], "has already caused the violation"
+    assert warning in printed(tmp_path, rows=rows[::-1])
+    assert warning not in printed(tmp_path, rows=rows)
+
+
 def test_whole_tokens_are_marked_where_two_lines_differ():
     old, new = marked([("-", 1, "if term < own and base:"), ("+", None, "if term <= own and base:")])
     assert (old.start, old.marked, new.marked, new.end) == ("if term ", "<", "<=", " own and base:")
