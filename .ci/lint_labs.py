@@ -14,7 +14,7 @@ from pathlib import Path
 from labkit.released_paths import with_current_imports
 
 FIRST_TYPED_LAB = "14"
-NEWER_FILES = ("tours.py", "diagram_notes.py", "diagrams.py")
+NEWER_FILES = ("tours.py", "diagram_notes.py")
 
 
 def modules_of(lab: Path) -> dict[str, Path]:

@@ -568,7 +568,7 @@ assert "too high" not in output
 # In this tour, your store loses two primaries: one to SIGKILL, and one to a partition.
 
 # %% cluster recorded=failover_tour
-from tours import failover
+from support.tours import failover
 tour = await failover.start()
 tour
 

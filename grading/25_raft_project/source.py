@@ -706,7 +706,7 @@ assert "too high" not in output
 # In this tour, you partition and kill them while clients append to one key.
 
 # %% cluster recorded=raft_tour
-from tours import raft
+from support.tours import raft
 tour = await raft.start()
 tour
 

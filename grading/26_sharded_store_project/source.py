@@ -784,7 +784,7 @@ assert list(latencies.reference.values()) == [8, 20, 24, 24, 24]
 # A migration or a transaction can be over in a fraction of a second, so the tour holds each one open with a partition, and then kills a leader.
 
 # %% cluster recorded=bank_tour
-from tours import bank
+from support.tours import bank
 tour = await bank.start()
 tour
 

@@ -172,7 +172,8 @@ def _note_terms(node: Node, received: Any, sent: list[Any]) -> None:
         may_be_ignored = message is received and name == "RequestVote"
         if not (may_be_ignored or name.startswith("PreVote")):
             adopted = max(adopted, message.term)
-    vars(node)["_highest_terms"] = seen, adopted
+    if seen:
+        vars(node)["_highest_terms"] = seen, adopted
 
 
 def rewriting(handler: Callable[..., None], rewrites: tuple[Rewrite, ...]) -> Callable[..., None]:

@@ -20,14 +20,19 @@ from labkit.notebook.tour import Tour
 from labkit.notebook.tour_panel import LiveTour
 from labkit.notebook.tour_recording import save_tour
 
-TOURS_FILE = "tours.py"
+
+def tours_file(lab: CourseLab) -> Path:
+    """Return the path of a lab's tours, relative to its folder."""
+    in_package = Path("support", "tours.py")
+    return in_package if (lab.lab.folder / in_package).exists() else Path("tours.py")
 
 
 def tours_of(lab: CourseLab) -> list[Tour]:
     """Import a lab's tours as its notebooks do. A process can do this for only one lab."""
     os.chdir(lab.lab.folder)
     sys.path.insert(0, str(lab.lab.folder))
-    return [one for one in vars(import_module(Path(TOURS_FILE).stem)).values() if isinstance(one, Tour)]
+    module = import_module(".".join(tours_file(lab).with_suffix("").parts))
+    return [one for one in vars(module).values() if isinstance(one, Tour)]
 
 
 def program_of(lab: CourseLab, wrong: str = "") -> Bundle:

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
+from typing import Any
+
 from labkit import Link, System, Tour
-from labkit.notebook.tour import duration
+from labkit.notebook.tour import Run, duration
+from labkit.state.declaration import Show
 
 NODES = ("n1", "n2", "n3", "n4", "n5")
 LEFT, RIGHT = NODES[:2], NODES[2:]
 
 
-def show_crew(_id, state, show):
+def show_crew(_id: str, state: Mapping[str, Any], show: Show) -> None:
     show.field("captain", "follows", agrees=True)
     show.field("heard", "does not suspect")
     show.leads(state["role"] == "captain")
@@ -26,13 +30,13 @@ naive_election = Tour(
 )
 
 
-def all_follow(run, leader, ids=NODES):
+def all_follow(run: Run, leader: str, ids: Sequence[str] = NODES) -> bool:
     captains = [state["captain"] for state in run.states(*ids).values()]
     return captains == [leader] * len(ids)
 
 
 @naive_election.step("Watch the heartbeats")
-async def watch(run):
+async def watch(run: Run) -> str:
     await run.sleep(1000)
     heartbeats, elapsed_ms = len(run.sent("Hello")), run.elapsed_ms
     await run.until(lambda: all_follow(run, "n1"), "all nodes to follow n1")
@@ -43,7 +47,7 @@ async def watch(run):
 
 
 @naive_election.step("Kill n1")
-async def kill(run):
+async def kill(run: Run) -> str:
     run.cluster.crash("n1")
     await run.until(lambda: all_follow(run, "n2", NODES[1:]), "the others to follow n2")
     run.reveal("after_crash", "timeout")
@@ -54,7 +58,7 @@ async def kill(run):
 
 
 @naive_election.step("Restart n1")
-async def restart(run):
+async def restart(run: Run) -> str:
     run.cluster.restart("n1")
     await run.until(lambda: all_follow(run, "n1"), "all nodes to follow n1")
     return (
@@ -64,7 +68,7 @@ async def restart(run):
 
 
 @naive_election.step("Partition the network")
-async def partition(run):
+async def partition(run: Run) -> str:
     run.cluster.partition(LEFT, RIGHT)
     await run.until(
         lambda: all_follow(run, "n1", LEFT) and all_follow(run, "n3", RIGHT), "each side to settle"
@@ -77,7 +81,7 @@ async def partition(run):
 
 
 @naive_election.step("Heal, and check")
-async def heal(run):
+async def heal(run: Run) -> str:
     run.cluster.heal()
     await run.until(lambda: all_follow(run, "n1"), "all nodes to follow n1")
     return (

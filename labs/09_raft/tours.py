@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
-from labkit import Link, System, Tour
-from labkit.notebook.tour import counted, duration, listed
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from labkit import Link, Operation, System, Tour
+from labkit.nodes.trace import Event
+from labkit.notebook.tour import Batch, Run, counted, duration, listed
+from labkit.state.declaration import Show
 
 NODES = ("n1", "n2", "n3", "n4", "n5")
 ELECTION = ("9.1", "9.2", "9.3", "9.4")
@@ -11,7 +16,7 @@ SLOW_MOTION = 2
 """Timers and delays take twice as long, so that a busy machine causes fewer elections of its own."""
 
 
-def agreed_leader(run, ids=NODES):
+def agreed_leader(run: Run, ids: Sequence[str] = NODES) -> str | None:
     """Return the leader that all of `ids` follow in one term, or None."""
     states = run.states(*ids)
     views = {(state["leader_id"], state["current_term"]) for state in states.values()}
@@ -21,7 +26,7 @@ def agreed_leader(run, ids=NODES):
     return leader if leader in ids and states[leader]["role"].value == "leader" else None
 
 
-def others(id):
+def others(id: str) -> list[str]:
     return [other for other in NODES if other != id]
 
 
@@ -37,18 +42,18 @@ election = Tour(
 )
 
 
-def victories(events):
+def victories(events: Sequence[Event]) -> list[tuple[int, str, Event]]:
     """Return the (term, leader, event) of each election that was won in these events."""
     facts = [event for event in events if event.kind == "fact"]
     return [(event.data[0][1], event.node, event) for event in facts if event.data[0][0] == "leader of term"]
 
 
-def term_of(run, id):
+def term_of(run: Run, id: str) -> Any:
     return run.states(id)[id]["current_term"]
 
 
 @election.step("Find the leader")
-async def find(run):
+async def find(run: Run) -> str:
     leader = await run.until(lambda: agreed_leader(run), "all five nodes to follow one leader")
     voters = [id for id, state in run.states().items() if state["voted_for"] == leader]
     return (
@@ -58,7 +63,7 @@ async def find(run):
 
 
 @election.step("Kill the leader")
-async def kill_leader(run):
+async def kill_leader(run: Run) -> str:
     run.old = await run.until(lambda: agreed_leader(run), "all five nodes to follow one leader")
     run.old_pid, run.old_term = run.pid(run.old), term_of(run, run.old)
     killed_ms = run.cluster.now_ms  # the crash event is logged later, once the process is gone
@@ -74,7 +79,7 @@ async def kill_leader(run):
 
 
 @election.step("Restart the old leader")
-async def restart(run):
+async def restart(run: Run) -> str:
     saved_term = run.cluster.storage(run.old).get("current_term", 0)
     run.expect(
         saved_term >= run.old_term, f"{run.old} led term {run.old_term}, but its disk has term {saved_term}."
@@ -89,8 +94,8 @@ async def restart(run):
 
 
 @election.step("Kill a majority")
-async def kill_majority(run):
-    def failed_terms():
+async def kill_majority(run: Run) -> str:
+    def failed_terms() -> Any:
         for id in run.leaders():
             is_new = term_of(run, id) > first_term
             run.expect(not is_new, f"{id} became the leader with only two of the five nodes running.")
@@ -113,7 +118,7 @@ async def kill_majority(run):
 
 
 @election.step("Restart all, and check")
-async def check_election_safety(run):
+async def check_election_safety(run: Run) -> str:
     for id in run.killed:
         run.cluster.restart(id)
     leader = await run.until(lambda: agreed_leader(run), "all five nodes to follow one leader")
@@ -128,7 +133,7 @@ async def check_election_safety(run):
 # -- part b: replication ---------------------------------------------------------------------------
 
 
-def show_log(_id, state, show):
+def show_log(_id: str, state: Mapping[str, Any], show: Show) -> None:
     show.log("log", commit_index=state["commit_index"])
     show.field("commit_index", "commit index")
     show.leads(state["role"].value == "leader")
@@ -148,12 +153,12 @@ replication = Tour(
 )
 
 
-def order(run, client, *numbers, first=None):
+def order(run: Run, client: str, *numbers: int, first: str | None = None) -> Batch:
     """Let a client submit numbered commands. It tries the node `first` first."""
     return run.submit(client, [("submit", first, f"{client} {number}") for number in numbers])
 
 
-def common_log(run, ids=NODES):
+def common_log(run: Run, ids: Sequence[str] = NODES) -> Any:
     """Return the log that all of `ids` store and have applied in full, or None."""
     states = run.states(*ids)
     logs = {state["log"] for state in states.values()}
@@ -161,7 +166,7 @@ def common_log(run, ids=NODES):
     return logs.pop() if len(states) == len(ids) and len(logs) == 1 and is_applied else None
 
 
-async def acknowledged(run, *batches):
+async def acknowledged(run: Run, *batches: Batch) -> list[Operation]:
     """Wait until the clients have their acknowledgements, and return the operations."""
     done = await run.finish(*batches)
     abandoned = [repr(one.value) for one in done if one.outcome != "ok"]
@@ -169,11 +174,11 @@ async def acknowledged(run, *batches):
     return done
 
 
-def commands_of(run, id):
+def commands_of(run: Run, id: str) -> list[Any]:
     return [entry.command for entry in run.states(id)[id]["log"]]
 
 
-def expect_stranded(run):
+def expect_stranded(run: Run) -> None:
     """End the tour unless 'tea 2' is unacknowledged, and only in the old leader's log."""
     holders = [id for id in NODES if "tea 2" in commands_of(run, id)]
     run.expect(
@@ -183,10 +188,10 @@ def expect_stranded(run):
     run.expect(not run.stranded.acknowledged, f"{run.old} acknowledged 'tea 2', which no other node has.")
 
 
-async def expect_no_lost_write(run):
+async def expect_no_lost_write(run: Run) -> list[Operation]:
     """End the tour unless all nodes apply each acknowledged command at its index. Return those operations."""
 
-    def caught_up():
+    def caught_up() -> Any:
         books = {id: state["book"] for id, state in run.states().items()}
         return books if len(books) == len(NODES) and min(map(len, books.values())) >= last_index else None
 
@@ -207,7 +212,7 @@ async def expect_no_lost_write(run):
 
 
 @replication.step("Submit two commands")
-async def submit(run):
+async def submit(run: Run) -> str:
     leader = await run.until(lambda: agreed_leader(run), "the nodes to elect a leader")
     done = await acknowledged(run, order(run, "tea", 1, first=leader), order(run, "jam", 1, first=leader))
     log = await run.until(lambda: common_log(run), "all five nodes to apply the same log")
@@ -218,7 +223,7 @@ async def submit(run):
 
 
 @replication.step("Cut off the leader")
-async def partition(run):
+async def partition(run: Run) -> str:
     run.old = await run.until(lambda: agreed_leader(run), "the nodes to agree on a leader")
     run.cluster.partition((run.old, "tea"), (*others(run.old), "jam"))
     run.stranded = order(run, "tea", 2, first=run.old)
@@ -234,7 +239,7 @@ async def partition(run):
 
 
 @replication.step("Submit to the majority")
-async def diverge(run):
+async def diverge(run: Run) -> str:
     majority = others(run.old)
     leader = await run.until(lambda: agreed_leader(run, majority), "the majority to agree on a leader")
     done = await acknowledged(run, order(run, "jam", 2, 3, first=leader))
@@ -247,10 +252,10 @@ async def diverge(run):
     )
 
 
-def refusals(run):
+def refusals(run: Run) -> tuple[int, list[str]] | None:
     """Return a term and the nodes, two or more, that refused the old leader although they had not voted in it."""
     stood = {(event.node, event.data.term) for event in run.sent("RequestVote")}
-    refused = {}
+    refused: dict[int, set[str]] = {}
     for event in run.sent("RequestVoteReply"):
         term = event.data.term
         had_vote = (run.old, term) in stood and (event.node, term) not in stood
@@ -260,12 +265,12 @@ def refusals(run):
 
 
 @replication.step("Let the stale node ask for votes")
-async def stale_candidate(run):
-    def timed_out():
+async def stale_candidate(run: Run) -> str:
+    def timed_out() -> list[str] | None:
         ids = sorted({event.node for event in run.sent("RequestVote")} - {run.old, *run.leaders()})
         return ids[:3] if len(ids) >= 3 else None
 
-    def has_won():
+    def has_won() -> bool:
         return any(winner == run.old and term > old_term for term, winner, _ in victories(run.events("fact")))
 
     expect_stranded(run)
@@ -293,7 +298,7 @@ async def stale_candidate(run):
 
 
 @replication.step("Heal the network")
-async def heal(run):
+async def heal(run: Run) -> str:
     (first,) = run.stranded.operations
     has_given_up = run.stranded.is_done and not run.stranded.acknowledged  # after about eight minutes
     run.cluster.heal()
@@ -308,7 +313,7 @@ async def heal(run):
 
 
 @replication.step("Check the history")
-async def check_history(run):
+async def check_history(run: Run) -> str:
     done = await expect_no_lost_write(run)
     log = await run.until(lambda: common_log(run), "all five nodes to apply the same log")
     run.reveal("minority_client", "delayed")

@@ -14,9 +14,10 @@ import pytest
 from grading.content.course import open_lab
 
 ROOT = Path(__file__).resolve().parents[2]
+FILES = {path.relative_to(ROOT).parts[1][:2]: path for path in sorted(ROOT.glob("labs/**/tours.py"))}
 TOURS = [
-    (path.parent.name[:2], variable, name)
-    for path in sorted(ROOT.glob("labs/*/tours.py"))
+    (lab, variable, name)
+    for lab, path in FILES.items()
     for variable, name in re.findall(
         r'^(\w+) = Tour\(\s*"(\w+)"', path.read_text(encoding="utf-8"), re.MULTILINE
     )
@@ -37,7 +38,8 @@ def play(*arguments: str) -> subprocess.CompletedProcess[str]:
 
 
 def test_every_tour_is_discovered() -> None:
-    sources = [path.read_text(encoding="utf-8") for path in ROOT.glob("labs/*/tours.py")]
+    sources = [path.read_text(encoding="utf-8") for path in FILES.values()]
+    assert {*FILES} == {f"{lab:02}" for lab in (*range(14), *range(24, 28))} - {"07"}  # 07 has the explorer
     assert 0 < len(TOURS) == sum(len(re.findall(r"\bTour\(", source)) for source in sources)
 
 
@@ -84,9 +86,7 @@ def test_a_short_cell_starts_the_tour(lab: str, variable: str, name: str) -> Non
 def test_a_recording_has_three_to_six_steps_and_no_solution(lab: str, variable: str, name: str) -> None:
     folder = open_lab(lab).lab.folder
     raw = json.loads((folder / "recorded" / f"{name}.json").read_text(encoding="utf-8"))
-    steps = re.findall(
-        rf"^@{variable}\.step\(", (folder / "tours.py").read_text(encoding="utf-8"), re.MULTILINE
-    )
+    steps = re.findall(rf"^@{variable}\.step\(", FILES[lab].read_text(encoding="utf-8"), re.MULTILINE)
     assert 3 <= len(steps) <= 6
     assert len(raw["snapshots"]) == 1 + len(steps), "record the tour again"
     assert raw["snapshots"][-1]["tone"] == "passed"

@@ -13,7 +13,7 @@ from docs.website.notebooks.figures import diagram_data
 from docs.website.notebooks.outputs import Output, note
 
 LOADS_REFERENCE = frozenset({"check", "check_project", "load_project", "replay"})
-LAB_PACKAGES = ("support", "checks", "tours")
+LAB_PACKAGES = ("support", "checks")
 """These packages run the reference solution, or read its recordings."""
 READS_STATE = frozenset({
     "compare_replicas", "debug", "getsource", "handle", "observations", "observe", "panel", "show_source",

@@ -433,7 +433,7 @@ assert demos.final_file(run) == ("B",)
 # In this tour, you stop the holder with SIGSTOP after its read, and continue it with SIGCONT once c2 has written.
 
 # %% cluster recorded=fencing_tour
-from tours import fencing
+from support.tours import fencing
 tour = await fencing.start()
 tour
 

@@ -431,7 +431,7 @@ assert unsafe == ["slow"]
 # In this tour, you compare two puts: one while the lease holder is running, and one while it is frozen with SIGSTOP.
 
 # %% cluster recorded=read_lease_tour
-from tours import read_leases
+from support.tours import read_leases
 tour = await read_leases.start()
 tour
 

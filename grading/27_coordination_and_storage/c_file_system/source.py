@@ -500,7 +500,7 @@ check("27.F")
 # In this tour, you kill a chunk's primary, and watch the master restore the third replica.
 
 # %% cluster recorded=chunk_failure_tour
-from tours import chunk_failure
+from support.tours import chunk_failure
 tour = await chunk_failure.start()
 tour
 

@@ -52,14 +52,17 @@ def cap_explorer(
         print("Real processes are disabled or unavailable here, so this explorer runs in the simulator.")
         on = "simulator"
     contenders = _contender(cp, cp_name, DEMO_CP), _contender(ap, ap_name, DEMO_AP)
-    if on not in ("ray", "processes"):
+    if on == "ray":
+        print(STARTING)
+        close_cluster()
+        explorer = CapExplorer(Session(*contenders, on))
+        explorer._stop_when_unused()
+        return explorer
+    if on != "processes":
         return CapExplorer(Session(*contenders, on))
     explorer = CapExplorer(Session(*contenders), on)
     explorer._stop("The CAP explorer on real processes", BEFORE_START, "Start the processes")
-    if on == "ray":
-        print(STARTING)
-        explorer.perform("reset")
-    elif is_strict():
+    if is_strict():
         explorer._play_through()
     return explorer
 
@@ -157,8 +160,13 @@ class CapExplorer:
         self._tour.guide.abandon(Narration("The CAP explorer on real processes", STARTING))
         yield
         close_cluster()
-        self.session = session = Session(*self.session.contenders, self._on)
-        self._tour = Tour(session)
+        self.session = Session(*self.session.contenders, self._on)
+        self._tour = Tour(self.session)
+        self._stop_when_unused()
+
+    def _stop_when_unused(self) -> None:
+        """Stop the processes when they are idle, or when another cell starts a cluster."""
+        session = self.session
 
         def suspend(reason: str) -> None:
             if not session.is_closed:

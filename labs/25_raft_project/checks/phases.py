@@ -148,7 +148,7 @@ def progress_without_n3(driver: Driver) -> None:
     write(driver, "n2")
 
 
-ELECTIONS = [first_contest, failed_elections, progress_without_n3, settle]
+ELECTIONS: list[Phase] = [first_contest, failed_elections, progress_without_n3, settle]
 
 
 def contest_with_a_longer_log(driver: Driver) -> None:
@@ -161,7 +161,7 @@ def contest_with_a_longer_log(driver: Driver) -> None:
     driver.wait(HEARTBEAT_MS)
 
 
-RIVALS = [first_leader, contest_with_a_longer_log]
+RIVALS: list[Phase] = [first_leader, contest_with_a_longer_log]
 
 # -- replication and snapshots -------------------------------------------------------------------------
 
@@ -257,7 +257,7 @@ def has_data(_source: NodeId, _to: NodeId, message: Any) -> bool:
     return not isinstance(message, AppendEntries) or bool(message.entries)
 
 
-PREFIX = [partial(first_leader, threshold=1), reorder_entries, commit_a_prefix]
+PREFIX: list[Phase] = [partial(first_leader, threshold=1), reorder_entries, commit_a_prefix]
 
 
 def n3_misses_two_snapshots(driver: Driver) -> None:
@@ -282,7 +282,7 @@ def n3_replaces_n2(driver: Driver) -> None:
     ask(driver, "c1", "append")
 
 
-CATCHING_UP = [partial(first_leader, threshold=2), n3_misses_two_snapshots, n3_replaces_n2]
+CATCHING_UP: list[Phase] = [partial(first_leader, threshold=2), n3_misses_two_snapshots, n3_replaces_n2]
 
 
 def minority_acknowledges(driver: Driver) -> None:
@@ -306,7 +306,7 @@ def n1_leads_a_minority(driver: Driver) -> None:
     driver.wait(HEARTBEAT_MS)
 
 
-FIVE_SERVERS = [first_leader, minority_acknowledges, majority_overwrites_n1, n1_leads_a_minority]
+FIVE_SERVERS: list[Phase] = [first_leader, minority_acknowledges, majority_overwrites_n1, n1_leads_a_minority]
 
 # -- the service ---------------------------------------------------------------------------------------
 
@@ -348,7 +348,7 @@ def n1_leads_and_freezes_again(driver: Driver) -> None:
     elect(driver, "n3", "n2")
 
 
-SERVICE = [
+SERVICE: list[Phase] = [
     first_leader,
     reads_and_a_lost_reply,
     read_at_a_new_leader,
@@ -356,5 +356,5 @@ SERVICE = [
     n1_leads_and_freezes_again,
     partial(read_at_a_deposed_leader, old="n1", new="n3"),
 ]
-MUCH_LATER = [first_leader, leave_a_retry_pending, long_pause]
+MUCH_LATER: list[Phase] = [first_leader, leave_a_retry_pending, long_pause]
 """A session must not expire: its client may retry after any length of time."""

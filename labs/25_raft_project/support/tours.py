@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from checks.limits import KeyValueModel
-from support.tour_monitor import KEY, display, servers_of, states
 
 from labkit import Link, NodeId, System, Tour, check_linearizable
 from labkit.notebook.tour import Run, counted, duration, listed
+from support.tour_monitor import KEY, display, servers_of, states
 
 SERVERS = ("n1", "n2", "n3")
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 from given import VIEW_SERVICE, StoreModel, roles
-from support.tour_monitor import display, monitor_of, states
 
 from labkit import Link, System, Tour, check_linearizable
 from labkit.notebook.tour import Run, StepFailed, counted, duration
+from support.tour_monitor import display, monitor_of, states
 
 SERVERS = ("n1", "n2", "n3")
 KEY = "x"

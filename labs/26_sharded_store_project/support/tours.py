@@ -7,10 +7,10 @@ from typing import Any
 
 from checks.histories import judge_store, store_operations
 from given import SHARDS, GroupId
-from support.tour_monitor import display, monitor_of, states
 
 from labkit import Link, NodeId, System, Tour
 from labkit.notebook.tour import Run, counted, duration, listed
+from support.tour_monitor import display, monitor_of, states
 
 GROUPS = {"g1": ("g1a", "g1b", "g1c"), "g2": ("g2a", "g2b", "g2c")}
 ROLES = {"ctla": "Controller"} | dict.fromkeys((*GROUPS["g1"], *GROUPS["g2"]), "ShardServer")

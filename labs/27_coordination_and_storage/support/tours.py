@@ -7,12 +7,12 @@ from given_a_files import FILE_STORE
 from given_b_database import DATABASE
 from given_c_api import REPLICATION_GOAL
 from given_c_master import gfs_nodes
-from support import tour_monitors as monitors
-from support.file_system_demos import PATH, letters
-from support.tour_monitors import FILE, KEY, LOCK, TERM_MS, chunk_states, current_replicas, lease_left_ms
 
 from labkit import KeyValue, Link, NodeId, Operation, System, Tour, check_linearizable
 from labkit.notebook.tour import Run, counted, duration, listed
+from support import tour_monitors as monitors
+from support.file_system_demos import PATH, letters
+from support.tour_monitors import FILE, KEY, LOCK, TERM_MS, chunk_states, current_replicas, lease_left_ms
 
 # -- part a: locks ---------------------------------------------------------------------------------
 
