@@ -70,7 +70,7 @@ async def kill_leader(run: Run) -> str:
     run.cluster.crash(run.old)
     await run.until(lambda: agreed_leader(run, others(run.old)), "the other four nodes to elect a leader")
     term, winner, won = victories(run.events("fact"))[-1]
-    failover_ms = max(0, won.time_us / 1000 - killed_ms)
+    failover_ms = max(0, (won.time_us or 0) / 1000 - killed_ms)
     run.reveal("failover_time", "fast" if failover_ms < 50 else "timeout" if failover_ms < 1_000 else "slow")
     return (
         f"Process {run.old_pid} was killed, so the heartbeats of {run.old} stopped. "
@@ -289,7 +289,7 @@ async def stale_candidate(run: Run) -> str:
             f"{run.old} won an election without 'jam 2' and 'jam 3' in its log, so it overwrites these acknowledged "
             "writes. A node must refuse a candidate whose log is less up-to-date than its own (exercise 9.1).",
         )
-    term, refusers = refusals(run)
+    term, refusers = await run.until(lambda: refusals(run), f"two nodes to refuse {run.old}")
     return (
         f"Now the only working links between nodes join {run.old} to {listed(voters)}, so only {run.old} can reach a "
         f"majority. It stepped down and asked for votes in term {term}, but {listed(refusers)} refused, because "
