@@ -30,7 +30,7 @@ from labkit.state.text import VALUE_MAX, brief, cut, short_form_of
 LINE_MAX, DETAILS_MAX = 100, 3
 """The maximum line width, and the maximum number of lines for the results of one step."""
 HEAD_MAX = 120
-"""The width at which the first line of a step is wrapped."""
+"""The width at which a step is wrapped."""
 MINIMIZED, FAULTS, LAST_PROGRESS, FINAL_STATE = "minimized", "faults", "last progress", "final state"
 """The labels of the rows in a counterexample's summary."""
 STATE_THEN = "state then"
@@ -367,7 +367,7 @@ def _lines(head: str, formatted: FormattedStep, width: int, details: int) -> lis
             else [*news[:count], ("…", "", f"{len(news) - count} more changes")]
         )
         joined = "; ".join(replace(formatted, changes=tuple(shown)).details)
-        return textwrap.wrap(joined, LINE_MAX, initial_indent=margin, subsequent_indent=margin)
+        return textwrap.wrap(joined, HEAD_MAX, initial_indent=margin, subsequent_indent=margin)
 
     room = max(details, len(wrapped(1)))
     lines = next(one for one in map(wrapped, range(len(news) + 1, 0, -1)) if len(one) <= room)

@@ -45,5 +45,5 @@ def test_a_candidate_that_ignores_pre_votes_prevents_every_election():
     bug = next(one for one in read_bugs(LAB) if one.misconception.startswith("a candidate keeps campaigning"))
     leader, voter = strand_a_candidate_with_a_shorter_log(read_program(designs(LAB)[bug.design]))
     assert leader == voter
-    with pytest.raises(CheckViolation, match="after the leader stopped they have no leader"):
+    with pytest.raises(CheckViolation, match="have no leader .* after the leader stopped"):
         strand_a_candidate_with_a_shorter_log(bug.program(LAB))

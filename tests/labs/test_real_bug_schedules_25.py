@@ -150,7 +150,7 @@ def failovers_to_a_bare_majority(driver):
 SCHEDULES = {
     "WRaft PR 118": (late_first_append, "applied a no-op at index"),
     "Zeebe issue 5356": (loser_restarts, "and then for"),
-    "etcd issue 8501": (longer_log_and_higher_term, "they have no leader"),
+    "etcd issue 8501": (longer_log_and_higher_term, "but have no leader"),
     "etcd PR 1837": (snapshot_overtaken_by_entries, "had acknowledged the entries up to"),
     "etcd PR 8525": (follower_in_a_higher_term, "is connected but has only applied"),
     "etcd issue 20418": (retried_get_and_late_replies, "not linearizable"),

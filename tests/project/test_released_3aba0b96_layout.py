@@ -102,10 +102,14 @@ def test_an_old_name_yields_to_a_students_file_and_means_nothing_in_other_folder
 def test_hidden_checks_with_old_imports_load_in_the_released_order(id, tmp_path):
     """An instructor may have changed the hidden checks, and keep them after updating the labs."""
     course = unpack(PINNED / "course.tar.xz", tmp_path)
-    released = [check.name for check in open_lab(id, course).checks]
+    lab = open_lab(id, course)
+    released = [check.name for check in lab.checks]
+    hidden = [name for name in released if name not in lab.public]
     shutil.rmtree(folder := load_lab(id, course).folder)
     shutil.copytree(load_lab(id, ROOT).folder, folder)
-    assert [check.name for check in open_lab(id, course).checks if check.name in released] == released
+    loaded = [check.name for check in open_lab(id, course).checks]
+    assert set(released) <= set(loaded)  # public checks may move, so that the most specific one runs first
+    assert [name for name in loaded if name in hidden] == hidden != []
 
 
 @pytest.mark.slow

@@ -42,12 +42,12 @@ class MarkedShards:
 
     A session may hold a client's last command and result. So another write to the same shard follows each
     marked value, and nobody reads one before the last search.
-    Without `members`, it only searches, and the caller writes the values.
+    With `writes=False`, it only searches, and the caller writes the values.
     """
 
-    def __init__(self, driver: Driver, *members: GroupId) -> None:
+    def __init__(self, driver: Driver, *members: GroupId, writes: bool = True) -> None:
         self.driver = driver
-        if not members:
+        if not writes:
             return
         driver.join(*members)
         for shard in range(SHARDS):
@@ -210,7 +210,7 @@ def join_and_mark(driver: Driver) -> None:
 def require_cleanup(driver: Driver, _target: GroupId) -> None:
     recover(driver)
     driver.finish(when=WHEN)
-    MarkedShards(driver).require_deletion(WHEN)
+    MarkedShards(driver, writes=False).require_deletion(WHEN)
 
 
 def sweep_cleanup(program: Program) -> None:
