@@ -105,7 +105,7 @@ HELPERS = {
     "figures.display": "Figure image module nothing_yet stylesheet",
     "figures.svg": "picture tag line path rect circle arrow_head text_at heading HALO",
     "figures.graph": "Graph",
-    "figures.guide": "Guide Narration duration listed",
+    "figures.guide": "Guide Narration counted duration listed",
     "figures.replicas": "Replicas",
     "figures.live": "Linked placed",
     "notebook.demonstrations": "your_code scripted Scripted Step Outcome reveal_from lab_package",
