@@ -253,6 +253,13 @@ bug(
                 "            if record.decision is not None and record.decision.is_abort:\n"
                 "                del self.coordinating[id]\n",
             ),
-        ]
+        ],
+        "no_wait": [
+            (
+                "        self.config = config\n",
+                "        self.config = config\n"
+                "        self.decisions = {id: one for id, one in self.decisions.items() if one.writes}\n",
+            )
+        ],
     },
 )

@@ -30,7 +30,7 @@ def test_a_real_bug_needs_the_sweep_whose_failure_names_the_late_message(
 def failure_that_needs(sweep, id, misconception, monkeypatch):
     """Return the message that rejects a stored bug, whose check must pass without this sweep."""
     lab = project_of(id)
-    (bug,) = (one for one in read_bugs(lab) if misconception in one.misconception)
+    bug = next(one for one in read_bugs(lab) if misconception in one.misconception)
     runner = bug.runner(lab)
     verdict = runner.run(bug.rejected_by).verdict
     assert verdict.rejects

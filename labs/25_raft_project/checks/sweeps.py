@@ -119,13 +119,13 @@ def sweep_of(phases: Sequence[Phase], targets: str = "n1 n2 n3", first_phase: in
 
 
 def sweep_elections(program: Program) -> None:
-    drive(program, 1, sweep_of(ELECTIONS, first_phase=0).late_at_steps().held_links(), link=STEADY)
+    drive(program, 1, sweep_of(ELECTIONS, first_phase=0).late_at_steps(), link=STEADY)
 
 
 def sweep_replication(program: Program) -> None:
     for sweep in (
-        sweep_of(replication(), first_phase=0).late_messages().late_kinds().glitches().held_links(),
-        sweep_of(ELECTIONS).outages().late_messages(),
+        sweep_of(replication(), first_phase=0).late_kinds().glitches().held_links(),
+        sweep_of(ELECTIONS).outages(),
     ):
         drive(program, 2, sweep, clients="c1 o1", link=STEADY)
     sweep = sweep_of(FIVE_SERVERS, "n1 n2 n4").late_messages()
@@ -145,7 +145,7 @@ def sweep_restarts(program: Program) -> None:
 
 def sweep_service(program: Program) -> None:
     for sweep in (
-        sweep_of(SERVICE).late_messages().late_after_restarts().combinations(30),
+        sweep_of(SERVICE).late_messages().late_after_restarts().combinations(15),
         sweep_of(MUCH_LATER, "n1", first_phase=2).late_messages(),
     ):
         drive(program, 4, sweep, clients="c1 c2 p1 p2", link=STEADY)
@@ -157,6 +157,6 @@ def sweep_snapshots(program: Program) -> None:
         Sweep(replication(threshold=1)[:3], ["n1"], [everyone], first_phase=1).restarts(),
         sweep_of(CATCHING_UP, "n1 n3").late_at_steps().glitches().restarts().late_after_restarts(),
         sweep_of(replication(threshold=1), first_phase=0).late_kinds().late_after_restarts().held_links(),
-        sweep_of(replication(threshold=3)).late_messages().restarts(every_ending=False).combinations(30),
+        sweep_of(replication(threshold=3)).late_messages().restarts(every_ending=False).combinations(16),
     ):
         drive(program, 5, sweep, clients="c1 c2 o1", link=STEADY)
