@@ -33,7 +33,7 @@ KEYS_MAX, SERVERS_MAX, VERDICT_MAX = 6, 3, 300
 
 
 class Fault(Enum):
-    """What a continuation does before it reads the keys back."""
+    """The actions of a continuation before it reads the keys back."""
 
     NONE = auto()
     PROLONGED = auto()  # partitions and crashes last for another OUTAGE_MS

@@ -29,7 +29,7 @@ _GUESS = re.compile(r"\. Before that, .*| \(\S+ has restarted during this run\)|
 
 
 class Contrast(TypedDict):
-    """What the submitted code and the changed code do in one step, and what both do."""
+    """The effects of one step: of the submitted code, of the changed code, and of both."""
 
     submitted: list[str]
     changed: list[str]

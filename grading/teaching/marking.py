@@ -24,7 +24,7 @@ BYTE_ORDER_MARK = "\ufeff"
 """Excel reads a CSV file as UTF-8 only if it starts with this character."""
 MARKER_LENGTH_MAX = 60
 NO_MARKER = re.compile(rf"(?i)#?N/A|#NV|{FORMULA_ERROR.pattern}")
-"""What a cell holds if a spreadsheet's lookup has found no marker."""
+"""The error values that a spreadsheet's lookup leaves if it finds no marker."""
 
 
 def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[str, str]:

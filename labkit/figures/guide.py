@@ -16,7 +16,7 @@ TONES = {"": "", "passed": "lk-pass", "failed": "lk-fail", "notice": "lk-warning
 
 
 class Narration(NamedTuple):
-    """What the guide says. `tone` is a key of TONES, and `notes` are further lines in smaller type."""
+    """The guide's text. `tone` is a key of TONES, and `notes` are further lines in smaller type."""
 
     title: str
     text: str

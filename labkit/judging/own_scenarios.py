@@ -31,7 +31,7 @@ class OwnScenario:
         self._used_rules: set[int] = set()
         self._lost_releases: list[str] = []
         self.note = ""
-        """What a failure of the latest run should add to its message."""
+        """The text to add to the message of a failure in the latest run."""
 
     def play(self, scenario: Callable[[], object], run: Simulation, rules: Sequence[Rule]) -> None:
         """Call `scenario`, which advances `run` and appends to `rules`."""

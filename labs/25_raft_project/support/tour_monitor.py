@@ -26,7 +26,7 @@ class Entry(NamedTuple):
 
 @dataclass
 class Server:
-    """What a server has revealed. Its `log` has the entries that it has sent or acknowledged, by index."""
+    """A server's state, as seen in messages. `log` has the entries that it has sent or acknowledged."""
 
     role: str = "follower"
     term: int = 0
