@@ -101,6 +101,7 @@ def names(root: Path) -> Iterator[str]:
             "**/*.md",
         )
         for path in root.glob(pattern)
+        if not path.is_relative_to(root / "tests")  # the released files' README mentions internal names
     )
     used |= {f"labkit {name}" for name in resolve("labkit __all__")} | set(documented_names(root))
     used |= {member for name in used for member in members(name)}
