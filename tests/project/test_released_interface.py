@@ -180,6 +180,7 @@ def exercise_cells(course: Path) -> dict[str, list[str]]:
         "142a993/course.tar.xz",
         pytest.param("3aba0b96/notebooks.tar.xz", marks=pytest.mark.slow),
         pytest.param("eff5112a/notebooks.tar.xz", marks=pytest.mark.slow),
+        pytest.param("cc777ccb/notebooks.tar.xz", marks=pytest.mark.slow),
     ],
 )
 def test_exercises_keep_their_ids_and_signatures(archive: str, tmp_path: Path) -> None:
