@@ -1,5 +1,5 @@
 # The same as `make lab`, for conda, mamba, Binder and repo2docker: Python from conda, the rest by pip.
-# The last six are for instructors: `pytest --nbval-lax NOTEBOOK`, and the grader.
+# The last eight are for instructors: `pytest --nbval-lax NOTEBOOK`, and the grader.
 # On Binder, postBuild then adds the course's JupyterLab settings (docs/jupyter.md).
 name: labkit
 channels:
@@ -30,6 +30,7 @@ dependencies:
       - nbclient>=0.11,<1
       - nbformat>=5.11,<6
       - nbval>=0.11,<1
+      - pytest-xdist>=3.9,<4
       - pyyaml>=6,<7
       - tqdm>=4.67,<5
       - -e .

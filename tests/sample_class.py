@@ -19,6 +19,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from grading.content.course import open_lab
+from labkit.notebook.program.hand_in_file import Member, packed
 from tests.released_data import RELEASED, unpack
 
 LABS = ("01", "02", "11")
@@ -42,6 +43,12 @@ def save(notebooks, folder, encoding="utf-8", newline="\n"):
     for name, notebook in notebooks.items():
         text = json.dumps(notebook, indent=1, ensure_ascii=False)
         (folder / name).write_text(text, encoding=encoding, newline=newline)
+
+
+def save_hand_in(notebooks, path):
+    members = [Member(name, name, json.dumps(notebook).encode()) for name, notebook in notebooks.items()]
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(packed(members[0].name[:2], members))
 
 
 # -- how editors save a notebook ----------------------------------------------------------------

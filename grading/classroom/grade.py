@@ -52,7 +52,7 @@ class Grading:
     """Grades submissions, and writes their counterexample files to the folder `out`.
 
     `host` says where student code runs: "sandbox", "process" or "local". `budget` selects how many runs each
-    check makes.
+    check makes. `public_only` leaves out the hidden checks.
     """
 
     settings: Settings
@@ -60,6 +60,7 @@ class Grading:
     host: str = "process"
     budget: str = "hidden"
     nbval: bool = False
+    public_only: bool = False
 
     def grade(self, submission: Submission) -> Record:
         """Grade one submission. A grader error is reported in the record instead of being raised.
@@ -91,7 +92,7 @@ class Grading:
             "labkit": kit_version(),
             "python": platform.python_version(),
             "secret": self.settings.is_secret,
-            "max_score": self._scaled(lab, sum(lab.points.values())) if lab else 0.0,
+            "max_score": self._scaled(lab, sum(self._points(lab).values())) if lab else 0.0,
             "score": 0.0,
             "questions": {},
             "flags": [],
@@ -101,6 +102,9 @@ class Grading:
         if lab and not submission.handed_in and os.path.lexists(submission.folder / "timestamp.txt"):
             record["has_unreadable_time"] = True
         return record
+
+    def _points(self, lab: CourseLab) -> dict[str, float]:
+        return lab.public_points if self.public_only else lab.points
 
     @cached_property
     def _examiner(self) -> Examiner:
@@ -144,8 +148,10 @@ class Grading:
         found: dict[str, list[Verdict]] = {}
         leaks = LeakFilter(lab, [*work.sections, *work.modules])
         with judging(lab, self.host, self.settings.limits) as judge:
-            for question in lab.points:
+            for question in self._points(lab):
                 checks = [check for check in lab.checks if check.exercise == question]
+                if self.public_only:
+                    checks = [check for check in checks if check.name in lab.public]
                 if work.is_blank(question):
                     found[question] = [Verdict(check, "unwritten", NOT_WRITTEN) for check in checks]
                     continue

@@ -11,8 +11,10 @@ import os
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+from xml.etree import ElementTree
 
 from grading.classroom.submissions import Submission
 from grading.content.course import CourseLab
@@ -27,11 +29,13 @@ def run_nbval(submission: Submission, lab: CourseLab, questions: dict[str, Any],
     table = out / "nbval" / f"{submission.student}-{submission.assignment}.csv"
     table.parent.mkdir(parents=True, exist_ok=True)
     table.unlink(missing_ok=True)
+    reports = table.with_suffix(".xml")
     notebooks = [notebook.path.resolve() for notebook in submission.notebooks]
     command = [
         *(sys.executable, "-m", "pytest", "-q", "-p", "grading.nbval_plugin", "--nbval-lax"),
         *("--noconftest", "-p", "no:cacheprovider", "--rootdir", str(out), "-c", "/dev/null"),
         *("--nbval-cell-timeout", str(CELL_TIMEOUT_S), "--points-csv", str(table)),
+        *("--junitxml", str(reports)),
         *("--course", str(lab.lab.root.resolve()), *map(str, notebooks)),
     ]
     try:
@@ -48,12 +52,24 @@ def run_nbval(submission: Submission, lab: CourseLab, questions: dict[str, Any],
         return [f"nbval did not run: {(ran.stdout + ran.stderr).decode(errors='replace')[-300:]}"]
     with table.open(encoding="utf-8", newline="") as file:
         passed = {row["question"]: row["outcome"] == "passed" for row in csv.DictReader(file)}
-    return list(_differences(passed, questions))
+    return list(_differences(passed, questions, _failing_prerequisites(reports)))
 
 
-def _differences(passed: dict[str, bool], questions: dict[str, Any]) -> Any:
+def _failing_prerequisites(reports: Path) -> dict[str, str]:
+    """Read from a JUnit file which failing exercises each question uses."""
+    return {
+        case.attrib["name"].removeprefix("check "): used.attrib["value"]
+        for case in ElementTree.parse(reports).iter("testcase")
+        for used in case.findall("properties/property[@name='uses_failing']")
+    }
+
+
+def _differences(passed: dict[str, bool], questions: dict[str, Any], used: dict[str, str]) -> Iterator[str]:
     for question, about in questions.items():
         public = [check["status"] == "passed" for check in about["checks"] if check["public"]]
         if public and question in passed and passed[question] != all(public):
             kernel, judge = ("passes" if ok else "does not pass" for ok in (passed[question], all(public)))
-            yield f"{question} {kernel} in the notebook, but {judge} in the grader"
+            cause = (
+                f"; in the notebook it uses {used[question]}, which also failed" if question in used else ""
+            )
+            yield f"{question} {kernel} in the notebook, but {judge} in the grader{cause}"

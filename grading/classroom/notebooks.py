@@ -39,11 +39,17 @@ class Notebook:
     storage: _Storage | None = field(default=None, compare=False)
     """Keeps the temporary file `path` alive if the notebook was extracted from a hand-in archive."""
 
+    @property
+    def archive(self) -> Path | None:
+        """The hand-in archive that the notebook was extracted from, if any."""
+        return self.storage.archive if self.storage else None
+
 
 class _Storage:
     """A temporary folder that is deleted when this object is garbage-collected."""
 
-    def __init__(self) -> None:
+    def __init__(self, archive: Path) -> None:
+        self.archive = archive
         self.folder = Path(mkdtemp(prefix="labkit-hand-in-"))
         weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
 
@@ -169,7 +175,7 @@ def _unpacked(paths: Iterable[Path], problems: list[str]) -> Iterator[tuple[Path
             problems.append(str(error))
             continue
         for name, data in notebooks.items():
-            storage = _Storage()
+            storage = _Storage(path)
             copy = storage.folder / re.sub(r"[^\w.-]", "_", f"{path.stem[:60]}-{name[-80:]}", flags=re.ASCII)
             copy.write_bytes(data)
             save_manifest([manifest], copy)

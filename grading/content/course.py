@@ -151,6 +151,15 @@ class CourseLab:
         return total
 
     @cached_property
+    def public_points(self) -> dict[str, float]:
+        """The points of each exercise and part, counting only the public checks."""
+        total: dict[str, float] = {}
+        for check in self.checks:
+            if check.name in self.public:
+                total[check.exercise] = total.get(check.exercise, 0) + check.points
+        return total
+
+    @cached_property
     def released(self) -> dict[str, str]:
         """The text of each cell as it is handed out, by id."""
         return {self.ids[cell]: cell.released for cell in self._cells()}

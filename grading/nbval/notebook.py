@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -14,8 +14,13 @@ from grading.classroom.notebooks import Notebook, read
 from grading.classroom.work import Work
 from grading.content.course import CourseLab, open_lab
 from labkit.command.nbval_notebook import CourseCell, CourseCheck, CourseNotebook, UnreadableNotebook
+from labkit.command.nbval_outputs import names_read
+from labkit.command.update.cells import cell_digest
+from labkit.loading.statements import parsed
 from labkit.notebook.course.cells import PROGRAM_KINDS, Cell, is_in_program, kind_of, lab_in, read_notebook
 from labkit.notebook.course.lab import CourseError
+from labkit.notebook.program.dataflow import Dataflow
+from labkit.notebook.program.earlier import used_answers
 from labkit.notebook.program.project_file import embedded_in, embedded_modules
 
 
@@ -29,18 +34,34 @@ class CheckCell(CourseCheck, LabCell):
     @property
     def points(self) -> float:
         """The total points of this question's public checks."""
-        lab = self.parent.lab
-        return float(
-            sum(c.points for c in lab.checks if c.exercise == self.question and c.name in lab.public)
-        )
+        return float(self.parent.lab.public_points.get(self.question, 0))
 
 
 class LabNotebook(CourseNotebook):
     """A pytest collector for one submitted course notebook."""
 
     cell_class, check_class = LabCell, CheckCell
+    runs_in_place = False
     lab: CourseLab
     submitted: Notebook
+    label: str
+    """The notebook's name in the tables: "student/lab/notebook"."""
+    student = ""
+
+    def collect(self) -> Iterator[pytest.Item]:
+        """Yield the cells. With ``--judge``, leave out the checks and unneeded demonstrations."""
+        items = list(super().collect())
+        if not self.config.option.judge:
+            yield from items
+            return
+        needed = _students_cells_and_inputs(self.lab, [*self.first, *self.cells])
+        yield from (item for item in items if isinstance(item, LabCell) and item.content in needed)
+
+    def saved_file(self) -> Path:
+        return self.submitted.path
+
+    def has_other_answers(self) -> bool:
+        return bool(self.lab.bases) or any(used_answers(cell.source) for cell in self.cells)
 
     def setup(self) -> None:
         """Start a kernel in a fresh course copy that includes the solutions to earlier notebooks."""
@@ -61,7 +82,7 @@ class LabNotebook(CourseNotebook):
         demonstrations = [cell for cell in self.cells if kind_of(cell.id) not in PROGRAM_KINDS]
         cells = [{"id": c.id, "cell_type": c.cell_type, "source": c.source} for c in demonstrations]
         (self._folder / "submitted.ipynb").write_text(json.dumps({"nbformat": 4, "cells": cells}))
-        budget = self.config.option.lab_budget
+        budget = self.config.option.lab_budget or "small"
         self._open.enter_context(environment(strict=True, cluster="subprocess", budget=budget))
         super().setup()
 
@@ -84,7 +105,15 @@ def collector(path: Path, parent: pytest.Collector, course: Path) -> pytest.File
         unreadable: UnreadableNotebook = UnreadableNotebook.from_parent(parent, path=path)
         unreadable.problem = str(error)
         return unreadable
-    notebook: LabNotebook = LabNotebook.from_parent(parent, path=path)
+    return lab_notebook(lab, submitted, parent, path)
+
+
+def lab_notebook(
+    lab: CourseLab, submitted: Notebook, parent: pytest.Collector, path: Path, nodeid: str | None = None
+) -> LabNotebook:
+    """Return the collector of a notebook that has been read. pytest reports it as `path`."""
+    notebook: LabNotebook = LabNotebook.from_parent(parent, path=path, name=nodeid, nodeid=nodeid)
+    notebook.label = "/".join(path.parts[-3:])
     released = [Cell(lab.ids[cell], cell.released) for cell in lab.parts[submitted.number].cells]
     notebook.lab, notebook.submitted, notebook.cells = lab, submitted, submitted.content.cells
     notebook.checks = {cell.id: cell.source for cell in released if kind_of(cell.id) == "check"}
@@ -95,6 +124,27 @@ def collector(path: Path, parent: pytest.Collector, course: Path) -> pytest.File
     setup = (cell for cell in released if kind_of(cell.id) in ("setup", "given"))
     notebook.first = [cell for cell in setup if cell.source not in present]
     return notebook
+
+
+def _students_cells_and_inputs(lab: CourseLab, cells: Sequence[Cell]) -> set[Cell]:
+    """Return the program, the cells that the student edited, and the demonstrations that those depend on."""
+    chosen: set[Cell] = set()
+    wanted: set[str] = set()
+    for cell in reversed(cells):
+        if cell.cell_type != "code" or kind_of(cell.id) == "check":
+            continue
+        is_edited = cell_digest(cell.source) not in lab.ids_by_digest
+        if is_in_program(cell) or is_edited or not wanted.isdisjoint(_provided_by(cell)):
+            chosen.add(cell)
+            wanted |= names_read(cell)
+    return chosen
+
+
+def _provided_by(cell: Cell) -> set[str]:
+    """Return the names that work only after a cell has run."""
+    if kind_of(cell.id) == "predict":
+        return {"reveal"}  # it looks up the cell's question
+    return set(Dataflow(parsed(cell.source).text).assigned)
 
 
 def _recording_of_program(lab: CourseLab, cells: Sequence[Cell]) -> str:

@@ -1,129 +1,200 @@
-"""A pytest plugin that runs submissions under nbval and awards points.
+"""A pytest plugin that runs a class's notebooks under nbval, and awards points for the public checks.
 
-    pytest --nbval-lax SUBMISSIONS [--points-csv FILE] [--junitxml FILE]
+    pytest --nbval-lax SUBMISSIONS --judge --students-csv FILE
 
-Each notebook runs from top to bottom in a real kernel, in a copy of the course. Every cell is a
-test item, and the run ends with a table of points. Only public checks are run.
+Each notebook runs in a real kernel, in a copy of the course, and every cell is a test item. With ``--judge``,
+the points come from the judge that ``grade`` uses. Without it, they come from the notebook's check cells.
 
-The submitted code runs with your permissions. For grades that count, use ``grading grade``.
+Either way, the kernel runs the submitted code with your permissions.
 """
 
 from __future__ import annotations
 
-import csv
+import os
+import warnings
 from collections.abc import Generator, Iterator
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import pytest
 from nbval.plugin import IPyNbFile
 
-from grading.classroom.report import as_text
+from grading.classroom.report import printable
 from grading.content.course import ROOT
 from grading.content.installation import require_matching_kit
+from grading.lms.uploads import listed
+from grading.nbval import tables
 from grading.nbval.notebook import CheckCell, LabCell, LabNotebook, collector
+from grading.nbval.results import Points, Result, result_of
+from grading.nbval.session import Collectors, Plan, argument_path, make_plan
+from grading.untrusted.judge import HOSTS
 from labkit.command.nbval_notebook import Unreadable
-from labkit.command.nbval_plugin import CELL_TIMEOUT_S, NBVAL_TIMEOUT_S
+from labkit.command.nbval_plugin import CELL_TIMEOUT_S, NBVAL_TIMEOUT_S, PARALLEL_PLUGIN, set_cell_timeout
 from labkit.judging.verdict import BUDGETS
 from labkit.notebook.course.lab import CourseError
 
-__all__ = ["CELL_TIMEOUT_S", "NBVAL_TIMEOUT_S", "CheckCell", "LabCell", "LabNotebook", "Unreadable"]
+__all__ = ["CELL_TIMEOUT_S", "NBVAL_TIMEOUT_S", "CheckCell", "LabCell", "LabNotebook", "Points", "Unreadable"]
 
-TRUST = "labkit: submitted code runs with your permissions; for grades that count, use the grade command"
+TRUST = "labkit: submitted code runs with your permissions; only labkit-grader grade confines it to a sandbox"
+ALL_OR_NOTHING = (
+    "Each check cell earned all of its points or none, on all of the student's answers. "
+    "Pass --judge for partial credit, and to judge each answer by itself."
+)
 
-
-@dataclass(frozen=True, slots=True)
-class Points:
-    """The result of one check cell."""
-
-    notebook: str
-    question: str
-    points: float
-    most: float
-    outcome: str
-
-
+PLAN = pytest.StashKey[Plan]()
 TABLE = pytest.StashKey[list[Points]]()
 FLAGS = pytest.StashKey[dict[str, tuple[str, ...]]]()
+"""The flags from the test items, by student."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("labkit", "course notebooks under nbval")
-    group.addoption("--points-csv", metavar="FILE", help="write the table of points to this file")
+    group.addoption(
+        "--judge",
+        action="store_true",
+        help="take the points from the judge of labkit-grader grade, which gives partial credit",
+    )
+    group.addoption(
+        "--judge-host", default="sandbox", choices=HOSTS, help="where the judge runs submitted code (sandbox)"
+    )
+    group.addoption("--only-lab", default="", metavar="LAB", help="grade only this lab, such as 01")
+    group.addoption("--students-csv", metavar="FILE", help="write a table with a row for each student")
+    group.addoption(
+        "--points-csv", metavar="FILE", help="write a table with a row for each student's question"
+    )
     group.addoption("--course", default=str(ROOT), metavar="DIR", help="the folder that contains labs/")
     group.addoption(
-        "--lab-budget", default="small", choices=tuple(BUDGETS), help="how many runs a check makes"
+        "--lab-budget",
+        choices=tuple(BUDGETS),
+        help="how many runs a check makes (small; with --judge, hidden, as in grade)",
     )
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.stash[TABLE], config.stash[FLAGS] = [], {}
+    config.stash[PLAN], config.stash[TABLE], config.stash[FLAGS] = Plan(), [], {}
+    if not _is_active(config):
+        if config.option.judge or config.option.students_csv:
+            raise pytest.UsageError("--judge and --students-csv need --nbval-lax or --nbval.")
+        return
+    for name in filter(None, [config.option.points_csv, config.option.students_csv]):
+        _require_writable(Path(name))
+    set_cell_timeout(config)
+    config.pluginmanager.import_plugin(PARALLEL_PLUGIN)
+    config.pluginmanager.register(_Recorder(config))
+
+
+def _require_writable(path: Path) -> None:
+    """Refuse an output file now, rather than after the whole class has run."""
+    if path.is_dir() or not os.access(path if path.exists() else path.parent, os.W_OK):
+        raise pytest.UsageError(f"{path} cannot be written. Name a file in an existing, writable folder.")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """Find the submissions, and take them out of pytest's own search for tests."""
+    config = session.config
     if not _is_active(config):
         return
-    if config.getoption("numprocesses", None):
-        raise pytest.UsageError("the cells of a notebook must run in order, so nbval cannot be used with -n")
     try:
         require_matching_kit()
+        with warnings.catch_warnings(action="ignore"):  # parsing a student's code can warn
+            plan = config.stash[PLAN] = make_plan(config)
     except CourseError as error:
         raise pytest.UsageError(str(error)) from None
-    if config.option.nbval_cell_timeout == NBVAL_TIMEOUT_S:
-        config.option.nbval_cell_timeout = CELL_TIMEOUT_S
+    config.args = [
+        argument for argument in config.args if argument_path(config, argument) not in plan.claimed
+    ]
+    if plan.students:
+        config.option.continue_on_collection_errors = True
 
 
 def pytest_report_header(config: pytest.Config) -> str | None:
     return TRUST if _is_active(config) else None
 
 
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    return True if collection_path in config.stash[PLAN].claimed else None
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, Any, Any]:
+    """Add the submissions to whatever else the session has collected."""
+    report = yield
+    if isinstance(collector, pytest.Session):
+        report.result += Collectors(collector.config.stash[PLAN], collector)
+    return report
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> Generator[None, Any, Any]:
-    """Replace nbval's collector with the grader's collector for course notebooks."""
+    """Replace nbval's collector for a course notebook outside the plan, as in ``NOTEBOOK::check 1.3``."""
     collected = yield
     course = Path(parent.config.option.course)
     return [
-        collector(file_path, parent, course) or one if isinstance(one, IPyNbFile) else one
-        for one in collected
+        collector(file_path, parent, course) or node if isinstance(node, IPyNbFile) else node
+        for node in collected
     ]
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, Any]:
-    """Record a check cell's result in the table of points and in the JUnit report."""
+    """Attach an item's result to its report, and its points to the JUnit report."""
     report = yield
-    notebook = "/".join(item.path.parts[-3:])  # student/lab/notebook
-    if isinstance(item, Unreadable):
-        item.config.stash[FLAGS][notebook] = (item.problem,)
-    if isinstance(item, CheckCell) and (report.when == "call" or (report.when == "setup" and report.failed)):
-        passed = report.passed and not hasattr(report, "wasxfail")
-        points = item.points if passed else 0.0
-        item.user_properties += [("points", points), ("max_points", item.points)]
-        outcome = "passed" if passed else "failed" if report.when == "call" else "error"
-        item.config.stash[TABLE].append(Points(notebook, item.question, points, item.points, outcome))
-        item.config.stash[FLAGS][notebook] = item.parent.submitted.content.flags
+    if result := result_of(item, report):
+        report.labkit_result = result.encoded()
+        if points := result.points:
+            item.user_properties += [("points", points.points), ("max_points", points.most)]
+            if points.uses_failing:
+                item.user_properties.append(("uses_failing", points.uses_failing))
     return report
 
 
-def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> None:
-    """Print the points table, and also write it as CSV if ``--points-csv`` was given."""
-    rows, flags = config.stash[TABLE], config.stash[FLAGS]
-    if path := config.option.points_csv:
-        with Path(path).open("w", encoding="utf-8", errors="backslashreplace", newline="") as file:
-            out = csv.writer(file)
-            out.writerow(["notebook", "question", "points", "max_points", "outcome"])
-            out.writerows([as_text(r.notebook), r.question, r.points, r.most, r.outcome] for r in rows)
-    if flags:
+class _Recorder:
+    """Gathers the results from the reports, which may come from other processes."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self._table, self._flags = config.stash[TABLE], config.stash[FLAGS]
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        if not hasattr(report, "labkit_result"):
+            return
+        result = Result.from_encoded(report.labkit_result)
+        if result.points:
+            self._table.append(result.points)
+        earlier = self._flags.get(result.student, ())
+        self._flags[result.student] = tuple(sorted({*earlier, *result.flags}))
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> Generator[None]:
+    """Print the tables below pytest's list of failures, and write the CSV files."""
+    yield
+    if hasattr(config, "workerinput") or config.option.collectonly:
+        return
+    plan, results = config.stash[PLAN], tables.in_order(config.stash[TABLE])
+    rows = tables.student_rows(plan, results, config.stash[FLAGS])
+    if results:
         terminalreporter.section("points, from the public checks only")
-        for line in _table(rows, flags):
-            terminalreporter.line("".join(c if c.isprintable() else "?" for c in line))
+        for line in tables.notebook_lines(results):
+            terminalreporter.line(printable(line))
+    if rows:
+        terminalreporter.section("students")
+        for line in [*_notes(plan), *tables.student_lines(rows, plan.labs)]:
+            terminalreporter.line(printable(line))
+    if config.option.points_csv:
+        tables.write_points(Path(config.option.points_csv), results)
+    if config.option.students_csv and rows:
+        tables.write_students(Path(config.option.students_csv), rows, plan.labs)
+
+
+def _notes(plan: Plan) -> Iterator[str]:
+    if plan.unowned:
+        yield f"These files were not read, and are in no student's folder: {listed(plan.unowned)}"
+    if plan.judge is None:
+        yield ALL_OR_NOTHING
+    elif not plan.judge.grading.settings.is_secret:
+        yield "The seeds were not secret. To use those of grade, run pytest in the folder with course.toml."
 
 
 def _is_active(config: pytest.Config) -> bool:
     return bool(config.getoption("nbval", False) or config.getoption("nbval_lax", False))
-
-
-def _table(rows: list[Points], flags: dict[str, tuple[str, ...]]) -> Iterator[str]:
-    for notebook, notes in flags.items():
-        mine = [row for row in rows if row.notebook == notebook]
-        yield f"{sum(row.points for row in mine):5g} of {sum(row.most for row in mine):3g}  {notebook}"
-        yield from (f"{row.points:5g} of {row.most:3g}    {row.question}" for row in mine)
-        yield from (f"              ! {note}" for note in notes)

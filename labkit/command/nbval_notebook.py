@@ -8,7 +8,8 @@ mode, where a failed check raises an exception. The grader's plugin builds on th
 from __future__ import annotations
 
 import json
-from collections import defaultdict
+import os
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -18,24 +19,35 @@ from typing import Any, ClassVar
 import nbformat
 import pytest
 from nbval.kernel import CURRENT_ENV_KERNEL_NAME, RunningKernel
-from nbval.plugin import IPyNbCell, IPyNbFile, find_comment_markers, find_metadata_tags
+from nbval.plugin import IPyNbCell, IPyNbFile, NbCellError, find_comment_markers, find_metadata_tags
 
-from labkit.notebook.course.cells import OWN, Cell, exercise_of, kind_of
+from labkit.command.nbval_outputs import varying_cells
+from labkit.notebook.checking.check import USES_FAILING
+from labkit.notebook.course.cells import OWN, Cell, exercise_of, is_in_program, kind_of
 
 STRICT = '__import__("os").environ.update(LABKIT_STRICT="1")\nfrom labkit import check\n'
 """Code prepended to each check cell, in case an earlier cell disabled strict mode or redefined ``check``."""
+KERNEL_RETRIES = 2
 
 
 class CourseCell(IPyNbCell):
     """The pytest item that runs one code cell of a course notebook."""
 
     question = ""
+    content: Cell
+    output_timeout: float
 
     def setup(self) -> None:
+        self.output_timeout *= slowdown(self.config)
+        self.parent.catch_up(self)
         self.parent.recover()
         super().setup()
 
+    def reportinfo(self) -> Any:
+        return self.path, 0, f"{self.name} in {self.parent.nodeid}"
+
     def runtest(self) -> None:
+        self.parent.started.add(self)
         try:
             super().runtest()
         finally:
@@ -51,8 +63,11 @@ class CourseCheck(CourseCell):
         shown = [o.data["text/plain"] for o in self.test_outputs or [] if "text/plain" in o.get("data", ())]
         return "\n".join(shown) or str(super().repr_failure(excinfo))
 
-    def reportinfo(self) -> Any:
-        return self.path, 0, f"{self.name} in {self.path.name}"
+    @property
+    def uses_failing(self) -> list[str]:
+        """The earlier exercises that this check uses and that also fail, as ``check`` reported them."""
+        metadata = [output.get("metadata", {}) for output in self.test_outputs or []]
+        return [str(id) for entries in metadata for id in entries.get(USES_FAILING, ())]
 
 
 class CourseNotebook(IPyNbFile):
@@ -60,6 +75,8 @@ class CourseNotebook(IPyNbFile):
 
     cell_class: ClassVar[type[CourseCell]] = CourseCell
     check_class: ClassVar[type[CourseCheck]] = CourseCheck
+    runs_in_place: ClassVar[bool] = True
+    """Whether the kernel works in the notebook's own folder, where kernels share saved answers."""
 
     timed_out: bool
     cells: Sequence[Cell]
@@ -71,11 +88,17 @@ class CourseNotebook(IPyNbFile):
 
     def collect(self) -> Iterator[pytest.Item]:
         """Yield a test item per code cell. Check cells that the student deleted are run at the end."""
-        self.nb = nbformat.v4.to_notebook(json.loads(self.path.read_bytes()))
+        self._varying = set(varying_cells(self.cells, has_other_answers=self.has_other_answers()))
+        self._names: Counter[str] = Counter()
+        self._items = list(self._in_order())
+        yield from self._items
+
+    def _in_order(self) -> Iterator[CourseCell]:
+        saved = json.loads(self.saved_file().read_bytes())["cells"]
         waiting = dict(self.checks)
         by_text = {source: id for id, source in waiting.items()}
         yield from (self._cell("setup (current release)", 0, cell, {}) for cell in self.first)
-        for number, (cell, stored) in enumerate(zip(self.cells, self.nb.cells, strict=False), 1):
+        for number, (cell, stored) in enumerate(zip(self.cells, saved, strict=False), 1):
             id = cell.id if cell.id in self.checks else by_text.get(cell.source.strip(), "")
             if id in waiting:
                 yield self._check(number, id, waiting.pop(id))
@@ -86,12 +109,32 @@ class CourseNotebook(IPyNbFile):
     def setup(self) -> None:
         """Start a kernel of the current environment, ignoring the kernel that the notebook names."""
         self._ran: list[str] = []
+        self.started: set[CourseCell] = set()
         self.kernel = self._new_kernel()
         self.setup_sanitize_files()
 
     def working_folder(self) -> Path:
         """Return the kernel's working directory."""
         return Path(self.path.parent)
+
+    def saved_file(self) -> Path:
+        """Return the file with the cells' tags and saved outputs."""
+        return Path(self.path)
+
+    def has_other_answers(self) -> bool:
+        """Whether reference solutions replace the learner's answers to earlier notebooks."""
+        return False
+
+    def catch_up(self, item: CourseCell) -> None:
+        """Run the program's cells above `item` that this kernel has not run, without reporting them.
+
+        Options such as ``-k`` and ``--last-failed`` leave cells out, which would fail a right answer.
+        """
+        for earlier in self._items[: self._items.index(item)]:
+            if earlier not in self.started and is_in_program(earlier.content):
+                self.recover()
+                with suppress(NbCellError, pytest.skip.Exception):
+                    earlier.runtest()
 
     def ran(self, source: str) -> None:
         """Record an executed cell, so that ``recover`` can replay it in a new kernel."""
@@ -114,24 +157,34 @@ class CourseNotebook(IPyNbFile):
                 self.kernel.await_idle(request, self.config.option.nbval_cell_timeout)
 
     def _new_kernel(self) -> RunningKernel:
+        for _ in range(KERNEL_RETRIES):
+            with suppress(RuntimeError):  # kernels that start at the same time can choose the same port
+                return self._start_kernel()
+        return self._start_kernel()
+
+    def _start_kernel(self) -> RunningKernel:
         option = self.config.option
         return RunningKernel(
             option.nbval_kernel_name or CURRENT_ENV_KERNEL_NAME,
             cwd=str(self.working_folder()),
-            startup_timeout=option.nbval_kernel_startup_timeout,
+            startup_timeout=option.nbval_kernel_startup_timeout * slowdown(self.config),
         )
 
     def _cell(self, name: str, number: int, cell: Cell, stored: Mapping[str, Any]) -> CourseCell:
         """Build a cell's test item. nbval's tags and comment markers apply, except in exercise cells."""
-        options = defaultdict(bool, check=self.compare_outputs)
+        options = defaultdict(bool, check=self.compare_outputs and cell not in self._varying)
         if kind_of(cell.id) != "ex" and isinstance(stored.get("metadata"), dict):
             options.update([*find_metadata_tags(stored["metadata"]), *find_comment_markers(cell.source)])
         count = stored.get("execution_count")
-        outputs = stored.get("outputs", []) if count is not None else []
+        outputs = _saved_outputs(stored) if count is not None else []
         node = nbformat.from_dict({"source": cell.source, "execution_count": count, "outputs": outputs})
+        self._names[name] += 1
+        if self._names[name] > 1:  # xdist would run only the first item with a name
+            name = f"{name} ({self._names[name]})"
         item: CourseCell = self.cell_class.from_parent(
             self, name=name, cell_num=number, cell=node, options=options
         )
+        item.content = cell
         return item
 
     def _check(self, number: int, id: str, source: str) -> CourseCheck:
@@ -139,7 +192,7 @@ class CourseNotebook(IPyNbFile):
         item: CourseCheck = self.check_class.from_parent(
             self, name=f"check {exercise_of(id)}", cell_num=number, cell=node, options=defaultdict(bool)
         )
-        item.question = str(exercise_of(id))
+        item.question, item.content = str(exercise_of(id)), Cell(id, "")
         return item
 
 
@@ -153,6 +206,9 @@ class Unreadable(pytest.Item):
     def runtest(self) -> None:
         pytest.fail(self.problem, pytrace=False)
 
+    def reportinfo(self) -> Any:
+        return self.path, 0, self.nodeid
+
 
 class UnreadableNotebook(pytest.File):
     """A collector for a notebook that cannot be run. `problem` says why."""
@@ -161,6 +217,22 @@ class UnreadableNotebook(pytest.File):
 
     def collect(self) -> Iterator[pytest.Item]:
         yield Unreadable.from_parent(self, name="the notebook", problem=self.problem)
+
+
+def slowdown(config: pytest.Config) -> float:
+    """Return the number of xdist workers that share a core, or 1. nbval's timeouts count elapsed time."""
+    workers = getattr(config, "workerinput", {}).get("workercount", 1)
+    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
+    return max(1.0, workers / (cores or 1))
+
+
+def _saved_outputs(stored: Mapping[str, Any]) -> list[Any]:
+    """Return a cell's outputs in the form that a kernel sends, or [] if they are malformed."""
+    cell = {"cell_type": "code", "metadata": {}, "outputs": stored.get("outputs", [])}
+    try:
+        return list(nbformat.v4.to_notebook({"cells": [cell], "metadata": {}}).cells[0].outputs)
+    except (AttributeError, TypeError):
+        return []
 
 
 def _name(cell: Cell, number: int) -> str:

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from nbval.plugin import IPyNbFile
 
-from labkit.command.nbval_notebook import CourseNotebook
+from labkit.command.nbval_notebook import CourseNotebook, slowdown
 from labkit.notebook.course.cells import Cell, answered_in, kind_of, lab_in, read_notebook
 from labkit.notebook.course.lab import PACKED
 from labkit.notebook.program.project_file import is_embedded
@@ -17,6 +17,15 @@ from labkit.notebook.program.project_file import is_embedded
 CELL_TIMEOUT_S = 120
 NBVAL_TIMEOUT_S = 2000
 """nbval's default cell timeout. We shorten it, because nbval detects a dead kernel only by timing out."""
+PARALLEL_PLUGIN = "labkit.command.nbval_parallel"
+
+pytest_plugins = [PARALLEL_PLUGIN]
+
+
+def set_cell_timeout(config: pytest.Config) -> None:
+    """Use the course's cell timeout, unless the user chose one."""
+    if config.option.nbval_cell_timeout == NBVAL_TIMEOUT_S:
+        config.option.nbval_cell_timeout = CELL_TIMEOUT_S * slowdown(config)
 
 
 def pytest_report_header(config: pytest.Config) -> str | None:
@@ -40,8 +49,7 @@ def _course_collector(path: Path, parent: pytest.Collector) -> CourseNotebook | 
         return None  # nbval's collector will report the unreadable file
     if not (checks := _released_checks(cells)):
         return None
-    if parent.config.option.nbval_cell_timeout == NBVAL_TIMEOUT_S:
-        parent.config.option.nbval_cell_timeout = CELL_TIMEOUT_S
+    set_cell_timeout(parent.config)
     notebook: CourseNotebook = CourseNotebook.from_parent(parent, path=path)
     notebook.cells, notebook.checks = cells, checks
     if any(map(is_embedded, cells)):  # checks need the notebook's path to read the embedded project files

@@ -21,7 +21,15 @@ from labkit.nodes import breakpoints
 from labkit.nodes.interrupts import Interrupt
 
 GRADER_PLUGIN, KIT_PLUGIN = "grading.nbval_plugin", "labkit.command.nbval_plugin"
-GRADER_OPTIONS = ("--course", "--lab-budget", "--points-csv")
+OPTIONS_WITH_VALUES = (
+    "--course",
+    "--judge-host",
+    "--lab-budget",
+    "--only-lab",
+    "--points-csv",
+    "--students-csv",
+)
+GRADER_OPTIONS = ("--judge", *OPTIONS_WITH_VALUES)
 GRADER_FOLDER = Path(__file__).resolve().parents[2] / "grading"
 
 breakpoints.remember_terminal()  # pytest imports this module before it starts to capture output
@@ -34,9 +42,12 @@ def pytest_load_initial_conftests(early_config: pytest.Config, args: list[str]) 
     uses_nbval = getattr(options, "nbval", False) or getattr(options, "nbval_lax", False)
     named = [option for option in GRADER_OPTIONS if any(one.partition("=")[0] == option for one in args)]
     for option, value in pairwise(args):  # pytest takes the value of an unknown option for a path to test
-        if option in GRADER_OPTIONS and value in options.file_or_dir:
+        if option in OPTIONS_WITH_VALUES and value in options.file_or_dir:
             options.file_or_dir.remove(value)
-    enter_first_project(options.file_or_dir)
+    if uses_nbval and "--judge" in named:
+        options.noconftest = True  # a student's conftest.py would run in the judge's process
+    else:
+        enter_first_project(options.file_or_dir)
     yield
     is_wanted = uses_nbval or named or getattr(options, "help", False)
     if is_wanted and find_spec("nbval") and not early_config.pluginmanager.has_plugin(GRADER_PLUGIN):

@@ -73,7 +73,7 @@ GRADER_PACKAGES = {
     "classroom": ("untrusted", "content"),
     "lms": ("classroom", "untrusted", "content"),
     "teaching": ("lms", "authoring", "classroom", "content"),
-    "nbval": ("authoring", "classroom", "content"),
+    "nbval": ("lms", "authoring", "classroom", "untrusted", "content"),
     "exams": ("questions", "teaching", "classroom", "content"),
     "oral": ("teaching", "lms", "authoring", "classroom", "untrusted", "content"),
     "hub": ("teaching", "classroom", "content"),

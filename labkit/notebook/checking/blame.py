@@ -8,7 +8,7 @@ pass its checks and still break a part. Such an answer is found by replacing it 
 from __future__ import annotations
 
 import ast
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from labkit.judging.explanation import fix_first
@@ -19,6 +19,8 @@ from labkit.notebook.checking import workers
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.cells import Cell, answered_in, written_in
 from labkit.notebook.program.answers import course_answer
+
+UNSUCCESSFUL = ("failed", "not exercised", "unknown")
 
 
 def advice_for_part(job: Job, failure: Verdict) -> str:
@@ -45,6 +47,19 @@ def advice_for_exercise(job: Job) -> str:
         if _fails(_without(job, [job.exercise, *_after(job, exercise)]), exercise) and _fails(job, exercise):
             return fix_first(exercise)
     return ""
+
+
+def failing_prerequisites(job: Job, verdicts: Sequence[Verdict]) -> list[str]:
+    """Return the earlier exercises that the failed checks use, and that do not pass their own checks."""
+    found = {verdict.awaits for verdict in verdicts if verdict.awaits}
+    is_part = not job.exercise[-1].isdigit()
+    if names := tuple(verdict.check.name for verdict in verdicts if verdict.status in UNSUCCESSFUL):
+        failed = replace(job, names=names)
+        for exercise in _written(job):
+            is_earlier = is_part or _number(exercise) < _number(job.exercise)
+            if is_earlier and _fails(job, exercise) and _has_status(_without(failed, [exercise]), "waits"):
+                found.add(exercise)
+    return [exercise for exercise in job.lab.questions() if exercise in found]
 
 
 def _written(job: Job) -> list[str]:

@@ -11,6 +11,7 @@ Errors in the learner's code are reported, never raised, and nothing is written 
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import cache
@@ -21,6 +22,7 @@ from labkit.judging.watchdog import watched
 from labkit.loading.bundle import Bundle
 from labkit.nodes import breakpoints
 from labkit.notebook.checking import failures
+from labkit.notebook.checking.blame import failing_prerequisites
 from labkit.notebook.checking.debugging import DebuggableReport, debug, debug_failure
 from labkit.notebook.checking.project_module import latest_bundle
 from labkit.notebook.checking.runner import (
@@ -45,6 +47,8 @@ from labkit.notebook.study.help import advice_when_stuck, hint
 
 STUCK_AFTER = 3
 """From this attempt on, a failing report suggests where to get help."""
+USES_FAILING = "labkit.uses_failing"
+"""The key in a report's output metadata that lists the failing exercises that the check uses, for nbval."""
 
 
 class CheckFailed(AssertionError):
@@ -84,7 +88,9 @@ def check(
     as_expected = report.passed == (should == "pass")
     counterexample = _record(job, report, as_expected=as_expected)
     if strict and not as_expected:
-        _fail(report)
+        with breakpoints.ignored():
+            used = [] if program.project else failing_prerequisites(job, report.verdicts)
+        _fail(report, used)
 
     warnings = [*report.warnings, *program.warnings(), *portability_warnings(job.bundle, lab.root)]
     if program.code and not report.passed:
@@ -120,8 +126,11 @@ def _define_suggested_functions() -> None:
             shell.user_ns.setdefault(function.__name__, function)
 
 
-def _fail(report: Report) -> NoReturn:
-    show(report)
+def _fail(report: Report, uses_failing: Sequence[str] = ()) -> NoReturn:
+    if uses_failing:
+        note = f"This check uses {', '.join(uses_failing)}, which also failed. The mistake may be there."
+        report = replace(report, warnings=(note, *report.warnings))
+    show(report, {USES_FAILING: list(uses_failing)})
     raise CheckFailed(report.summary)
 
 
@@ -150,14 +159,14 @@ def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> 
     return _with_debugger(replace(mark_not_run(report, lab, bundle), whole=True), lab, bundle, path)
 
 
-def show(report: Report) -> None:
+def show(report: Report, metadata: dict[str, list[str]] | None = None) -> None:
     """Display a report: as HTML in a notebook, otherwise as text."""
     if notebook_shell() is None:
         print(report)
     else:
         from IPython.display import display
 
-        display(report)
+        display(report, metadata=metadata)
 
 
 # Released names.

@@ -1,0 +1,106 @@
+"""The test items of ``--judge``, which report the verdicts of the judge that ``grade`` uses."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from grading.classroom.grade import Grading
+from grading.classroom.record import QuestionResult, Record
+from grading.classroom.report import printable
+from grading.classroom.settings import read_settings
+from grading.classroom.submissions import Submission
+from grading.nbval.submissions import LabWork
+from grading.untrusted import sandbox
+from grading.untrusted.launch import require_fork
+from labkit.nodes import breakpoints
+from labkit.notebook.course.lab import CourseError
+
+
+@dataclass(frozen=True)
+class Judge:
+    """Grades with the public checks. The `private` paths are hidden from the sandbox."""
+
+    grading: Grading
+    private: tuple[Path, ...]
+
+    def grade(self, submission: Submission) -> Record:
+        """Grade one submission."""
+        # If pytest turned warnings into errors, a student's "\d" would be a syntax error.
+        with sandbox.hiding(*self.private), breakpoints.ignored(), warnings.catch_warnings(action="ignore"):
+            return self.grading.grade(submission)
+
+
+def new_judge(course: Path, host: str, budget: str, submissions: Sequence[Path], scratch: Path) -> Judge:
+    """Read the settings as ``grade`` does. Raises CourseError if they or `host` cannot be used."""
+    settings = read_settings(course)
+    try:
+        if host == "sandbox":
+            sandbox.require()
+        if host == "process":
+            require_fork()
+    except CourseError as error:
+        raise CourseError(f"{error}\nUnder pytest, the option --host is called --judge-host.") from None
+    private = [*submissions, scratch, course / "grading", course / ".labkit"]
+    if settings.secret_file:
+        private.append(settings.secret_file)
+    return Judge(Grading(settings, scratch, host, budget, public_only=True), tuple(private))
+
+
+class JudgedLab(pytest.Collector):
+    """One student's lab. It is judged once, before its first question is reported."""
+
+    judge: Judge
+    work: LabWork
+    record: Record
+
+    def collect(self) -> Iterator[pytest.Item]:
+        for question in self.work.lab.public_points:
+            item = JudgedQuestion.from_parent(self, name=f"check {question}")
+            item.judged, item.question = self, question
+            yield item
+
+    def setup(self) -> None:
+        self.record = self.judge.grade(self.work.submission)
+        if self.record.get("failed"):
+            pytest.fail("The grader failed on this submission. Run the command again.", pytrace=False)
+
+
+class JudgedQuestion(pytest.Item):
+    """A question. It passes if it earned all the points of its public checks."""
+
+    judged: JudgedLab
+    question: str
+
+    @property
+    def result(self) -> QuestionResult:
+        """The question's points and verdicts."""
+        return self.judged.record["questions"][self.question]
+
+    def runtest(self) -> None:
+        has_passed = all(check["status"] == "passed" for check in self.result["checks"])
+        if not has_passed or self.result["points"] < self.result["max"]:
+            pytest.fail("\n".join(map(printable, _explanation(self.result))), pytrace=False)
+
+    def reportinfo(self) -> Any:
+        return self.path, 0, f"{self.name} of {printable(self.judged.work.submission.student)}"
+
+
+def _explanation(result: QuestionResult) -> Iterator[str]:
+    """Yield the lines that say which checks lost points, and why."""
+    yield f"{result['points']:g} of {result['max']:g} points"
+    if all(check["status"] == "unwritten" for check in result["checks"]):
+        yield result["checks"][0]["what"]
+        return
+    for check in sorted(result["checks"], key=lambda check: check.get("rank", len(result["checks"]))):
+        if check["status"] == "passed" and check["points"] == check["max"]:
+            continue
+        yield f"- {check.get('problem') or check.get('rule') or check['title']}"
+        yield from (f"  {line}" for line in check["what"].splitlines())
+        if "look_at" in check:
+            yield f"  Look at: {check['look_at']}"

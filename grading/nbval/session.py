@@ -1,0 +1,133 @@
+"""Decide what a pytest run grades, and build its collectors. Every xdist process reaches the same result."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import pytest
+
+from grading.classroom.report import printable
+from grading.content.course import CourseLab, all_labs, open_lab
+from grading.nbval.judge import Judge, JudgedLab, new_judge
+from grading.nbval.notebook import lab_notebook
+from grading.nbval.students import ClassFolder, Student, find_students, lab_of
+from grading.nbval.submissions import LabWork, StudentWork, read_work
+from labkit.command.nbval_notebook import UnreadableNotebook
+
+
+@dataclass
+class Plan:
+    """The submissions of a run. pytest must not collect the `claimed` files and folders by itself."""
+
+    root: Path = Path()
+    students: list[StudentWork] = field(default_factory=list)
+    labs: list[CourseLab] = field(default_factory=list)
+    unowned: list[str] = field(default_factory=list)
+    claimed: set[Path] = field(default_factory=set)
+    failing: list[StudentWork] = field(default_factory=list)
+    """The students whose problems are reported as a failing test."""
+    judge: Judge | None = None
+
+
+def argument_path(config: pytest.Config, argument: str) -> Path:
+    """Return the absolute path of one of pytest's arguments."""
+    return Path(os.path.abspath(config.invocation_params.dir / argument))
+
+
+def make_plan(config: pytest.Config) -> Plan:
+    """Find and read the submissions among pytest's arguments. Raises CourseError."""
+    option, course = config.option, Path(config.option.course).absolute()
+    arguments = [argument_path(config, argument) for argument in config.args]
+    missing = [path for path in arguments if not os.path.exists(path)]
+    if missing and option.judge:
+        raise pytest.UsageError(f"--judge grades whole files and folders, but {missing[0]} is neither.")
+    arguments = [path for path in arguments if path not in missing]
+    if not arguments:
+        return Plan()
+    if option.judge:
+        config.getini("norecursedirs").clear()  # a student's login may be "dist" or "CVS"
+
+    def is_excluded(path: Path) -> bool:
+        return bool(config.hook.pytest_ignore_collect(collection_path=path, config=config))
+
+    labs = {id: open_lab(id, course) for id in all_labs(course)}
+    only = open_lab(option.only_lab, course).id if option.only_lab else ""
+    folder = find_students(arguments, labs, is_excluded)
+    submitters = [student for student in folder.students if _course_files(student, labs)]
+    if not submitters and not option.judge:
+        return Plan()
+
+    scratch = TemporaryDirectory(prefix="labkit-nbval-")
+    config.add_cleanup(scratch.cleanup)
+    plan = Plan(folder.root, unowned=folder.unowned, claimed=_claimed(folder, submitters, labs))
+    if option.judge:
+        budget = option.lab_budget or "hidden"
+        plan.judge = new_judge(course, option.judge_host, budget, arguments, Path(scratch.name))
+        plan.claimed.update(arguments)
+    for student in folder.students:
+        work = read_work(folder, student, labs, only, Path(scratch.name))
+        plan.students.append(work)
+        if work.problems and (option.judge or _course_files(student, labs)):
+            plan.failing.append(work)
+    ids = {only} if only else {work.lab.id for student in plan.students for work in student.labs}
+    plan.labs = [labs[id] for id in sorted(ids)]
+    return plan
+
+
+def _course_files(student: Student, labs: Mapping[str, CourseLab]) -> list[Path]:
+    return [path for path, upload in student.notebooks().items() if lab_of(upload, labs)]
+
+
+def _claimed(folder: ClassFolder, submitters: list[Student], labs: Mapping[str, CourseLab]) -> set[Path]:
+    """Return the paths that only this plugin collects.
+
+    In a class, these are the students' whole folders, since one student's ``conftest.py`` or tests could stop
+    the run for everyone. In one person's folder, pytest still runs the other tests and notebooks.
+    """
+    if len(submitters) == 1:
+        return set(_course_files(submitters[0], labs))
+    return {path for student in submitters for path in folder.own_paths(student)}
+
+
+class Collectors:
+    """Builds the collectors of a plan. They are children of the session, with unique node ids."""
+
+    def __init__(self, plan: Plan, session: pytest.Session) -> None:
+        self._plan, self._session = plan, session
+        self._ids: set[str] = set()
+
+    def __iter__(self) -> Iterator[pytest.Collector]:
+        for student in self._plan.students:
+            for work in student.labs:
+                yield from self._of_lab(work)
+        for student in self._plan.failing:
+            path = self._plan.root / student.student
+            unreadable = UnreadableNotebook.from_parent(self._session, path=path, nodeid=self._id(path))
+            unreadable.problem = "\n".join(map(printable, student.problems))
+            yield unreadable
+
+    def _of_lab(self, work: LabWork) -> Iterator[pytest.Collector]:
+        for submitted in work.submission.notebooks:
+            path = work.path_of(submitted)
+            notebook = lab_notebook(work.lab, submitted, self._session, path, self._id(path))
+            notebook.student, notebook.label = work.submission.student, work.label(path.name)
+            yield notebook
+        if self._plan.judge and work.submission.notebooks:
+            path = self._plan.root / work.submission.student / work.lab.name
+            id = self._id(path)
+            judged = JudgedLab.from_parent(self._session, name=id, path=path, nodeid=id)
+            judged.judge, judged.work = self._plan.judge, work
+            yield judged
+
+    def _id(self, path: Path) -> str:
+        rootdir = self._session.config.rootpath
+        base = rootdir if path.is_relative_to(rootdir) else self._plan.root.parent
+        id = printable(Path(os.path.relpath(path, base)).as_posix()).replace("::", "_")
+        while id in self._ids:  # the members of a group share their files
+            id += "+"
+        self._ids.add(id)
+        return id

@@ -1,0 +1,136 @@
+"""Add up each student's points, and format the tables for the terminal and as CSV."""
+
+from __future__ import annotations
+
+import csv
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import groupby
+from pathlib import Path
+
+from grading.classroom.report import as_text, question_order, replacing
+from grading.content.course import CourseLab
+from grading.lms.uploads import listed
+from grading.nbval.results import ERROR, Points
+from grading.nbval.session import Plan
+from grading.nbval.submissions import LabWork, StudentWork
+
+NAME_WIDTH_MAX = 30
+
+
+@dataclass(frozen=True, slots=True)
+class Row:
+    """One student's results. A question that was not run has None, which is not the same as 0 points."""
+
+    student: str
+    full_name: str
+    points: dict[str, float | None]
+    most: float
+    flags: list[str]
+
+    def total(self, questions: Iterable[str] | None = None) -> float | None:
+        """Add up these questions, or all. Return None if one of them has no result."""
+        values = [self.points.get(question) for question in questions or self.points]
+        if None in values:
+            return None
+        return round(sum(value or 0.0 for value in values), 6)
+
+
+def student_rows(plan: Plan, results: Iterable[Points], flags: dict[str, tuple[str, ...]]) -> list[Row]:
+    """Return one row for each student. `flags` has the flags from the test items, by student."""
+    earned: dict[str, dict[str, float]] = {}
+    for result in results:
+        if result.outcome != ERROR:
+            earned.setdefault(result.student, {})[result.question] = result.points
+    return [
+        _row(plan, work, earned.get(work.student, {}), flags.get(work.student, ())) for work in plan.students
+    ]
+
+
+def _row(plan: Plan, student: StudentWork, earned: Mapping[str, float], run_flags: Sequence[str]) -> Row:
+    labs = [work.lab for work in student.labs] or plan.labs
+    points: dict[str, float | None] = {question: 0.0 for lab in labs for question in lab.public_points}
+    flags = [*student.problems, *student.notes]
+    for work in student.labs:
+        flags += [work.submission.doubt, _missing_notebooks(work)]
+        for question in work.lab.public_points:
+            if question in earned or work.notebook_for(question):
+                points[question] = earned.get(question)
+    if not_run := [question for question, value in points.items() if value is None]:
+        flags.insert(0, f"no total, because these checks did not run: {listed(not_run)}")
+    most = round(sum(_maximum(plan, lab) for lab in labs), 6)
+    distinct_flags = list(dict.fromkeys(filter(None, [*flags, *run_flags])))
+    return Row(student.student, student.full_name, points, most, distinct_flags)
+
+
+def _missing_notebooks(work: LabWork) -> str:
+    names = [
+        work.file_name_for(question) for question in work.lab.public_points if not work.notebook_for(question)
+    ]
+    return f"not handed in: {listed(names)}" if names and work.submission.notebooks else ""
+
+
+def _maximum(plan: Plan, lab: CourseLab) -> float:
+    scale = plan.judge.grading.settings.scale(lab.id) if plan.judge else 1
+    return sum(lab.public_points.values()) * scale
+
+
+def in_order(results: list[Points]) -> list[Points]:
+    """Sort results by notebook and drop repeated ones, so that a parallel run gives the same tables."""
+    latest = {(result.notebook, result.question): result for result in results}
+    return sorted(latest.values(), key=lambda result: (result.student.casefold(), result.notebook))
+
+
+def notebook_lines(results: Sequence[Points]) -> Iterator[str]:
+    """Yield the total of each notebook, followed by its questions."""
+    for notebook, group in groupby(results, key=lambda result: result.notebook):
+        own = list(group)
+        earned = sum(result.points for result in own)
+        most = sum(result.most for result in own)
+        yield f"{earned:5g} of {most:3g}  {notebook}"
+        for result in own:
+            cause = f"  (uses {result.uses_failing}, which also failed)" if result.uses_failing else ""
+            yield f"{result.points:5g} of {result.most:3g}    {result.question}{cause}"
+
+
+def student_lines(rows: Sequence[Row], labs: Sequence[CourseLab]) -> Iterator[str]:
+    """Yield one line for each student: the total, that of each lab if there are several, and the flags."""
+    names = [_display_name(row) for row in rows]
+    width = min(max(map(len, names), default=0), NAME_WIDTH_MAX)
+    for name, row in zip(names, rows, strict=True):
+        line = f"{name:{width}}  {_number(row.total()) or '?':>5} of {row.most:3g}"
+        if len(labs) > 1:
+            totals = (f"lab {lab.id}: {_number(row.total(lab.public_points)) or 'none'}" for lab in labs)
+            line += f"  ({', '.join(totals)})"
+        yield line + "".join(f"  ! {flag.splitlines()[0]}" for flag in row.flags)
+
+
+def _display_name(row: Row) -> str:
+    return row.student if row.full_name in ("", row.student) else f"{row.student} ({row.full_name})"
+
+
+def _number(value: float | None) -> str:
+    return "" if value is None else f"{value:.10g}"
+
+
+def write_points(path: Path, results: Iterable[Points]) -> None:
+    """Write ``--points-csv``: one row for each question of each notebook."""
+    with path.open("w", encoding="utf-8", errors="backslashreplace", newline="") as file:
+        table = csv.writer(file)
+        table.writerow(["notebook", "question", "points", "max_points", "outcome"])
+        for result in results:
+            table.writerow(
+                [as_text(result.notebook), result.question, result.points, result.most, result.outcome]
+            )
+
+
+def write_students(path: Path, rows: Iterable[Row], labs: Sequence[CourseLab]) -> None:
+    """Write ``--students-csv``: one row for each student."""
+    questions = sorted((question for lab in labs for question in lab.public_points), key=question_order)
+    with replacing(path) as file:
+        table = csv.writer(file)
+        table.writerow(["student", "name", *questions, "total", "max_points", "flags"])
+        for row in rows:
+            numbers = [*map(row.points.get, questions), row.total(), row.most]
+            flags = as_text("; ".join(row.flags))
+            table.writerow([as_text(row.student), as_text(row.full_name), *map(_number, numbers), flags])

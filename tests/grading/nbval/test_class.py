@@ -1,0 +1,197 @@
+"""Grading a class with pytest: the judge, the table of students, parallel runs and saved outputs."""
+
+import csv
+import json
+import os
+import re
+import subprocess
+import sys
+from typing import NamedTuple
+
+import pytest
+
+from grading.authoring.execute import execute, executed_path
+from grading.classroom.grade import Grading
+from grading.classroom.settings import Settings
+from grading.classroom.submissions import find_submissions
+from grading.content.course import open_lab
+from grading.untrusted import sandbox
+from tests.sample_class import cells_of, prefixed, save, save_hand_in, with_answers
+from tests.tiny import ADD, DOUBLE, copy_course, hand_in
+
+pytestmark = pytest.mark.slow
+JUDGE = ("--judge", "--judge-host", "process")
+DOCUMENTED = DOUBLE.replace("    return", '    "Return twice the number."\n    return')
+WRONG_DOUBLE = DOUBLE.replace("2 *", "3 *")
+
+
+class Run(NamedTuple):
+    status: int
+    text: str
+    rows: dict
+
+    @property
+    def totals(self):
+        return {student: row["total"] for student, row in self.rows.items()}
+
+
+def run(folder, *options, mode="--nbval-lax", **variables):
+    table = folder / "students.csv"
+    table.unlink(missing_ok=True)
+    command = [sys.executable, "-m", "pytest", mode, "submitted", "--students-csv", table.name, *options]
+    if (folder / "course").exists():
+        command += ["--course", "course"]
+    done = subprocess.run(command, cwd=folder, env=os.environ | variables, capture_output=True, text=True)
+    rows = csv.DictReader(table.read_text(encoding="utf-8").splitlines()) if table.exists() else []
+    return Run(done.returncode, done.stdout + done.stderr, {row["student"]: row for row in rows})
+
+
+@pytest.fixture
+def lab(tmp_path):
+    return copy_course(tmp_path)
+
+
+@pytest.fixture
+def small_class(lab, tmp_path):
+    folder = hand_in(lab, tmp_path, "ada@example.org", ex1=ADD, ex2=DOUBLE).parent
+    for name in ("conftest.py", "test_mine.py"):
+        (folder / name).write_text("import os; os._exit(7)")
+    path = hand_in(lab, tmp_path, "=bob [2]", "1 / 0", ex1=ADD, ex2=WRONG_DOUBLE)
+    save_hand_in({path.name: json.loads(path.read_text())}, path.parents[1] / "lab90-hand-in.zip")
+    path.unlink()
+    (tmp_path / "submitted" / "cat").mkdir()
+    return tmp_path
+
+
+@pytest.mark.parametrize("scorer", [(), JUDGE], ids=["kernel", "judge"])
+def test_the_output_ends_with_a_line_for_each_student_also_in_parallel(small_class, scorer):
+    serial = run(small_class, *scorer, "--points-csv", "serial.csv")
+    assert serial.totals == {"'=bob [2]": "2", "ada@example.org": "5", "cat": "0"}, serial.text
+    assert serial.rows["ada@example.org"] == {
+        "student": "ada@example.org", "name": "", "90.1": "2", "90.2": "1", "90.E": "2",
+        "total": "5", "max_points": "5", "flags": "",
+    }  # fmt: skip
+    assert serial.text.splitlines()[-4:-1] == [
+        "=bob [2]             2 of   5  ! cell 3 of 90_tiny.ipynb fails in the kernel",
+        "ada@example.org      5 of   5",
+        "cat                  0 of   5  ! nothing handed in: the folder is empty or cannot be read",
+    ]
+    assert ("Pass --judge" in serial.text) == (not scorer)
+    parallel = run(small_class, *scorer, "-n", "2", "--dist", "loadscope", "--points-csv", "parallel.csv")
+    assert parallel.rows == serial.rows
+    assert (small_class / "parallel.csv").read_text() == (small_class / "serial.csv").read_text()
+
+
+@pytest.mark.parametrize(
+    "options", ["-n 2", "-n 2 --dist worksteal", "-n 2 --dist each", "-d --tx 2*popen", "-k check"]
+)
+def test_no_way_to_divide_the_cells_fails_a_right_answer(lab, tmp_path, options):
+    hand_in(lab, tmp_path, "ada", "TWO = 2", ex1=ADD, ex2=DOUBLE.replace("2 *", "TWO *"))
+    result = run(tmp_path, "-v", *options.split())
+    assert (result.status, result.totals) == (0, {"ada": "5"}), result.text
+    workers = set(re.findall(r"\[(gw\d)\].*PASSED", result.text))
+    assert len(workers) <= 1 or "each" in options
+
+
+def test_a_check_that_did_not_run_is_not_a_zero(small_class):
+    row = run(small_class, "-x").rows["ada@example.org"]
+    assert (row["90.1"], row["total"]) == ("", "")
+    assert "these checks did not run: 90.1, 90.2, 90.E" in row["flags"]
+
+
+@pytest.mark.skipif(bool(sandbox.lacking()), reason="needs a sandbox")
+def test_the_judge_has_the_sandbox_the_settings_and_the_leak_filter_of_grade(lab, tmp_path):
+    (tmp_path / "course.toml").write_text("[labs.90]\nscale = 2")
+    fool = "from labkit.nodes.program import LocalProgram as P\nsetattr(P, 'call', lambda s, f, n: 2 * n)"
+    hand_in(lab, tmp_path, "fools", fool, ex1=ADD, ex2=WRONG_DOUBLE)
+    hand_in(lab, tmp_path, "reads", ex2=prefixed(DOCUMENTED, f"open({str(tmp_path / 'course.toml')!r})"))
+    hand_in(
+        lab, tmp_path, "quotes", ex2=prefixed(DOCUMENTED, "import linecache; raise KeyError(linecache.cache)")
+    )
+    hand_in(lab, tmp_path, "dist", ex1=prefixed(ADD, "assert abs(request.amount) < 9"), ex2=DOUBLE)
+    result = run(tmp_path, "--judge")
+    assert result.totals == {"dist": "10", "fools": "4", "quotes": "0", "reads": "0"}, result.text
+    assert result.rows["dist"]["max_points"] == "10"
+    assert "details withheld" in result.rows["quotes"]["flags"]
+    assert "any numbers add up" not in result.text  # the hidden check
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        (["--judge"], "--judge-host"),
+        (["--points-csv", "absent/points.csv"], "cannot be written"),
+        (["--only-lab", "77"], "77"),
+        ([*JUDGE, "absent"], "absent is neither"),
+    ],
+)
+def test_a_run_that_cannot_work_stops_before_any_notebook_runs(lab, tmp_path, options, message):
+    hand_in(lab, tmp_path, "ada", f"open({str(tmp_path / 'ran')!r}, 'w')")
+    result = run(tmp_path, *options, PATH="")
+    assert (result.status, result.rows) == (pytest.ExitCode.USAGE_ERROR, {})
+    assert message in result.text
+    assert not (tmp_path / "ran").exists()
+
+
+def test_the_tests_beside_one_persons_notebook_still_run(lab, tmp_path):
+    hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE).with_name("test_mine.py").write_text(
+        "def test_it(): ..."
+    )
+    assert "test_mine.py::test_it PASSED" in run(tmp_path, "-v").text
+
+
+def own_cell(source):
+    return {"id": "mine", "cell_type": "code", "source": source, "metadata": {}}
+
+
+@pytest.mark.lab("01")
+def test_one_mistake_costs_once_with_the_judge_and_is_named_without_it(tmp_path):
+    lab = open_lab("01")
+    wrong = {"1.1": "return", "1.3": "if request.f == 'append': return None"}
+    notebooks = with_answers(lab, lambda cell: prefixed(cell.solved, wrong.get(cell.name, "pass")))
+    (notebook,) = notebooks.values()
+    notebook["cells"] = [cell for cell in notebook["cells"] if not cell["id"].startswith("cluster")]
+    notebook["cells"].insert(8, own_cell("print(run.history)"))  # a demonstration defines run
+    save(notebooks, tmp_path / "submitted" / "ada" / lab.name)
+
+    (submission,) = find_submissions(tmp_path / "submitted", [lab])
+    record = Grading(Settings(), tmp_path / "out", budget="small", nbval=True).grade(submission)
+    flag = "1.7 does not pass in the notebook, but passes in the grader; in the notebook it uses 1.3, which"
+    assert flag in "\n".join(record["flags"])
+    assert "This check uses 1.3, which also failed" in next(tmp_path.glob("out/nbval/*.xml")).read_text()
+
+    result = run(tmp_path, *JUDGE, "--lab-budget", "small", "-v")
+    row = result.rows["ada"]
+    assert (row["1.7"], row["flags"]) == ("10", "")
+    assert 0 < float(row["1.3"]) < 3
+    for id, question in record["questions"].items():
+        assert float(row[id]) == sum(check["points"] for check in question["checks"] if check["public"])
+    assert "::chart" not in result.text
+
+
+@pytest.mark.lab("05")
+@pytest.mark.parametrize("scorer", [("-k", "check"), JUDGE], ids=["kernel", "judge"])
+def test_the_notebooks_of_a_lab_add_up_and_a_missing_one_is_named(tmp_path, scorer):
+    lab, solved = open_lab("05"), ("5.1", "5.6")
+    notebooks = with_answers(lab, lambda cell: cell.solved if cell.name in solved else cell.released)
+    del notebooks["05c_sloppy.ipynb"]
+    save_hand_in(notebooks, tmp_path / "submitted" / "ada" / "lab05-hand-in.zip")
+    row = run(tmp_path, *scorer).rows["ada"]
+    assert float(row["total"]) == lab.public_points["5.1"] + lab.public_points["5.6"]
+    assert float(row["max_points"]) == sum(lab.public_points.values())
+    assert row["flags"].count("05c_sloppy.ipynb") == 1
+
+
+@pytest.mark.lab("01")
+def test_saved_outputs_are_compared_unless_they_vary_by_design(tmp_path):
+    lab = open_lab("01")
+    ((name, text),) = lab.notebooks(solved=True).items()
+    execute(lab, name, text, "as a learner", strict=False, cluster="subprocess")
+    saved = executed_path(lab, "as a learner", name).read_text(encoding="utf-8")
+    notebooks = {name: json.loads(saved.replace("Your guess: none yet", "Your guess: yes"))}
+    chart = next(cell for cell in cells_of(notebooks) if cell["id"].startswith("chart"))
+    chart["outputs"][0]["text"] = "another output"
+    save(notebooks, tmp_path / "submitted" / "ada")
+    result = run(tmp_path, mode="--nbval")
+    assert result.totals == {"ada": "60"}
+    assert re.findall(r"(?m)^FAILED \S+::(\w+)", result.text) == ["chart"], result.text

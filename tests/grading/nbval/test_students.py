@@ -1,0 +1,128 @@
+"""Under nbval, every student appears once and by name, whatever the layout of the folders."""
+
+import json
+import os
+import zipfile
+
+import pytest
+
+from grading.content.course import open_lab
+from grading.nbval.students import find_students
+from grading.nbval.submissions import read_work
+from tests.sample_class import save, save_hand_in, with_answers
+
+LABS = {id: open_lab(id) for id in ("01", "05", "24")}
+LAB = LABS["01"].name
+NOTEBOOK = f"{LAB}.ipynb"
+ZIP = "lab01-hand-in.zip"
+SMALL = {"nbformat": 4, "cells": [{"id": "ex-01-1", "cell_type": "code", "source": ""}]}
+
+
+def write(folder, *names):
+    for path in (folder / name for name in names):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        if path.suffix == ".zip":
+            save_hand_in({NOTEBOOK: SMALL}, path)
+        else:
+            path.write_text(json.dumps(SMALL) if path.suffix == ".ipynb" else "text")
+
+
+def names(*arguments):
+    return [student.name for student in find_students(arguments, LABS, lambda _: False).students]
+
+
+def works(tmp_path, only=""):
+    folder = find_students([tmp_path / "class"], LABS, lambda _: False)
+    return {student.name: read_work(folder, student, LABS, only, tmp_path) for student in folder.students}
+
+
+@pytest.mark.parametrize(
+    "layout",
+    [
+        f"STUDENT/{LAB}/{NOTEBOOK}",
+        f"STUDENT/labs/{LAB}/{NOTEBOOK}",
+        f"STUDENT/distributed-systems/labs/{LAB}/{NOTEBOOK}",
+        f"STUDENT/cs 425/labs/{LAB}/mine.ipynb",
+        f"STUDENT/{NOTEBOOK}",
+        f"STUDENT/{ZIP}",
+        f"submitted/STUDENT/{LAB}/{ZIP}",
+        f"Section B/STUDENT/{ZIP}",
+        f"{LAB}/STUDENT/{NOTEBOOK}",
+        f"{LAB}/STUDENT.ipynb",
+        f"labs/{LAB}/STUDENT.ipynb",
+        "STUDENT.ipynb",
+        "STUDENT.zip",
+        f"STUDENT_{ZIP}",
+    ],
+)
+def test_two_students_keep_their_names_in_a_folder_or_as_a_list_of_files(tmp_path, layout):
+    files = [layout.replace("STUDENT", name) for name in ("ada", "Zoë")]
+    write(tmp_path, *files)
+    assert names(tmp_path) == ["ada", "Zoë"]
+    assert names(*(tmp_path / file for file in files)) == ["ada", "Zoë"]
+
+
+@pytest.mark.parametrize("file", [f"labs/{LAB}/{NOTEBOOK}", f"{LAB}/mine.ipynb", NOTEBOOK, ZIP])
+def test_one_student_has_the_same_name_from_every_level(tmp_path, file):
+    write(tmp_path / "ada", file)
+    path = tmp_path / "ada" / file
+    for argument in (tmp_path, tmp_path / "ada", path.parent, path):
+        assert names(argument) == ["ada"]
+
+
+def test_files_without_a_clear_owner_are_never_added_together(tmp_path):
+    write(tmp_path / "class", f"red/ada/{ZIP}", f"red/bob/{ZIP}", f"cat/{ZIP}", ZIP, "dan.pdf")
+    folder = find_students([tmp_path / "class"], LABS, lambda _: False)
+    has_doubts = {student.name: bool(student.doubts) for student in folder.students}
+    assert has_doubts == {"cat": False, ZIP: True, "red/ada": True, "red/bob": True}
+    assert folder.unowned == ["dan.pdf"]
+
+
+def test_a_student_without_usable_work_is_listed_with_the_reason(tmp_path):
+    folder = tmp_path / "class"
+    write(folder, "pdf/lab.pdf", "tar/lab.tar.gz", "empty/.DS_Store", "link/.keep", "pipe/.keep")
+    write(folder, f"damaged/{ZIP}", f"many/{ZIP}", f"large/{ZIP}")
+    (folder / "damaged" / ZIP).write_bytes(b"PK")
+    os.truncate(folder / "large" / ZIP, 20_000_001)
+    with zipfile.ZipFile(folder / "many" / ZIP, "a") as archive:
+        for number in range(20):
+            archive.writestr(f"{number}.txt", "")
+    write(tmp_path, NOTEBOOK)
+    (folder / "link" / NOTEBOOK).symlink_to(tmp_path / NOTEBOOK)
+    os.mkfifo(folder / "pipe" / NOTEBOOK)
+    expected = {
+        "damaged": "it is damaged",
+        "empty": "nothing handed in",
+        "large": "more than 20,000,000 bytes",
+        "link": "it is a link",
+        "many": "not created by hand_in()",
+        "pdf": "lab.pdf could not be graded",
+        "pipe": "not a readable file",
+        "tar": "labkit-grader collect",
+    }
+    found = works(tmp_path)
+    assert list(found) == list(expected)
+    for student, work in found.items():
+        assert work.labs == []
+        assert expected[student] in work.problems[0]
+
+
+@pytest.mark.slow
+def test_of_several_copies_the_one_with_the_answers_counts_once(tmp_path):
+    home = tmp_path / "class" / "ada"
+    save(with_answers(LABS["01"], lambda cell: cell.released), home / "labs" / LAB)
+    save(with_answers(LABS["01"], lambda cell: cell.solved), home / "final")
+    save(with_answers(LABS["05"], lambda cell: cell.solved), home / "final")
+    assert [work.lab.id for work in works(tmp_path)["ada"].labs] == ["01", "05"]
+    (work,) = works(tmp_path, only="01")["ada"].labs
+    assert list(map(work.path_of, work.submission.notebooks)) == [home / "final" / NOTEBOOK]
+
+
+@pytest.mark.slow
+def test_a_projects_file_in_a_shared_folder_counts_only_for_its_author(tmp_path):
+    (starter,) = with_answers(LABS["24"], lambda cell: cell.released).values()
+    save({"ada.ipynb": starter, "bob.ipynb": starter}, tmp_path / "class")
+    (tmp_path / "class" / "ada.py").write_text(LABS["24"].exercises["24.1"].solved)
+    notebooks = {name: work.labs[0].submission.notebooks[0] for name, work in works(tmp_path).items()}
+    assert notebooks["ada"].content.written
+    assert not notebooks["bob"].content.written
