@@ -129,7 +129,7 @@ def lab_notebook(
 def _students_cells_and_inputs(lab: CourseLab, cells: Sequence[Cell]) -> set[Cell]:
     """Return the program, the cells that the student edited, and the demonstrations that those depend on."""
     chosen: set[Cell] = set()
-    wanted: set[str] = set()
+    wanted = {"*"}  # a star import may provide any name
     for cell in reversed(cells):
         if cell.cell_type != "code" or kind_of(cell.id) == "check":
             continue
