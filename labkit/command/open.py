@@ -9,7 +9,14 @@ from pathlib import Path
 
 from labkit.command.server import ENVIRONMENT, FIRST_PAGE, arguments
 from labkit.command.server import start as _open
-from labkit.command.update.folder import BACKUPS, installed_version, learners_files, renew, update
+from labkit.command.update.folder import (
+    BACKUPS,
+    installed_version,
+    learners_files,
+    renew,
+    require_kit_for,
+    update,
+)
 from labkit.command.update.notices import Notice
 from labkit.notebook.course.folder import has_record, is_course, lab_folders, uses_labkit
 from labkit.notebook.course.lab import (
@@ -23,6 +30,7 @@ from labkit.notebook.course.lab import (
     renamed_course,
 )
 from labkit.notebook.course.lab_files import notebooks_of
+from labkit.notebook.course.minimum_kit import kit_problem
 
 __all__ = ["ENVIRONMENT", "FIRST_PAGE", "arguments", "main"]
 
@@ -42,12 +50,17 @@ def main(argv: Sequence[str]) -> int:
     # downloading the next handout would overwrite the learner's work.
     if folder == source != _source() and not named:
         folder = (source.parent if Path.cwd().is_relative_to(source) else Path.cwd()) / COURSE
+    has_labs_to_open = is_course(folder) and not given.fresh
+    if has_labs_to_open and (problem := kit_problem(source)):
+        print(f"{folder} is opened without an update. {problem}", flush=True)
+        return _open(folder / "labs", options)
+    require_kit_for(source)
     if (folder / "grading" / "__main__.py").exists():  # a clone is updated with git
         if given.fresh:
             raise CourseError(f"{folder} is a clone. To reset the notebook, run: git restore {given.fresh}")
     elif _is_our_copy(source, folder):
         _update(source, folder, downgrade=given.downgrade)
-    elif is_course(folder) and not given.fresh:
+    elif has_labs_to_open:
         print(f"{folder} has labs from another course, so it is opened without an update.", flush=True)
     else:
         _require_no_conflict(source, folder)
@@ -55,6 +68,8 @@ def main(argv: Sequence[str]) -> int:
     if given.fresh:
         print(renew(source, folder, given.fresh))
         return 0
+    if problem := kit_problem(folder):
+        print(problem, flush=True)
     return _open(folder / "labs", options)
 
 
@@ -82,6 +97,7 @@ def course_source(named: Path | None = None) -> Path:
 
 def checked_update(source: Path, folder: Path) -> Iterator[Notice]:
     """Copy or update the course in `folder`, unless that would mix it with unrelated files."""
+    require_kit_for(source)
     if not _is_our_copy(source, folder):
         _require_no_conflict(source, folder)
     return update(source, folder, installed_version())

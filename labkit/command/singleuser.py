@@ -22,6 +22,7 @@ from labkit.command.update import files
 from labkit.command.update.notices import Notice
 from labkit.notebook.course.folder import has_record
 from labkit.notebook.course.lab import COURSE, CourseError
+from labkit.notebook.course.minimum_kit import kit_problem
 
 UPDATES_PAGE = "course-updates.md"
 RUNTIME_BYTES_MAX = 107 - len("/kernel-00000000-0000-0000-0000-000000000000-ipc-10")
@@ -72,6 +73,8 @@ def prepare(folder: Path) -> Path:
     try:
         for notice in checked_update(course_source(), folder):
             notices.append(notice)  # one at a time, to keep the notices that precede an error
+        if problem := kit_problem(folder):
+            notices.append(Notice(problem))
     except CourseError as error:
         notices.append(Notice(str(error)))
     except OSError as error:

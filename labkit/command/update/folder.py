@@ -25,6 +25,7 @@ from labkit.nodes.plain import counted
 from labkit.notebook.course.folder import HANDOUT, RECORD, lab_folders
 from labkit.notebook.course.lab import CourseError, Lab
 from labkit.notebook.course.lab import installed_course as installed_course  # released here
+from labkit.notebook.course.minimum_kit import kit_problem
 from labkit.notebook.program.answers import locked
 from labkit.notebook.program.project import project_of
 from labkit.notebook.program.project_file import saved_files
@@ -63,12 +64,19 @@ def installed_version() -> str:
         return ""
 
 
+def require_kit_for(course: Path) -> None:
+    """Raise CourseError unless this kit can run the labs that would be copied from `course`."""
+    if problem := kit_problem(course):
+        raise CourseError(f"Nothing was copied or changed. {problem}")
+
+
 def update(course: Path, folder: Path, version: str, *, downgrade: bool = False) -> Iterator[Notice]:
     """Create or update the learner's copy of `course` in `folder`, yielding notices as the work proceeds.
 
-    `version` is the version of `course`. A full disk raises CourseError. Any other write error raises OSError
-    during the first copy; during an update, the error is reported and the file is skipped.
+    `version` is the version of `course`. A full disk, or a kit that is too old, raises CourseError. Any other
+    write error raises OSError during the first copy; during an update, it is reported and the file skipped.
     """
+    require_kit_for(course)
     is_new = not (folder / "labs").exists()
     sources = _sources(course, folder)
     if _follows_handout(course, folder):

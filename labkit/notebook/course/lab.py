@@ -31,6 +31,7 @@ from labkit.notebook.course.folder import copies_in, is_course, lab_folders, rel
 from labkit.notebook.course.lab_files import CHECKS, checked_ids, files_of, module_name
 from labkit.notebook.course.lab_files import ignored_checks as ignored_checks  # released here
 from labkit.notebook.course.merge_conflicts import first_marker
+from labkit.notebook.course.minimum_kit import too_old
 
 COURSE = "distributed-systems"
 """The default name of the folder that ``labkit lab`` creates."""
@@ -61,6 +62,7 @@ class Lab:
 
         This is ``given.py``, followed by the files of later notebooks, such as ``given_b_log.py``.
         """
+        self._require_kit()
         texts = {path.name: path.read_text(encoding="utf-8") for path in self.files("given")}
         if conflicted := next(filter(lambda name: first_marker(texts[name]), texts), None):
             raise CourseError(f"{self.folder / conflicted} has an unresolved git merge conflict. Resolve it.")
@@ -109,8 +111,15 @@ class Lab:
 
     def load_checks_modules(self, given: types.ModuleType | None) -> dict[str, types.ModuleType]:
         """Load the modules that define the public checks, and return them by name."""
+        self._require_kit()
         with _reading_checks(self.folder, self.remedy):
             return load_modules(self.files(CHECKS), given, moved=moved_modules(self.folder))
+
+    def _require_kit(self) -> None:
+        """Raise CourseError if the lab needs a newer kit."""
+        with suppress(ValueError):  # ``labkit lab`` reports a damaged declaration; the checks may still work
+            if problem := too_old(self.root, self.id):
+                raise CourseError(problem)
 
     def files(self, name: str) -> list[Path]:
         """Return the lab's files of one kind: for "given", ``given.py``, ``given_b_log.py`` and so on."""
