@@ -16,10 +16,12 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from grading.classroom.hint_policy import HintPolicy
 from grading.classroom.settings import read_hint_policy
 from grading.content.course import ROOT
 from grading.hub import cgroups
 from grading.teaching.handout import FIRST_LAB, hand_out
+from grading.teaching.handout_source import HandoutConflict
 from grading.teaching.withheld_hints import stored_policy
 from labkit.notebook.course.lab import CourseError
 
@@ -152,6 +154,15 @@ def set_up_cgroups(prefix: Path, root: Path = Path("/")) -> dict[str, str]:
     return {controller: str(folder) for controller, folder in parent.items()}
 
 
+def release_labs(course: Path, labs: list[str], hints: HintPolicy | None) -> None:
+    """Update the hub's handout. A conflict is only a warning, so that the hub still starts after a reboot."""
+    try:
+        for line in hand_out(ROOT, course, [FIRST_LAB, *labs], solutions=(), hints=hints):
+            print(line, flush=True)
+    except HandoutConflict as conflict:
+        print(f"Warning: the hub keeps its current labs and hints. {conflict}", file=sys.stderr, flush=True)
+
+
 def _start(given: argparse.Namespace) -> int:
     options: dict[str, object] = {
         **listening_options(given),
@@ -176,8 +187,7 @@ def _start(given: argparse.Namespace) -> int:
         _lock(layout.state)
         if not given.install_only:
             _require_free_port(given.ip, given.port)
-        for line in hand_out(ROOT, layout.course, [FIRST_LAB, *given.labs], solutions=(), hints=hints):
-            print(line, flush=True)
+        release_labs(layout.course, given.labs, hints)
         install.check_private_course(stored_policy(layout.course))
         proxy = install.install_proxy(layout)
         install.install_packages(layout, given.python)

@@ -74,6 +74,7 @@ def add_to(commands: Any) -> None:
         help="solutions to add: a lab or notebook, as in 04a",
     )
     add("--settings", type=Path, metavar="FILE", help="the course.toml that says which hints to withhold")
+    add("--replace", action="store_true", help="also replace edited files, and labs from another source")
     parser.set_defaults(run=_handout)
 
     parser = commands.add_parser("release", help="add solutions to any copy of the course")
@@ -127,7 +128,7 @@ def _init(given: argparse.Namespace) -> int:
 
 def _handout(given: argparse.Namespace) -> int:
     hints = read_hint_policy(given.root, given.settings)
-    for line in hand_out(given.root, given.folder, given.labs, given.solutions, hints):
+    for line in hand_out(given.root, given.folder, given.labs, given.solutions, hints, replace=given.replace):
         print(line)
     return 0
 

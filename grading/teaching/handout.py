@@ -15,24 +15,38 @@ from tempfile import TemporaryDirectory
 from grading.classroom.hint_policy import HintPolicy
 from grading.classroom.notebooks import notebook_files, read
 from grading.content.course import CourseLab, all_labs, open_lab
-from grading.teaching import withheld_hints
-from labkit.command.update.folder import installed_version, learners_files, update
+from grading.teaching import handout_kit, withheld_hints
+from grading.teaching.handout_changes import PARTIAL_TEXT, find_changes, lab_ids
+from grading.teaching.handout_source import (
+    Source,
+    require_no_conflict,
+    source_of,
+    store_source,
+    stored_source,
+)
+from labkit.command.update.folder import installed_version, learners_files, require_kit_for, update
 from labkit.notebook.course.folder import HANDOUT, lab_folders
 from labkit.notebook.course.lab import CourseError, files_of
 from labkit.notebook.program.answers import earlier_labs
 
 FIRST_LAB = "00"
 """The lab that every handout includes. It has no exercises and comes first on the start page."""
-PARTIAL_TEXT = "*Your instructor releases the labs week by week. Those without a link come later.*"
 MARKER_TEXT = "This course comes from an instructor's handout, and only a newer handout updates it.\n"
 
 
 def hand_out(
-    root: Path, folder: Path, labs: Sequence[str], solutions: Sequence[str], hints: HintPolicy | None = None
+    root: Path,
+    folder: Path,
+    labs: Sequence[str],
+    solutions: Sequence[str],
+    hints: HintPolicy | None = None,
+    *,
+    replace: bool = False,
 ) -> Iterator[str]:
     """Add labs and solutions to the handout in `folder`, update its other files, and yield status messages.
 
-    For labs that `hints` does not cover, the handout's previous hint policy still applies.
+    For labs that `hints` does not cover, the handout's previous hint policy still applies. Unless `replace`
+    is true, raise HandoutConflict instead of replacing edited files or labs from another source.
     """
     if folder.exists() and not (folder / HANDOUT).exists() and not _is_unused(folder):
         raise CourseError(
@@ -41,7 +55,7 @@ def hand_out(
     if not (hints and hints.course):
         hints = (hints or HintPolicy()).over(withheld_hints.stored_policy(folder))
     known = all_labs(root)
-    released = {path.name[:2] for path in lab_folders(folder)}.intersection(known)
+    released = lab_ids(folder).intersection(known)
     wanted = released | set(selected_labs(labs, known)) or set(known)
     chosen = _with_prerequisites(root, wanted | {FIRST_LAB}.intersection(known))
     exercises = {id: _released_exercises(lab, folder) for id, lab in chosen.items()}
@@ -65,10 +79,7 @@ def hand_out(
         removed = withheld_hints.withhold(Path(stage), chosen.values(), hints)
         about_hints = list(withheld_hints.report(folder, chosen, hints))
         try:
-            # Save the hint policy before updating the files, so that an interrupted update cannot lose it.
-            withheld_hints.store_policy(folder, hints)
-            notices = list(update(Path(stage), folder, installed_version()))
-            yield from (notice.text for notice in notices if not notice.routine)
+            yield from _publish(Path(stage), folder, source_of(root), hints, replace=replace)
             withheld_hints.require_absent(removed, folder, Path(stage))
         except OSError as error:
             raise CourseError(f"The handout cannot be written to {folder}: {error.strerror}") from error
@@ -208,6 +219,28 @@ def _stage(
         if solved[id]:
             _write_solutions(lab, solved[id], stage)
     (stage / HANDOUT).write_text(MARKER_TEXT, encoding="utf-8")
+
+
+def _publish(stage: Path, folder: Path, source: Source, hints: HintPolicy, *, replace: bool) -> Iterator[str]:
+    """Update the handout from `stage`, and report what that means for students."""
+    handout_kit.declare(stage, folder)
+    changes = list(find_changes(stage, folder))
+    if not replace:
+        require_no_conflict(stage, folder, source, installed_version(), changes)
+    require_kit_for(stage)
+    # Report and save these before updating the files, so that an interrupted update cannot lose them.
+    if stored_source(folder) not in (None, source):
+        yield f"The handout now has another source, {source.description}."
+    if changes:
+        yield "Changes to labs that were already handed out:"
+        yield from map(str, changes)
+    yield from handout_kit.report(stage, folder)
+    withheld_hints.store_policy(folder, hints)
+    store_source(folder, source)
+    if lab_folders(folder):
+        handout_kit.store(stage, folder)
+    notices = list(update(stage, folder, installed_version(), downgrade=replace))
+    yield from (notice.text for notice in notices if not notice.routine)
 
 
 def _solved_notebooks(labs: Mapping[str, CourseLab], folder: Path) -> Iterator[str]:

@@ -34,9 +34,9 @@ def hand_out(instructor, monkeypatch):
     monkeypatch.setenv("LABKIT_ROOT", str(Path("mine").resolve()))
     monkeypatch.delenv("LABKIT_STRICT", raising=False)
 
-    def run(toml, status=0):
+    def run(toml, *options, status=0):
         Path("course.toml").write_text(toml)
-        printed = instructor.run("handout", "handout", status=status)
+        printed = instructor.run("handout", "handout", *options, status=status)
         if not status:
             lay(Path("handout"), Path("mine"))
         return printed
@@ -183,7 +183,9 @@ def test_a_file_that_still_has_a_withheld_hint_is_an_error(hand_out, instructor,
     else:
         name = "hints.json.bak"
         write_files(instructor.lab.lab.folder, {name: json.dumps({"90.1": HINTS})})
-    assert f"contain withheld hints: {Path('handout/labs', LAB, name)}." in hand_out(course("last"), status=2)
+    options = ["--replace"] if route == "edited file" else []
+    printed = hand_out(course("last"), *options, status=2)
+    assert f"contain withheld hints: {Path('handout/labs', LAB, name)}." in printed
 
 
 def test_a_lab_that_nbgrader_delivered_follows_the_policy(hand_out, instructor, monkeypatch):

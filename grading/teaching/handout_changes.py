@@ -1,0 +1,131 @@
+"""Work out what an update would change in the labs that a handout already has."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+from grading.teaching.withheld_hints import PLACEHOLDER
+from labkit.command.update.cells import cell_digest, mark
+from labkit.command.update.folder import learners_files
+from labkit.command.update.record import WHOLE_FILE, Record, read_record
+from labkit.command.update.stamp import read_stamp
+from labkit.command.update.unreleased import lab_of
+from labkit.notebook.course.cells import exercise_of, kind_of
+from labkit.notebook.course.folder import lab_folders
+from labkit.notebook.course.lab import HINTS_FILE, WITHHELD_KEY
+
+PARTIAL_TEXT = "*Your instructor releases the labs week by week. Those without a link come later.*"
+LINK_TO_LAB = re.compile(rb"\[([^\]]*)\]\(\d\d_[^)]*\)")
+DAMAGED_JSON = (ValueError, LookupError, TypeError, AttributeError)
+
+
+@dataclass(frozen=True)
+class FileChange:
+    """One file that an update adds, changes or removes. `name` is relative to the handout."""
+
+    name: str
+    action: Literal["added", "changed", "removed"]
+    is_edited: bool = False
+    """Whether the update would replace edits that were made in the handout itself."""
+    exercises: Sequence[str] = ()
+    """The exercises of a notebook that are added, changed or removed."""
+
+    def __str__(self) -> str:
+        text = f"  {self.action:<7} {self.name}"
+        if self.exercises:
+            text += f" (exercises: {', '.join(self.exercises)})"
+        if self.is_edited:
+            text += " (edited in the handout)"
+        return text.encode(errors="replace").decode()  # names may be invalid UTF-8
+
+
+def find_changes(stage: Path, folder: Path) -> Iterator[FileChange]:
+    """Compare the handout in `folder` with its next version in `stage`.
+
+    Releasing labs, solutions or hints is not a change.
+    """
+    if not lab_folders(folder):
+        return
+    record, staged = read_record(folder), learners_files(stage)
+    common_labs = lab_ids(folder) & lab_ids(stage)
+    for name in sorted(staged.keys() | record.known.keys()):
+        old = folder / name
+        is_handed_out = not lab_of(name) or lab_of(name) in common_labs
+        is_generated = old.name.startswith(".") or old.name == "answers.json"
+        if is_generated or not is_handed_out:
+            continue
+        if not old.is_file():
+            if name in staged:
+                yield FileChange(name, "added")
+        elif name not in staged:
+            yield FileChange(name, "removed", _is_edited(name, old.read_bytes(), record))
+        elif change := _change(name, old.read_bytes(), staged[name].read_bytes(), record):
+            yield change
+
+
+def lab_ids(course: Path) -> set[str]:
+    """Return the numbers of the labs in a copy of the course."""
+    return {path.name[:2] for path in lab_folders(course)}
+
+
+def fingerprint(name: str, content: bytes) -> str:
+    """Return a digest that is the same for a file of the course and for its copy in any handout."""
+    if name.endswith(".ipynb"):
+        return mark(" ".join(released_cells(content).values()))
+    content = content.replace(b"\r\n", b"\n")
+    if name.endswith(".md"):
+        content = content.replace(f"{PARTIAL_TEXT}\n\n".encode(), b"")
+        content = LINK_TO_LAB.sub(rb"\1", content)
+    return mark(content)
+
+
+def released_cells(content: bytes) -> Mapping[str, str]:
+    """Return the digests of a notebook's cells before any edits, by id, or {} if the notebook is damaged."""
+    try:
+        notebook = json.loads(content)
+        if stamped := read_stamp(notebook).cells:
+            return stamped
+        return {cell["id"]: cell_digest("".join(cell["source"])) for cell in notebook["cells"]}
+    except DAMAGED_JSON:
+        return {}
+
+
+def _change(name: str, old: bytes, new: bytes, record: Record) -> FileChange | None:
+    if old == new:
+        return None
+    if _is_edited(name, old, record):
+        keeps_edits = record.delivered.get(name) == mark(new)
+        return None if keeps_edits else FileChange(name, "changed", is_edited=True)
+    if fingerprint(name, old) == fingerprint(name, new):
+        return None
+    if name.endswith(HINTS_FILE) and _have_same_hints(old, new):
+        return None
+    if name.endswith(".ipynb"):
+        cells = released_cells(old).items() ^ released_cells(new).items()
+        exercises = {exercise_of(id) or id for id, _ in cells if kind_of(id) == "ex"}
+        return FileChange(name, "changed", exercises=sorted(exercises, key=lambda id: (len(id), id)))
+    return FileChange(name, "changed")
+
+
+def _is_edited(name: str, content: bytes, record: Record) -> bool:
+    """Whether the record shows that a file was edited. A notebook is merged, so its edits do not count."""
+    if name.endswith(".ipynb") or not record.known:
+        return False
+    written = record.known.get(name, {}).get(WHOLE_FILE, ())
+    return {mark(content), mark(content.replace(b"\r\n", b"\n"))}.isdisjoint(written)
+
+
+def _have_same_hints(old: bytes, new: bytes) -> bool:
+    """Whether two hints files differ only in which hints they withhold."""
+    try:
+        before, after = json.loads(old), json.loads(new)
+        exercises = (before.keys() | after.keys()) - {WITHHELD_KEY}
+        pairs = (pair for id in exercises for pair in zip(before[id], after[id], strict=True))
+        return all(first == second or PLACEHOLDER in (first, second) for first, second in pairs)
+    except DAMAGED_JSON:
+        return False

@@ -1,0 +1,55 @@
+"""Declare a handout's minimum kit, and tell the instructor when students must upgrade."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from grading.teaching.handout_changes import lab_ids
+from labkit.command.update import files
+from labkit.command.update.record import is_newer, read_record
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.course.minimum_kit import ALL_LABS, DECLARATION, minimum_kit
+
+
+def declare(stage: Path, folder: Path) -> None:
+    """Reduce the course's declaration in `stage` to one version, for the labs that the handout will have."""
+    try:
+        minimum = minimum_kit(stage)
+    except ValueError as error:
+        raise CourseError(f"The course's {DECLARATION} is damaged. Restore it from Git.") from error
+    keeps_other_labs = not lab_ids(folder) <= lab_ids(stage)
+    if keeps_other_labs:
+        minimum = max(minimum, _declared(folder))
+    if minimum:
+        (stage / DECLARATION).write_text(f'{ALL_LABS} = "{minimum}"\n', encoding="utf-8")
+
+
+def store(stage: Path, folder: Path) -> None:
+    """Write the declaration to the handout. An update would keep a damaged one, as if it were an edit."""
+    if (stage / DECLARATION).exists():
+        files.write(folder / DECLARATION, (stage / DECLARATION).read_bytes())
+
+
+def report(stage: Path, folder: Path) -> Iterator[str]:
+    """Name the kit that `stage` needs, and warn if an older one was enough for the handout in `folder`."""
+    minimum = minimum_kit(stage)
+    if not minimum:
+        return
+    previous = _declared(folder) or read_record(folder).version
+    may_have_risen = not previous or is_newer(minimum, previous)
+    if lab_ids(folder) and may_have_risen:
+        yield (
+            f"Warning: students must upgrade to labkit {minimum} or newer before they use this handout. "
+            "Tell them, and give them the Git URL or labkit wheel of this version: an older kit may copy the "
+            "labs without a warning, and then fail to check them. On the course's hub, hub start upgrades it."
+        )
+    else:
+        yield f"Students need labkit {minimum} or newer."
+
+
+def _declared(folder: Path) -> str:
+    try:
+        return minimum_kit(folder)
+    except ValueError:
+        return ""

@@ -1,0 +1,133 @@
+"""Record where a handout's labs came from, and refuse to replace them from another source."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass, field
+from importlib import metadata
+from pathlib import Path
+from urllib.parse import urlsplit
+from urllib.request import url2pathname
+
+from grading.teaching.handout_changes import FileChange, fingerprint, released_cells
+from grading.teaching.withheld_hints import PLACEHOLDER
+from labkit.command.update import files
+from labkit.command.update.cells import mark
+from labkit.command.update.history import read_history
+from labkit.command.update.record import is_newer, read_record
+from labkit.notebook.course.lab import HINTS_FILE, CourseError, is_in_package
+
+SOURCE_FILE = Path(".labkit", "source.json")
+PUBLISHED = Path(__file__).with_name("published_files.txt")
+"""The fingerprints of the course's files in the versions whose handouts record no source."""
+PUBLISHED_DIGITS = 8
+
+
+class HandoutConflict(CourseError):
+    """Raised, before anything is written, if an update could undo the instructor's changes."""
+
+
+@dataclass(frozen=True)
+class Source:
+    """The origin of a handout's labs. Students can read it, so it holds no path or URL."""
+
+    description: str = field(compare=False)
+    digest: str
+    """The digest of the clone's path or of the repository's address."""
+
+
+PACKAGE_FILE = Source("a package installed from a wheel or archive", "")
+"""Every version of such a file has another name, so the name does not identify the source."""
+
+
+def source_of(root: Path) -> Source:
+    """Identify the course in `root`. A clone differs from its installed package, which lacks later edits."""
+    if not is_in_package(root):
+        return Source("a clone", mark(str(root.resolve())))
+    origin = json.loads(metadata.distribution("labkit").read_text("direct_url.json") or "{}")
+    url = urlsplit(origin.get("url", ""))
+    path = Path(url2pathname(url.path))
+    is_from_git = "vcs_info" in origin
+    if url.scheme == "file" and (is_from_git or (path / ".git").exists()):
+        return Source("a package installed from a clone", mark(f"installed from {path.resolve()}"))
+    if is_from_git:
+        repository = re.sub(r"(\.git)?/*$", "", url.path)
+        return Source("a package installed from a Git URL", mark(f"{url.hostname}{repository}"))
+    return PACKAGE_FILE
+
+
+def stored_source(folder: Path) -> Source | None:
+    """Return the source of the handout in `folder`, or None if its record is missing or damaged."""
+    try:
+        stored = json.loads((folder / SOURCE_FILE).read_bytes())
+        return Source(stored["description"], stored["digest"])
+    except (OSError, ValueError, KeyError, TypeError):
+        return None
+
+
+def store_source(folder: Path, source: Source) -> None:
+    """Record the source of the handout in `folder`."""
+    files.write(folder / SOURCE_FILE, json.dumps(asdict(source)).encode())
+
+
+def require_no_conflict(
+    stage: Path, folder: Path, source: Source, version: str, changes: Sequence[FileChange]
+) -> None:
+    """Raise HandoutConflict unless `changes`, which lead from `folder` to `stage`, are an ordinary update."""
+    previous, previous_version = stored_source(folder), read_record(folder).version
+    same_source = "To keep the labs, run the command from the clone or package that wrote the handout."
+    if previous and previous != source and changes:
+        problem = f"came from {previous.description}, but this command uses another source"
+        raise _conflict(folder, f"{problem}, {source.description}", changes, same_source)
+    if is_newer(previous_version, version):
+        problem = f"was written by version {previous_version} of the grader, but this one is {version}"
+        raise _conflict(folder, problem, changes, "To keep the labs, upgrade or reinstall this grader.")
+    if edited := [change for change in changes if change.is_edited]:
+        advice = "To keep the edits, make them in a clone of the course, and run the command from there."
+        raise _conflict(folder, "has edits that this update would replace", edited, advice)
+    replaced = [change for change in changes if change.action != "added"]
+    if previous is None and (custom := _unpublished(folder, replaced)):
+        problem = "has no record of its source, and has files that may have been customised"
+        raise _conflict(folder, problem, custom, same_source)
+    if previous == PACKAGE_FILE:
+        if replaced and previous_version == version:
+            raise _conflict(folder, "came from another package of the same version", replaced, same_source)
+        custom = [change for change in replaced if _has_foreign_cells(change.name, stage, folder)]
+        if custom:
+            problem = "came from another source: it has text that this package's labs never had"
+            raise _conflict(folder, problem, custom, same_source)
+
+
+def _conflict(folder: Path, problem: str, changes: Sequence[FileChange], advice: str) -> HandoutConflict:
+    lines = [f"The handout in {folder} {problem}. Nothing was changed."]
+    if changes:
+        lines += ["The update would have:", *map(str, changes)]
+    command = f"labkit-grader handout {shlex.quote(str(folder))} --replace"
+    lines += [advice, f"To replace them, add --replace, as in: {command}"]
+    return HandoutConflict("\n".join(lines))
+
+
+def _unpublished(folder: Path, changes: Sequence[FileChange]) -> list[FileChange]:
+    """Select the files whose content in the handout is not that of a published version."""
+    published = set(PUBLISHED.read_text(encoding="utf-8").split())
+    found = []
+    for change in changes:
+        content = (folder / change.name).read_bytes()
+        withholds_hints = change.name.endswith(HINTS_FILE) and PLACEHOLDER.encode() in content
+        is_published = fingerprint(change.name, content)[:PUBLISHED_DIGITS] in published
+        if not (is_published or withholds_hints):
+            found.append(change)
+    return found
+
+
+def _has_foreign_cells(name: str, stage: Path, folder: Path) -> bool:
+    """Whether the handout has a notebook `name` with a cell that the staged lab's history lacks."""
+    if not name.endswith(".ipynb"):
+        return False
+    known: set[str] = set()
+    for history in read_history((stage / name).parent).values():
+        known.update(*history.digests.values())
+    return not known.issuperset(released_cells((folder / name).read_bytes()).values())

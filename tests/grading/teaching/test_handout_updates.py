@@ -1,0 +1,189 @@
+"""Updating a handout lists its changes, announces upgrades, and does not undo customisations."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from grading.__main__ import main
+from grading.authoring.build import build
+from grading.content.course import open_lab
+from grading.hub import command as hub
+from grading.teaching import handout, handout_source
+from grading.teaching.handout_source import PACKAGE_FILE, SOURCE_FILE, source_of
+from labkit.notebook.course.lab import PACKED
+from labkit.notebook.course.minimum_kit import DECLARATION, SUPPORTED, minimum_kit
+from tests.instructor import LAB, Instructor, instructor, write_files  # noqa: F401
+from tests.released_data import RELEASED, unpack
+from tests.updates import snapshot
+
+HANDOUT = Path("handout")
+CHECKS, NOTEBOOK = f"labs/{LAB}/checks.py", f"labs/{LAB}/{LAB}.ipynb"
+OLD = "2026.01.01.0000"
+
+
+@pytest.fixture
+def root(instructor):
+    return instructor.lab.lab.root
+
+
+@pytest.fixture
+def colleague(tmp_path, capsys):
+    """An instructor with another clone of the same course."""
+    return Instructor(tmp_path / "other", capsys)
+
+
+def append(path, text="# customised\n"):
+    path.write_text(path.read_text() + text)
+
+
+def add_paragraph(root):
+    append(root / "grading" / LAB / "source.py", "\n# %% [markdown]\n# Welcome to our class.\n")
+    build(open_lab("90", root))
+
+
+def set_version(monkeypatch, version):
+    monkeypatch.setattr(handout, "installed_version", lambda: version)
+
+
+def refusal(instructor):
+    """Return the message of a refusal that changes nothing, and that one ``--replace`` overrides."""
+    before = snapshot(HANDOUT)
+    printed = instructor.run("handout", HANDOUT, status=2)
+    assert snapshot(HANDOUT) == before
+    assert "--replace" in printed
+    instructor.run("handout", HANDOUT, "--replace")
+    assert (HANDOUT / CHECKS).read_text() == (instructor.lab.lab.root / CHECKS).read_text()
+    assert "Changes" not in instructor.run("handout", HANDOUT)
+    return printed
+
+
+def test_changes_from_the_same_source_are_listed_once(instructor, root):
+    write_files(root, {"labs/old.md": "old"})
+    assert "Changes" not in instructor.run("handout", HANDOUT)
+    (root / "labs/old.md").rename(root / "labs/new.md")
+    append(root / CHECKS)
+    add_paragraph(root)
+    assert instructor.run("handout", HANDOUT).splitlines()[:-1] == [
+        "Changes to labs that were already handed out:",
+        f"  changed {NOTEBOOK}",
+        f"  changed {CHECKS}",
+        "  added   labs/new.md",
+        "  removed labs/old.md",
+    ]
+    Path("course.toml").write_text('[handout]\nwithhold_hints = "all"')
+    assert "Changes" not in instructor.run("handout", HANDOUT, "--solutions", "90")
+
+
+def test_another_clone_does_not_replace_the_labs(instructor, root, colleague):
+    append(root / CHECKS)
+    instructor.run("handout", HANDOUT)
+    assert not [name for name, content in snapshot(HANDOUT).items() if bytes(root) in content]
+    assert CHECKS in refusal(colleague)
+
+
+def test_another_clone_with_the_same_labs_is_only_reported(instructor, colleague):
+    instructor.run("handout", HANDOUT)
+    assert "now has another source" in colleague.run("handout", HANDOUT)
+
+
+@pytest.mark.parametrize("record", [None, "[", "[]"])
+def test_a_customised_handout_without_a_source_is_kept(instructor, root, colleague, record):
+    append(root / CHECKS)
+    instructor.run("handout", HANDOUT)
+    (HANDOUT / SOURCE_FILE).unlink()
+    if record:
+        write_files(HANDOUT, {SOURCE_FILE: record})
+    assert "no record of its source" in refusal(colleague)
+
+
+def test_an_older_grader_stops(instructor, root, monkeypatch):
+    instructor.run("handout", HANDOUT)
+    append(root / CHECKS)
+    set_version(monkeypatch, OLD)
+    assert f"this one is {OLD}" in refusal(instructor)
+
+
+def test_an_edit_in_the_handout_stops_only_an_update_that_would_replace_it(instructor, root):
+    instructor.run("handout", HANDOUT)
+    append(HANDOUT / CHECKS)
+    assert "Changes" not in instructor.run("handout", HANDOUT)
+    append(root / CHECKS, "# corrected\n")
+    assert f"{CHECKS} (edited in the handout)" in refusal(instructor)
+
+
+@pytest.mark.parametrize(("version", "reason"), [("2", "of the same version"), ("3", "never had")])
+def test_a_wheel_may_upgrade_the_labs_but_not_undo_edits(instructor, colleague, monkeypatch, version, reason):
+    monkeypatch.setattr(handout, "source_of", lambda root: PACKAGE_FILE)
+    set_version(monkeypatch, "1")
+    instructor.run("handout", HANDOUT)
+    add_paragraph(instructor.lab.lab.root)
+    set_version(monkeypatch, "2")
+    assert NOTEBOOK in instructor.run("handout", HANDOUT)
+    set_version(monkeypatch, version)
+    assert reason in refusal(colleague)
+
+
+def test_a_package_is_identified_by_where_it_was_installed_from(tmp_path, monkeypatch):
+    def installed(url, kind="vcs_info"):
+        package = SimpleNamespace(read_text=lambda name: json.dumps({"url": url, kind: {}}))
+        monkeypatch.setattr(handout_source.metadata, "distribution", lambda name: package)
+        return source_of(PACKED)
+
+    course = installed("https://ada:secret@git.invalid/ada/course.git")
+    assert "secret" not in repr(course)
+    assert course == installed("ssh://git@git.invalid/ada/course")
+    assert course != installed("https://git.invalid/bob/course")
+    assert installed("file:///labkit-1.whl", "archive_info") == PACKAGE_FILE
+    (tmp_path / ".git").mkdir()
+    assert installed(tmp_path.as_uri(), "dir_info") == installed(tmp_path.as_uri()) != source_of(tmp_path)
+
+
+def test_a_hub_starts_with_the_labs_of_another_source(instructor, root, colleague, monkeypatch, capsys):
+    append(root / CHECKS)
+    instructor.run("handout", HANDOUT)
+    before = snapshot(HANDOUT)
+    monkeypatch.setattr(hub, "ROOT", colleague.lab.lab.root)
+    monkeypatch.setattr(hub, "FIRST_LAB", "90")
+    hub.release_labs(HANDOUT, [], None)
+    assert "the hub keeps its current labs" in capsys.readouterr().err
+    assert snapshot(HANDOUT) == before
+
+
+def test_the_minimum_rises_only_with_the_labs_in_the_handout(instructor, root, monkeypatch):
+    write_files(root, {DECLARATION: f'all = "{OLD}"\n91 = "{SUPPORTED}"'})
+    assert f"Students need labkit {OLD}" in instructor.run("handout", HANDOUT)
+    set_version(monkeypatch, "9999")
+    assert "must upgrade" not in instructor.run("handout", HANDOUT)
+    append(root / DECLARATION, f'\n90 = "{SUPPORTED}"')
+    assert f"must upgrade to labkit {SUPPORTED}" in instructor.run("handout", HANDOUT)
+    assert "must upgrade" not in instructor.run("handout", HANDOUT)
+    assert minimum_kit(HANDOUT) == SUPPORTED
+
+
+def test_a_damaged_declaration_is_repaired_in_the_handout_and_refused_in_the_course(instructor, root):
+    write_files(root, {DECLARATION: f'all = "{OLD}"'})
+    instructor.run("handout", HANDOUT)
+    write_files(HANDOUT, {DECLARATION: "["})
+    instructor.run("handout", HANDOUT)
+    write_files(root, {DECLARATION: "["})
+    assert "is damaged" in instructor.run("handout", HANDOUT, status=2)
+    assert minimum_kit(HANDOUT) == OLD
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_record", [True, False])
+def test_upgrading_a_released_handout_says_that_students_must_upgrade(has_record, tmp_path, capsys):
+    unpack(RELEASED / "eff5112a" / "course.tar.xz", tmp_path)
+    if not has_record:
+        shutil.rmtree(tmp_path / ".labkit")
+    assert main(["handout", str(tmp_path)]) == 0
+    printed = capsys.readouterr().out
+    assert "students must upgrade" in printed
+    assert "changed labs/01_messages_and_failures/checks.py" in printed
+    assert main(["handout", str(tmp_path), "--labs", "02"]) == 0
+    assert "Changes" not in capsys.readouterr().out

@@ -1,0 +1,35 @@
+"""Write ``grading/teaching/published_files.txt`` from Git history: ``python -m tests.published_files``.
+
+The list is complete, because later versions record a handout's source. Run this if ``fingerprint`` changes.
+"""
+
+from __future__ import annotations
+
+import subprocess
+import textwrap
+
+from grading.teaching.handout_changes import fingerprint
+from grading.teaching.handout_source import PUBLISHED, PUBLISHED_DIGITS
+
+FIRST, LAST = "142a993", "cc777ccb"
+"""The first release with handouts, and the last whose handouts record no source."""
+
+
+def git(*arguments: str) -> bytes:
+    return subprocess.check_output(["git", *arguments])
+
+
+def main() -> None:
+    blobs = {}
+    for commit in [FIRST, *git("rev-list", "--first-parent", f"{FIRST}..{LAST}").decode().split()]:
+        for line in git("ls-tree", "-r", commit, "labs", "datasets").decode().splitlines():
+            _, _, blob, name = line.split(maxsplit=3)
+            if "/." not in name:
+                blobs[blob] = name
+    digests = {fingerprint(name, git("cat-file", "blob", blob)) for blob, name in blobs.items()}
+    text = " ".join(digest[:PUBLISHED_DIGITS] for digest in sorted(digests))
+    PUBLISHED.write_text(textwrap.fill(text, 110) + "\n", encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()
