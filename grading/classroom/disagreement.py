@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from grading.classroom.flags import FLAG_CHARS_MAX, cause_of
+from grading.classroom.flags import EDITED_GIVEN, FLAG_CHARS_MAX, cause_of
 from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Verdict
 from labkit.loading.bundle import Bundle
@@ -56,6 +56,9 @@ def disagreement(
     verdict = suspects[0]
     what = verdict.what.partition("\n")[0][:FLAG_CHARS_MAX]
     cause = f"{obstacle} ({what})" if obstacle else cause_of(verdict) or f"{verdict.check.title}: {what}"
+    is_explained = obstacle or cause_of(verdict) or OF_SANDBOX.search(verdict.what)
+    if verdict in contradicted and not is_explained:
+        cause = f"{cause.rstrip('.')}; {EDITED_GIVEN}"
     student = f"Python {local.python}" + f", labkit {local.labkit}" * bool(local.labkit)
     grader = f"the grader (Python {platform.python_version()})"
     if has_passed or verdict in contradicted:

@@ -8,10 +8,15 @@ from collections.abc import Iterable
 from grading.classroom.leaks import WithheldVerdict
 from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Verdict
+from labkit.loading.cell_loading import UNDEFINED
 from labkit.nodes.legacy_text import BLOCKED_CALL
 
 REVIEW = ("not exercised", "unknown")
 """Statuses that are neither a pass nor a proven failure."""
+
+EDITED_GIVEN = (
+    "the student may have edited the given code, such as an import in given.py, which is not handed in"
+)
 
 CAUSES = (
     Cause.OMISSION,
@@ -21,7 +26,16 @@ CAUSES = (
     ),
     (
         r"NameError: name '(\w+)' is not defined",
-        "uses {}, which no code cell defines; was its cell deleted, or changed to Markdown?",
+        "uses {}, which no code cell defines; was its cell deleted, or changed to Markdown? Or "
+        + EDITED_GIVEN,
+    ),
+    (
+        r"ImportError: cannot import name '(\w+)' from 'given\w*'",
+        "imports {}, which the given code does not define; " + EDITED_GIVEN,
+    ),
+    (
+        r"AttributeError: module 'given\w*' has no attribute '(\w+)'",
+        "uses {}, which the given code does not define; " + EDITED_GIVEN,
     ),
     (
         r"FileNotFoundError: \[Errno 2\] No such file or directory: '([^'\n]+)'",
@@ -70,7 +84,8 @@ def cause_of(verdict: Verdict) -> str:
     for cause in () if verdict.passed else CAUSES:
         if isinstance(cause, Cause):
             if cause in verdict.causes:
-                return verdict.causes[cause].partition("\n")[0][:FLAG_CHARS_MAX]
+                text = verdict.causes[cause].partition("\n")[0][:FLAG_CHARS_MAX]
+                return f"{text} Or {EDITED_GIVEN}" if UNDEFINED in text else text
         elif found := re.search(cause[0], verdict.what):
             return cause[1].format(found[1][:FLAG_CHARS_MAX])
     return f"{verdict.check.title}: {verdict.what}" if verdict.status in REVIEW else ""

@@ -30,6 +30,7 @@ from labkit.nodes.source_files import label_of
 QUOTE_CHARS_MAX = 60
 CPU_S = 2.0
 """The CPU time limit for one statement, in seconds. The grader applies it to the entire program load."""
+UNDEFINED = "which the program does not define"
 
 
 class OutOfTime(BaseException):
@@ -107,7 +108,7 @@ def _compiled(body: tuple[ast.stmt, ...], name: str) -> types.CodeType:
 
 
 def _lacks(name: str | None) -> str:
-    return f"it needs {name}, which the program does not define. {COPY_THE_RESULT}, or define {name} above it"
+    return f"it needs {name}, {UNDEFINED}. {COPY_THE_RESULT}, or define {name} above it"
 
 
 def _failed_import(use: Uses, needed: Set[str], namespace: Mapping[str, Any]) -> str:

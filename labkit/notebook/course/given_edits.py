@@ -22,7 +22,7 @@ def given_warnings(lab: Lab) -> Iterator[str]:
         if _is_edited(lab, path):
             yield (
                 f"{path.name} differs from the original. It is not handed in, and the grader uses its own "
-                f"copy. Move any code of yours out of it, then delete it and {lab.remedy}."
+                f"copy. Move any code or imports of yours out of it, then delete it and {lab.remedy}."
             )
 
 
@@ -35,17 +35,44 @@ def _is_edited(lab: Lab, path: Path) -> bool:
     if lab.is_standalone:
         return bool(installed)
     digests = released_files(lab.folder).get(path.name, ())
+    if not digests:  # as in a git clone, where other differences may come from another release
+        return _code(data, with_imports=False) in [_code(text, with_imports=False) for text in installed]
     contents = (data, path.read_bytes())
-    return bool(digests) and not any(
-        hashlib.sha256(one).hexdigest().startswith(tuple(digests)) for one in contents
-    )
+    return not any(hashlib.sha256(one).hexdigest().startswith(tuple(digests)) for one in contents)
 
 
-def _code(data: bytes) -> str:
+def _code(data: bytes, *, with_imports: bool = True) -> str:
     """Return a form of Python source that a formatter or an import sorter does not change."""
     try:
-        body = [statement for statement in ast.parse(data).body if not isinstance(statement, IMPORTS)]
+        tree = ast.parse(data)
     except (SyntaxError, ValueError):
         return repr(data)
-    text = "".join(map(ast.dump, body))
-    return "".join(text.replace("\\n", " ").split())  # a formatter may indent a docstring
+    if not with_imports:
+        tree.body = [statement for statement in tree.body if not _is_import(statement)]
+    for node in ast.walk(tree):
+        for _, block in ast.iter_fields(node):
+            if isinstance(block, list):
+                block[:] = _with_sorted_imports(block)
+    return "".join(ast.dump(tree).replace("\\n", " ").split())  # a formatter may indent a docstring
+
+
+def _is_import(statement: ast.stmt) -> bool:
+    """Whether a statement is an import, or an ``if`` or ``try`` around one."""
+    if isinstance(statement, ast.If | ast.Try):
+        return any(map(_is_import, statement.body))
+    return isinstance(statement, IMPORTS)
+
+
+def _with_sorted_imports(block: list[ast.AST]) -> list[ast.AST]:
+    """Return `block` with its imports first: sorted, without duplicates, and with one name in each."""
+    imports: list[ast.AST] = []
+    others = []
+    for node in block:
+        if isinstance(node, ast.Import):
+            imports += [ast.Import([alias]) for alias in node.names]
+        elif isinstance(node, ast.ImportFrom):
+            imports += [ast.ImportFrom(node.module, [alias], node.level) for alias in node.names]
+        else:
+            others.append(node)
+    by_text = {ast.dump(node): node for node in imports}
+    return [by_text[text] for text in sorted(by_text)] + others

@@ -239,7 +239,11 @@ def test_an_edit_of_the_given_code_is_named_but_reformatting_is_not(copy, home, 
     customized = released + "SET_BY_THE_INSTRUCTOR = 1\n"
     (record := home / "course" / RECORD).parent.mkdir(parents=True)
     record.write_text(json.dumps({"known": {f"labs/{NAME}/given.py": {"": [mark(customized)]}}}))
-    texts = {f"# a comment\n{released}\nimport math\n": False, released + "TICK = 90\n": True}
+    texts = {
+        f"# a comment\n{released}\n": False,
+        released + "import math\n": True,
+        released + "TICK = 90\n": True,
+    }
     for text, is_named in (texts | {customized: name == "team"}).items():
         given.write_text(text)
         output = run(given.parent, "hand-in")[1]
