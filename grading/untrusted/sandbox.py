@@ -19,7 +19,8 @@ from pathlib import Path
 from typing import IO
 
 import labkit
-from grading.untrusted.sandbox_advice import ON_WINDOWS, advice, read_system
+from grading.untrusted.mounts import mount_options
+from grading.untrusted.sandbox_advice import NO_PYTHON, ON_WINDOWS, advice, read_system
 from grading.untrusted.seccomp import FORBIDDEN, MACHINES, filter_for
 from labkit.notebook.course.lab import SOLUTIONS, CourseError
 
@@ -29,6 +30,7 @@ ROOT = Path(__file__).resolve().parents[2]
 """The checkout, or the site-packages folder of an installed grader."""
 KIT = ("labkit", "datasets", "grading/__init__.py", "grading/released_paths.py", "grading/untrusted")
 """The paths under ``ROOT`` that the sandbox can read: the data sets and the code that ``host.py`` imports."""
+HOST = Path(__file__).with_name("host.py")
 
 SYSTEM = ("/usr", "/bin", "/lib", "/lib64", "/etc/ld.so.cache")
 DEVICES = ("/dev/null", "/dev/zero", "/dev/urandom")
@@ -39,14 +41,24 @@ _private: list[Path] = []
 
 @functools.cache
 def lacking() -> str:
-    """Return a short reason why this machine cannot create a sandbox, or "" if it can."""
+    """Return a short reason why this machine cannot run Python in a sandbox, or "" if it can."""
     if sys.platform != "linux" or platform.machine() not in MACHINES:
         return f"there is no sandbox for {sys.platform} on {platform.machine()}"
     if shutil.which("bwrap") is None:
         return "bubblewrap is not installed"
+    load_host = "import runpy, sys; runpy.run_path(sys.argv[1])"
+    if error := _error_of([sys.executable, "-s", "-P", "-c", load_host, str(HOST)]):
+        return _error_of(["/bin/true"]) or f"{NO_PYTHON}: {error.splitlines()[-1]}"
+    return ""
+
+
+def _error_of(argv: Sequence[str]) -> str:
+    """Run `argv` in a sandbox, without the user's environment. Return its error, or "" if it succeeds."""
     with forbidding() as rules:
-        argv = sandboxed(["/bin/true"], Path("/tmp/labkit"), rules.fileno())
-        tried = subprocess.run(argv, pass_fds=[rules.fileno()], capture_output=True, check=False)
+        command = sandboxed(argv, Path("/tmp/labkit"), rules.fileno())
+        tried = subprocess.run(
+            command, env={"LANG": "C.UTF-8"}, pass_fds=[rules.fileno()], capture_output=True, check=False
+        )
     if tried.returncode == 0:
         return ""
     return tried.stderr.decode(errors="replace").strip() or f"bwrap exited with status {tried.returncode}"
@@ -82,23 +94,16 @@ def sandboxed(argv: Sequence[str], folder: Path, rules: int) -> list[str]:
     command = [shutil.which("bwrap") or "bwrap", "--die-with-parent", "--new-session", "--disable-userns"]
     command += ["--cap-drop", "ALL", *(f"--unshare-{name}" for name in NAMESPACES)]
     libraries = [Path(path) for path in sys.path if path.endswith(("site-packages", "dist-packages"))]
-    libraries = [path for path in libraries if str(path) != site.getusersitepackages() or path == ROOT]
+    user_site = Path(site.getusersitepackages())
+    libraries = [path for path in libraries if path != user_site or path.resolve() == ROOT]
     shown = {*map(Path, (*SYSTEM, sys.base_prefix, sys.prefix)), *libraries, Path(labkit.__file__).parent}
-    secret = {ROOT / "grading", *(place / SOLUTIONS.name for place in libraries), *_private}
-    if ROOT not in shown:
-        secret.add(ROOT)
     shown |= {ROOT / name for name in KIT}
-    masked = {path for path in secret - shown if path.exists() and not shown.isdisjoint(path.parents)}
-    for path in sorted(shown | masked):  # sorted so that a folder is mounted before its contents
-        if path in shown:
-            command += ["--ro-bind-try", str(path), str(path)]
-        else:
-            command += ["--tmpfs", str(path)] if path.is_dir() else ["--ro-bind", "/dev/null", str(path)]
+    secret = {ROOT, ROOT / "grading", *(place / SOLUTIONS.name for place in libraries), *_private}
+    # A virtual environment finds the standard library through the Python that created it.
+    base_python = getattr(sys, "_base_executable", sys.executable)
     for device in DEVICES:
         command += ["--dev-bind", device, device]
-    command += ["--dir", str(folder), "--chdir", str(folder)]
-    for path in (*sorted(path for path in masked if path.is_dir()), Path("/")):
-        command += ["--remount-ro", str(path)]
+    command += mount_options(shown, secret, [Path(sys.executable), Path(base_python), HOST], folder)
     return [*command, "--seccomp", str(rules), "--", *argv]
 
 

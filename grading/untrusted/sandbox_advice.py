@@ -38,6 +38,7 @@ ON_WINDOWS = (
     "Linux, for example in WSL2 or a virtual machine.\n"
     "For code that you trust, pass --host local. That code can then read and change everything that you can."
 )
+NO_PYTHON = "the grader's Python does not start in the sandbox"
 APPARMOR_PROFILE = "abi <abi/4.0>,\n  profile bwrap /usr/bin/bwrap flags=(unconfined) { userns, }"
 
 
@@ -74,7 +75,12 @@ def read_system() -> System:
 
 def advice(error: str, system: System) -> str:
     """Return the likely cause of bubblewrap's failure on this system, and the remedy."""
-    del error  # unused, because bubblewrap's error messages differ between versions
+    if error.startswith(NO_PYTHON):  # bubblewrap's own messages differ between versions, so they are not read
+        return (
+            "The sandbox shows only the system's and Python's own folders, and ignores PYTHONPATH and "
+            "LD_LIBRARY_PATH. Install the grader with pip in a new virtual environment, preferably of "
+            "the system's Python."
+        )
     if not (system.is_linux and system.has_supported_cpu):
         return "The sandbox needs Linux on x86_64 or aarch64. Grade on such a machine, or in a Linux VM."
     if not system.has_bubblewrap:
