@@ -37,14 +37,13 @@ from labkit.judging.explanation import fix_first, look_at, problem, reference, s
 from labkit.judging.verdict import Check, Verdict
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
-from labkit.notebook.course.cells import answered_in, exercise_of, kind_of
+from labkit.notebook.course.cells import Cell, answered_in, exercise_of, kind_of
+from labkit.notebook.course.document import PROSE_CHARS_MAX, Document
 from labkit.notebook.program.hand_in_file import LocalResults, kit_version
 from labkit.notebook.program.project_file import embedded_in, embedded_modules, is_embedded
 from labkit.state.text import brief
 
-__all__ = ["REVIEW", "Grading", "Record", "answers_digest", "save_counterexamples"]
-
-PROSE_CHARS_MAX = 100_000
+__all__ = ["PROSE_CHARS_MAX", "REVIEW", "Grading", "Record", "answers_digest", "save_counterexamples"]
 
 
 @dataclass(frozen=True)
@@ -130,8 +129,11 @@ class Grading:
         flags += _failure_flags(work, verdicts, local) + work.flags
         if python := next((one.python for one in local.values() if one.python), ""):
             record = record | {"student_python": python}
-        if prose := list(_own_prose(submission, lab)):
-            record = record | {"prose": prose}
+        document = Document(_own_prose(submission, lab))
+        if document.prose:
+            record = record | {"prose": document.prose}
+        if document.figures:
+            record = record | {"figures": document.figures}
         if self.nbval:
             flags += run_nbval(submission, lab, questions, self.out)
         score = sum(question["points"] for question in questions.values())
@@ -279,17 +281,12 @@ def _own_code(submission: Submission, lab: CourseLab) -> Iterator[CodeCell]:
             yield {"exercises": sorted(answered_in(cell.source)) or own, "source": cell.source}
 
 
-def _own_prose(submission: Submission, lab: CourseLab) -> Iterator[str]:
-    """Yield the Markdown and raw cells that the student added or changed, up to PROSE_CHARS_MAX in all."""
-    released, left = {source.strip() for source in lab.released.values()}, PROSE_CHARS_MAX
+def _own_prose(submission: Submission, lab: CourseLab) -> Iterator[Cell]:
+    """Yield the Markdown and raw cells that the student added or changed."""
+    released = {source.strip() for source in lab.released.values()}
     for cell in (cell for cell in submission.cells if cell.cell_type != "code" and not is_embedded(cell)):
-        text = cell.source.strip()
-        if text and text not in released and cell_digest(cell.source) not in lab.ids_by_digest:
-            if len(text) > left:
-                yield f"{text[:left]}\n[The rest is too long to show. Open the notebook.]"
-                return
-            left -= len(text)
-            yield text
+        if cell.source.strip() not in released and cell_digest(cell.source) not in lab.ids_by_digest:
+            yield cell
 
 
 def work_of(submission: Submission, lab: CourseLab) -> Work:

@@ -169,6 +169,11 @@ def _problem(item: Item, rows: Sequence[Row]) -> str:
 
 
 def _work(record: Record) -> str:
+    pictures = [figure["url"] for figure in record.get("figures", ())]
+    return digest([_text(record), *pictures]) if pictures else _text(record)
+
+
+def _text(record: Record) -> str:
     return digest([*(cell["source"] for cell in record.get("code", ())), *record.get("prose", ())])
 
 
@@ -189,7 +194,8 @@ def _basis(item: Item, result: ItemResult, record: Record, previous: Record | No
 
 def _review(record: Record, result: ItemResult) -> Iterator[str]:
     """Yield flags for a mark that may not be meant any more."""
-    if result["basis"] != _work(record) and not record.get("failed"):
+    is_current = result["basis"] in (_work(record), _text(record))  # earlier releases recorded no figures
+    if not is_current and not record.get("failed"):
         yield "the submission has changed since it was marked or put on a sheet; to confirm, edit the comment"
     if has_manual_points(record):
         yield "the student also has an adjustment for this lab; check that the work does not count twice"

@@ -17,6 +17,7 @@ from grading.classroom.record import Record, authors_of, lab_of
 from grading.classroom.report import replacing
 from grading.classroom.results import students_of
 from grading.classroom.settings import Settings
+from grading.teaching.document_layout import blocks_of
 from grading.teaching.feedback import lab_title
 from grading.teaching.pages import render
 from labkit.nodes.atomic_file import open_atomic
@@ -69,6 +70,7 @@ def write_pages(
             sheets=[((settings.marks_folder / s).relative_to(folder), items[item_of(s)]) for s in sheets],
             records=[_for_marker(record) for record in records if record["student"] in students],
             names=names,
+            blocks_of=blocks_of,
             has_rubric=is_index and bool(rubric),
             is_index=is_index,
         )

@@ -93,6 +93,7 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
         print(f"  {copy.name}{origin}, saved {_age(copy.path)}")
         for file in map(copy.path.with_name, _embedded_files(lab, copy)):
             print(f"  {file.name}, {f'saved {_age(file)}' if file.exists() else 'as embedded earlier'}")
+    notebooks.warnings += dict.fromkeys(notebooks.document(copies).warnings())
     _warn(notebooks.warnings)
     is_blank = _is_blank(lab, copies)
     interruption = "" if is_blank else " The file is complete, so you can interrupt this."

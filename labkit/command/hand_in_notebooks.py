@@ -22,10 +22,11 @@ from labkit.notebook.course.cells import (
     read_notebook,
     written_in,
 )
+from labkit.notebook.course.document import Document
 from labkit.notebook.course.lab import CourseError, Lab, installed_course, load_lab
 from labkit.notebook.course.merge_conflicts import versions
 from labkit.notebook.program.project import Code, project_of
-from labkit.notebook.program.project_file import saved_code, with_embedded
+from labkit.notebook.program.project_file import is_embedded, saved_code, with_embedded
 
 
 @dataclass(frozen=True)
@@ -117,6 +118,12 @@ class LabNotebooks:
             elif questions:
                 self.warnings.append(self._absence(name, ", ".join(questions)))
         return chosen
+
+    def document(self, copies: Iterable[Copy]) -> Document:
+        """Return the text and figures that the student added to `copies`, as the marker will get them."""
+        texts = (cell for copy in copies for cell in copy.cells if cell.cell_type != "code")
+        own = (cell for cell in texts if cell_digest(cell.source) not in self._ids)
+        return Document(cell for cell in own if not is_embedded(cell))
 
     def _absence(self, name: str, questions: str) -> str:
         if name in self._unreadable:

@@ -17,8 +17,8 @@ import ast
 import json
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -47,6 +47,8 @@ class Cell:
     id: str
     source: str
     cell_type: str = "code"
+    attachments: tuple[tuple[str, str], ...] = field(default=(), repr=False)
+    """The name and Base64 data of each pasted file. The data is "" unless it is declared as PNG or JPEG."""
 
 
 def kind_of(cell_id: str) -> str:
@@ -216,7 +218,16 @@ def _cell(raw: Any, id: str, number: int, path: Path) -> Cell:
         source = "".join(source)
     if not isinstance(source, str):
         raise NotANotebook(f"{path.name}, cell {number} has no source.")
-    return Cell(id, source, _text_at(raw, "cell_type"))
+    return Cell(id, source, _text_at(raw, "cell_type"), tuple(_attachments(raw.get("attachments"))))
+
+
+def _attachments(raw: Any) -> Iterator[tuple[str, str]]:
+    if not isinstance(raw, dict):
+        return
+    for name, formats in raw.items():
+        if isinstance(formats, dict):
+            data = formats.get("image/png") or formats.get("image/jpeg") or formats.get("image/jpg") or ""
+            yield name, "".join(map(str, data)) if isinstance(data, list) else str(data)
 
 
 def _id_in_metadata(raw: Any) -> str:
