@@ -7,6 +7,15 @@ import unicodedata
 from collections.abc import Iterable
 from enum import IntEnum
 
+JOINERS = "\u200c\u200d"
+"""The zero-width non-joiner and joiner, which are part of the spelling in Persian and in Indic scripts."""
+OPTIONAL_MARKS = re.compile(
+    r"[\u0300-\u036f\u1ab0-\u1aff\u1dc0-\u1dff\ufe20-\ufe2f"  # Latin, Greek and Cyrillic accents
+    r"\u0590-\u08ff"  # Hebrew, Arabic and Syriac vowel points
+    rf"\ufe00-\ufe0f\U000e0100-\U000e01ef{JOINERS}]"  # these only select the shape of a letter
+)
+"""Matches the marks that a name is often written without. Others, such as Thai vowels, distinguish names."""
+
 
 class Strength(IntEnum):
     """The strength of the evidence that two descriptions refer to the same person, weakest first."""
@@ -25,10 +34,25 @@ class Strength(IntEnum):
     ID = 6
 
 
+def word_characters(text: str) -> str:
+    r"""Return ``\w`` plus the marks in `text`, for a character class. ``\w`` alone splits words at marks."""
+    return r"\w" + "".join(sorted(filter(_is_mark, set(text))))
+
+
+def _is_mark(character: str) -> bool:
+    return character in JOINERS or unicodedata.category(character).startswith("M")
+
+
+def is_printable(character: str) -> bool:
+    """Like ``str.isprintable``, but accept the joiners."""
+    return character.isprintable() or character in JOINERS
+
+
 def words(text: str) -> list[str]:
     """Split a name into lowercase words without accents."""
-    plain = "".join(c for c in unicodedata.normalize("NFKD", text) if not unicodedata.combining(c))
-    return re.findall(r"[^\W_]+", plain.casefold())
+    decomposed = unicodedata.normalize("NFKD", text).replace("_", " ")
+    plain = "".join(c for c in decomposed if not (_is_mark(c) and OPTIONAL_MARKS.match(c)))
+    return re.findall(rf"\w[{word_characters(plain)}]*", plain.casefold())
 
 
 def folded(text: str) -> str:

@@ -18,6 +18,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import IO, Any
 
+from grading.classroom.names import is_printable
 from grading.classroom.record import (
     EXCUSED,
     Record,
@@ -147,7 +148,7 @@ def mark_notes(record: Record) -> list[str]:
 
 def printable(text: str) -> str:
     """Replace unprintable characters, so that student text cannot send control codes to the terminal."""
-    return "".join(c if c.isprintable() else "?" for c in text)
+    return "".join(c if is_printable(c) else "?" for c in text)
 
 
 def policy_notes(record: Record) -> Iterator[str]:

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from grading.classroom.names import JOINERS, folded, word_characters
 from grading.classroom.report import as_text, replacing
 from labkit.notebook.course.lab import CourseError
 
@@ -47,7 +48,8 @@ class Verbatim(str):
 
 def heading_key(heading: str) -> str:
     """Normalize a heading by case-folding it and removing spaces and punctuation."""
-    return re.sub(r"[\W_]+", "", heading.casefold())
+    text = folded(heading)
+    return re.sub(rf"[^{word_characters(text)}]|[_{JOINERS}]", "", text)
 
 
 def read_table(path: Path, is_header: Callable[[Sequence[str]], bool] = lambda _: False) -> Table:

@@ -111,7 +111,7 @@ class Services:
     def _blackboard(self, file: File, folder: Parts, found: re.Match[str]) -> Upload:
         prefix, name, doubt = found["prefix"], "", ""
         receipt = self._by_path.get((*folder, f"{prefix}_attempt_{found['time']}.txt"))
-        line = re.match(r"\W*\w+ ?: *(.*) \((.+)\)", _start_of(receipt)) if receipt else None
+        line = re.match(r"\W*\w[^\s:]* ?: *(.*) \((.+)\)", _start_of(receipt)) if receipt else None
         if line and prefix.endswith(f"_{line[2]}"):
             name, login = line[1], line[2]
         else:  # the assignment's name and the user name may both contain underscores

@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
+from grading.classroom.names import folded, word_characters
 from grading.classroom.record import Record, authors_of
 from grading.classroom.report import replacing
 from grading.content.course import CourseLab
@@ -31,10 +32,10 @@ def write_code(lab: CourseLab, records: Sequence[Record], folder: Path) -> Itera
     for members in programs:
         first, students = members[0], [record["student"] for record in members]
         author = first.get("origin", {}).get("group") or first["student"]
-        name = re.sub(r"[^\w.-]", "_", author).lstrip(".-")[:60]
-        while not name or name.casefold() in taken:
+        name = re.sub(rf"[^{word_characters(author)}.-]", "_", author).lstrip(".-")[:60]
+        while not name or folded(name) in taken:
             name += "_"
-        taken.add(name.casefold())
+        taken.add(folded(name))
         if not _write(folder / "submissions" / f"{name}.py", _sources(first)):
             yield f"! {name}.py has a syntax error, so a detector may skip it or a part of it."
         if students != [name]:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
 from grading.classroom import fingerprints
 from grading.classroom.identity import Directory, Origin, identifiers, read_origin
 from grading.classroom.matching import KINDS, SERVICE_KINDS, Person, conflict
+from grading.classroom.names import is_printable
 from grading.classroom.results import one_student
 from grading.lms.files import normal
 
@@ -50,27 +52,24 @@ class StudentFolders:
 
     def named(self, text: str) -> str:
         """Return the folder for a name typed by the instructor. An ambiguous name raises CourseError."""
-        return one_student(self._everyone, text) if self.is_known(text) else safe_name(text)
+        return one_student(self._everyone, text) if self.is_known(text) else self._name(text)
 
     def of(self, student: str, origin: Origin, assignment: str) -> str:
         """Return the name of the student folder for a submission.
 
         Raises ValueError if the submission has no ID and the submitter's name resembles a known student's.
         """
-        name, person = safe_name(student), Person.submitting(student, origin)
-        # Compare normalized names, because macOS may store accented letters in decomposed form (NFD).
-        if name not in self.origins:
-            name = next((other for other in self.origins if normal(other) == name), name)
+        name, person = self._name(student), Person.submitting(student, origin)
         sharing = {other for key in _ids(person) for other in self._by_id.get(key, ())}
         if same := sorted(other for other in sharing if self._is_same(person, other, assignment)):
             return name if name in same else same[0]
         suffix = origin.id or origin.email or origin.section or fingerprints.digest([repr(person)])[:8]
         if name in self.origins and self._differs(person, origin, name, assignment):
-            return safe_name(f"{student}_{suffix}")
+            return self._name(f"{student}_{suffix}")
         namesakes = (other for other in self.origins if re.fullmatch(rf"{re.escape(name)}_\d+", other))
         if origin.service == "moodle" and student == origin.name and any(namesakes):
-            return safe_name(f"{student}_{suffix}")
-        if origin.section and (in_section := safe_name(f"{student}_{origin.section}")) in self.origins:
+            return self._name(f"{student}_{suffix}")
+        if origin.section and (in_section := self._name(f"{student}_{origin.section}")) in self.origins:
             return in_section
         is_new_name = not origin.service and name not in self.origins and not _ids(person)
         if is_new_name and (similar := self._from_services.intersection(self._everyone.find(student))):
@@ -81,6 +80,16 @@ class StudentFolders:
             earlier = self.origins.get(origin.name, {}).values()
             return origin.name if any(one.section == origin.section for one in earlier) else name
         return name
+
+    def _name(self, text: str) -> str:
+        """Return the folder name for `text`, spelled like its existing folder if there is one."""
+        name = safe_name(text)
+        if name in self.origins:
+            return name
+        legacy = _sanitized(text, str.isprintable)  # earlier releases replaced zero-width joiners
+        # Compare normalized names, because macOS may store accented letters in decomposed form (NFD).
+        spellings = normal(name), normal(legacy)
+        return next((other for other in self.origins if normal(other) in spellings), name)
 
     def _is_same(self, person: Person, student: str, assignment: str) -> bool:
         """Return True if shared IDs show that `person` owns the folder `student`.
@@ -105,7 +114,11 @@ def safe_name(text: str) -> str:
     >>> safe_name("Zoë O'Neill"), safe_name("../x")
     ("Zoë O'Neill", '_._x-f646b57e')
     """
-    name = re.sub(r'[/\\:*?"<>|]|^[.\s-]|[.\s]$', "_", "".join(c if c.isprintable() else "_" for c in text))
+    return _sanitized(text, is_printable)
+
+
+def _sanitized(text: str, is_allowed: Callable[[str], bool]) -> str:
+    name = re.sub(r'[/\\:*?"<>|]|^[.\s-]|[.\s]$', "_", "".join(c if is_allowed(c) else "_" for c in text))
     name = name.encode()[:NAME_BYTES_MAX].decode(errors="ignore")
     is_usable = name == text and name not in ("", "submitted")
     return name if is_usable else f"{name}-{fingerprints.digest([text])[:8]}"

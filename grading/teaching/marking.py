@@ -17,12 +17,12 @@ from grading.classroom.tables import heading_key, write_table
 from grading.lms.export import match_class
 from grading.lms.roster import Roster
 from grading.teaching.marker_folders import folders_of, read_listing, write_pages
+from grading.teaching.marker_names import file_name, legacy_names, name_key, require_file_names
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
 
 BYTE_ORDER_MARK = "\ufeff"
 """Excel reads a CSV file as UTF-8 only if it starts with this character."""
-MARKER_LENGTH_MAX = 60
 NO_MARKER = re.compile(rf"(?i)#?N/A|#NV|{FORMULA_ERROR.pattern}")
 """The error values that a spreadsheet's lookup leaves if it finds no marker."""
 
@@ -40,11 +40,11 @@ def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[
     for record in records:
         match = matches[label(record)]
         cell = "" if match.row is None or match.doubt else roster.rows[match.row][column]
-        value = " ".join(unicodedata.normalize("NFKC", cell).split())
-        name = " ".join(re.findall(r"\w[\w-]*", value))[:MARKER_LENGTH_MAX].strip()
-        if name and not NO_MARKER.fullmatch(value):
-            name, first = spellings.setdefault(name.casefold(), (name, value))
-            if first.casefold() != value.casefold():
+        value = " ".join(unicodedata.normalize("NFC", cell).split())
+        name = file_name(value)
+        if name and not NO_MARKER.fullmatch(unicodedata.normalize("NFKC", value)):
+            name, first = spellings.setdefault(name_key(name), (name, value))
+            if name_key(first) != name_key(value):
                 raise CourseError(
                     f"The markers {first!r} and {value!r} in {table.name} would share a folder. "
                     "Write them alike, or give them different names."
@@ -78,8 +78,12 @@ def add_sheets(
     A student goes to the marker who already has their group, or else to the one in `assigned`. The others are
     divided among `markers`. An existing sheet is never changed.
     """
-    _require_file_names(markers)
+    markers = [unicodedata.normalize("NFC", marker) for marker in markers]
+    require_file_names(markers)
     listing, shares = read_listing(settings, items[0].lab, records), {}
+    legacy = legacy_names(items[0].lab, listing, markers, assigned)
+    markers = [legacy.get(marker, marker) for marker in markers]
+    by_roster = {student: legacy.get(marker, marker) for student, marker in assigned.items()}
     for item in items:
         # Records from an earlier release have no documents, and would look as if nobody had written one.
         if any(item.name not in record.get("items", ()) for record in records):
@@ -89,8 +93,8 @@ def add_sheets(
         sheets = {sheet: students for sheet, students in listing.items() if item_of(sheet) == item.id}
         listed = {student for students in sheets.values() for student in students}
         new = [record for record in records if record["student"] not in listed]
-        shares[item] = _divided(new, markers, {**assigned, **_markers_of_groups(item, sheets, records)})
-        yield from _reassigned(item, sheets, assigned)
+        shares[item] = _divided(new, markers, {**by_roster, **_markers_of_groups(item, sheets, records)})
+        yield from _reassigned(item, sheets, assigned, legacy)
         yield from _in_several_folders(item, sheets)
     for item, own in shares.items():
         for marker, share in own.items():
@@ -105,19 +109,17 @@ def add_sheets(
             )
 
 
-def _require_file_names(markers: Sequence[str]) -> None:
-    for marker in markers:
-        if not re.fullmatch(rf"\w[\w -]{{0,{MARKER_LENGTH_MAX}}}", marker):
-            raise CourseError(f"{marker!r} cannot name a sheet. Use letters and digits: --markers Ann Ben")
-
-
 def _reassigned(
-    item: Item, sheets: Mapping[Path, Mapping[str, str]], assigned: Mapping[str, str]
+    item: Item,
+    sheets: Mapping[Path, Mapping[str, str]],
+    assigned: Mapping[str, str],
+    legacy: Mapping[str, str],
 ) -> Iterator[str]:
     """Yield a warning for each student who is on a sheet, but on none of the marker in the roster."""
     for student, marker in assigned.items():
         own = [sheet for sheet in sheets if student in sheets[sheet] and lab_of_folder(sheet)]
-        if own and _name_key(marker_folder(item.lab, marker)) not in {_name_key(s.parts[0]) for s in own}:
+        folder = marker_folder(item.lab, legacy.get(marker, marker))
+        if own and name_key(folder) not in {name_key(s.parts[0]) for s in own}:
             yield f"! The roster names {marker}, but {student} stays on {own[0]} unless you move the row."
 
 
@@ -150,11 +152,6 @@ def _markers_of_groups(
         for student in sheets[sheet]
     }
     return {student: markers[group] for student, group in groups.items() if group in markers}
-
-
-def _name_key(name: str) -> str:
-    """Normalize a file name. Some file systems ignore case, and macOS may store accents separately."""
-    return unicodedata.normalize("NFC", name).casefold()
 
 
 def _divided(
@@ -191,8 +188,8 @@ def _divided(
 def _unused_path(settings: Settings, item: Item, marker: str) -> Path:
     """Return the path of a new sheet."""
     name = marker_folder(item.lab, marker)
-    existing = (path for path in folders_of(settings, item.lab) if _name_key(path.name) == _name_key(name))
+    existing = (path for path in folders_of(settings, item.lab) if name_key(path.name) == name_key(name))
     folder, stem = next(existing, settings.marks_folder / name), f"{item.id}-{marker}"
-    taken = {_name_key(path.stem) for path in folder.glob("*")}
+    taken = {name_key(path.stem) for path in folder.glob("*")}
     stems = (stem if number == 1 else f"{stem}-{number}" for number in count(1))
-    return folder / f"{next(stem for stem in stems if _name_key(stem) not in taken)}.csv"
+    return folder / f"{next(stem for stem in stems if name_key(stem) not in taken)}.csv"

@@ -254,3 +254,23 @@ def test_a_missing_or_invalid_roster_setting_is_explained(teacher):
     teacher.grade()
     assert "Pass it as --roster" in teacher.run("export", "canvas", "grades", "--to", "out.csv", status=2)
     assert "needs a roster" in teacher.run(*BY_COLUMN, status=2)
+
+
+@pytest.mark.parametrize(
+    "names", [("शिक्षक", "शिक्षिका"), ("น้ำฝน", "ஆசிரியர்"), ("حَسَن", "حُسْن"), ("علی\u200cرضا", "ශ්\u200dරී")]
+)
+@pytest.mark.parametrize("is_by_column", [True, False])
+def test_a_markers_name_keeps_its_combining_marks(teacher, names, is_by_column):
+    write_files(".", {"class.csv": re.sub("[Aa]nn", names[0], ROSTER).replace("Ben", names[1])})
+    command = BY_COLUMN if is_by_column else (*MARKS, "--markers", *names)
+    teacher.run(*command)
+    assert [students_in(Path(f"marks/lab90-{name}")) for name in names] == [["ada", "cem"], ["adam"]]
+
+
+def test_a_marker_keeps_the_folder_that_an_earlier_release_named(teacher):
+    legacy = write_files(Path("marks/lab90-श क षक"), {"90-oral-श क षक.csv": "student_id,mark\nada,4\n"})
+    write_files(".", {"class.csv": re.sub("[Aa]nn", "शिक्षक", ROSTER).replace("Ben", "शिक्षकी")})
+    assert "(oral: 4 of 5)" in teacher.grade()
+    assert "! " not in teacher.run(*BY_COLUMN)
+    assert set(Path("marks").iterdir()) == {legacy, Path("marks/lab90-शिक्षकी")}
+    assert [row.split(",")[0] for row in lines(legacy / "90-oral-श क षक-2.csv")[1:]] == ["cem"]

@@ -1,0 +1,65 @@
+"""Turn a marker's name into the name of their folder, and recognize the folders of earlier releases."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections import Counter
+from collections.abc import Mapping, Sequence
+
+from grading.classroom.mark_sheets import marker_folder
+from grading.classroom.names import word_characters
+from grading.teaching.marker_folders import Listing
+from labkit.notebook.course.lab import CourseError
+
+MARKER_LENGTH_MAX = 60
+
+
+def file_name(marker: str) -> str:
+    """Return a marker's name without punctuation.
+
+    >>> file_name("Dr. शिक्षक")
+    'Dr शिक्षक'
+    """
+    words = re.findall(rf"\w[{word_characters(marker)}-]*", marker)
+    return " ".join(words)[:MARKER_LENGTH_MAX].strip()
+
+
+def require_file_names(markers: Sequence[str]) -> None:
+    """Raise CourseError if a name cannot be used in a file name as it is."""
+    for marker in markers:
+        if not re.fullmatch(rf"\w[{word_characters(marker)} -]{{0,{MARKER_LENGTH_MAX}}}", marker):
+            raise CourseError(f"{marker!r} cannot name a sheet. Use letters and digits: --markers Ann Ben")
+
+
+def name_key(name: str) -> str:
+    """Normalize a file name. Some file systems ignore case, and macOS may store accents separately."""
+    return unicodedata.normalize("NFKC", name).casefold()
+
+
+def legacy_names(
+    lab: str, listing: Listing, markers: Sequence[str], assigned: Mapping[str, str]
+) -> dict[str, str]:
+    """Map each marker whose folder was named without combining marks to that form of their name.
+
+    Several names can have the same form. The folder then belongs to the marker of most of its students.
+    """
+    claims: Counter[str] = Counter()
+    for sheet, students in listing.items():
+        for marker in filter(None, map(assigned.get, students)):
+            if name_key(sheet.parts[0]) == name_key(marker_folder(lab, _without_marks(marker))):
+                claims[marker] += 1
+    folders = {name_key(sheet.parts[0]) for sheet in listing}
+    taken = {name_key(marker) for marker in (*markers, *assigned.values())}
+    names = {}
+    for marker, _ in claims.most_common():
+        legacy = _without_marks(marker)
+        has_own_folder = name_key(marker_folder(lab, marker)) in folders
+        if not has_own_folder and name_key(legacy) not in taken:
+            names[marker] = legacy
+            taken.add(name_key(legacy))
+    return names
+
+
+def _without_marks(marker: str) -> str:
+    return " ".join(re.findall(r"\w[\w-]*", unicodedata.normalize("NFKC", marker)))
