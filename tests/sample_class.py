@@ -186,6 +186,13 @@ def surprises(record):
     got = {id: record["questions"].get(id, {}).get("points") for id in expected}
     found = [f"{id}: {got[id]} points, not {expected[id]}" for id in expected if got[id] != expected[id]]
     flags = "; ".join(record["flags"])
+    attempted = set(list(lab.exercises)[: student.solved])
+    blank = [part for part in lab.parts if attempted.isdisjoint(part.exercises)]
+    flags, _, unanswered = flags.partition("no exercise is answered in ")
+    names, _, later_flags = unanswered.partition("by mistake?")
+    flags += later_flags
+    if names.count(".ipynb") != len(blank):
+        found.append(f"flagged as unanswered: {names!r}, expected {len(blank)} notebooks")
     if not re.search(re.escape(student.flag) or "^$", flags):
         found.append(f"flags: {flags!r}, expected {student.flag!r}")
     return found

@@ -16,17 +16,18 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from tempfile import mkdtemp
 
-from grading.classroom.answer_cells import Repaired, repaired
+from grading.classroom.answer_cells import Repaired, repaired, syntax_errors
 from grading.classroom.local_results import save_manifest
 from grading.classroom.project_files import copy_python_files, python_files, with_project_file
 from grading.classroom.unread_files import NAMES_SHOWN, other_files, unread_files, wrong_format
 from grading.content.course import CourseLab
 from labkit.command.update.cells import cell_digest, cells_of, was_released_as
-from labkit.notebook.course.cells import Cell, exercise_of, kind_of, lab_in, read_notebook
+from labkit.notebook.course.cells import Cell, exercise_of, kind_of, lab_in, read_notebook, written_in
 from labkit.notebook.program.hand_in_file import unpacked
 
 NOTEBOOKS_MAX = 50
 """The maximum number of files read from one submission."""
+UNANSWERED = "no exercise is answered in {}; was an untouched copy handed in by mistake?"
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +113,31 @@ def choose(lab: CourseLab, folder: Path, uncollected: str = "") -> tuple[list[No
         ]
     if not lab.project and not any(one.content.written for one in chosen):
         flags += _other_formats(lab, folder, only_scripts=True)  # the answers may be in an export
+    if not lab.project:  # ``with_project_file`` flags a project that has only the starter code
+        flags += _unanswered(lab, chosen)
     return chosen, flags
+
+
+def _unanswered(lab: CourseLab, chosen: Sequence[Notebook]) -> Iterator[str]:
+    """Yield flags that name the notebooks with points that are missing, or that have no answers."""
+    submitted = {notebook.number: notebook for notebook in chosen}
+    cells = (cell for notebook in chosen for cell in notebook.content.cells)
+    edited = (cell for cell in cells if cell_digest(cell.source) not in lab.ids_by_digest)
+    answered = {exercise for cell in edited for exercise in written_in(cell)}
+    missing, blank = [], []
+    for number, name in enumerate(lab.cells_by_notebook):
+        exercises = lab.parts[number].exercises
+        is_answered = not answered.isdisjoint(exercises)  # perhaps in another notebook
+        if is_answered or not any(map(lab.points.get, exercises)):
+            continue
+        if number not in submitted:
+            missing.append(name)
+        elif not any(syntax_errors(submitted[number].content.cells)):
+            blank.append(submitted[number].path.name)
+    if missing:
+        yield f"missing from the submission: {', '.join(missing)}"
+    if blank:
+        yield UNANSWERED.format(", ".join(blank))
 
 
 def _other_formats(lab: CourseLab, folder: Path, *, only_scripts: bool = False) -> Iterator[str]:
@@ -138,9 +163,11 @@ def own_work(lab: CourseLab, notebook: Notebook) -> set[str]:
 
 
 def own_documents(lab: CourseLab, notebook: Notebook) -> set[str]:
-    """Return the Markdown cells that the student wrote in a project, where they are the design document."""
-    cells = (cell.source for cell in notebook.content.cells if lab.project and cell.cell_type == "markdown")
-    return {source.strip() for source in cells if cell_digest(source) not in lab.ids_by_digest}
+    """Return the text and pasted pictures of the student's Markdown cells: a project's design document."""
+    cells = (cell for cell in notebook.content.cells if lab.project and cell.cell_type == "markdown")
+    own = [cell for cell in cells if cell_digest(cell.source) not in lab.ids_by_digest]
+    pictures = {data for cell in own for _, data in cell.attachments}
+    return {cell.source.strip() for cell in own} | pictures
 
 
 def _is_displaced(notebook: Notebook, best: Notebook) -> bool:

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
+from grading.classroom.notebooks import UNANSWERED
 from grading.classroom.settings import read_settings
 from grading.classroom.submissions import find_submissions
 from grading.content.course import CourseLab, open_lab
@@ -74,7 +75,8 @@ def test_notebooks_are_identified_by_content_even_if_their_names_are_swapped(tmp
     (folder / "other.ipynb").write_text(*open_lab("01").notebooks().values())
     (found,) = find_submissions(tmp_path, [lab])
     assert [(one.number, one.path.name) for one in found.notebooks] == [(0, names[1]), (1, names[0])]
-    assert found.doubt == "other.ipynb is a notebook of lab 01, not of lab 07"
+    blank = UNANSWERED.format("07b_tunable.ipynb, 07a_stores.ipynb")
+    assert found.doubt == f"other.ipynb is a notebook of lab 01, not of lab 07; {blank}"
 
 
 def test_a_late_submission_gets_the_configured_penalty(lab: CourseLab, tmp_path: Path) -> None:

@@ -26,6 +26,7 @@ SEEDS = int(os.environ.get("RANDOM_CLASSES", "12"))
 DUE = datetime(2027, 2, 1, 23, 59)
 DISTINCT = [("Ada", "Okafor"), ("Zoë", "Müller"), ("Ben", "Berg"), ("Cem", "Yıldız"), ("Dee", "O'Neill")]
 ALIKE = [("Li", "Wei"), ("Wei", "Li"), ("Ann", "Lee"), ("Ann", "Lee"), ("Zoe", "Muller")]
+BLANK = re.compile(r"no exercise is answered in [^;]+; [^;]+")
 LAYOUTS = ["canvas", "moodle", "gradescope", "blackboard", "brightspace", "file", "folder", "section"]
 
 
@@ -146,7 +147,7 @@ class RandomClass:
         return self.run("grade", "submitted", "--out", "grades", "--host", "local", *options)
 
     def finish(self, source, files):
-        """The exported grades by Canvas ID, and all warnings and flags."""
+        """The exported grades by Canvas ID, and all warnings and flags, except a blank notebook's."""
         printed, before = self.collect(source), snapshot()
         assert printed.splitlines()[-1].startswith(f"{files} files: ")
         self.collect(source)
@@ -156,9 +157,8 @@ class RandomClass:
         warnings = [line for line in printed.splitlines() if line.startswith(("!", "Warning"))]
         for student, record in self.instructor.records().items():
             name = record.get("origin", {}).get("name", "")
-            warnings += [
-                f"{student} {name} {record.get('origin', {}).get('email')}: {f}" for f in record["flags"]
-            ]
+            flags = [flag for flag in record["flags"] if record["score"] or not BLANK.fullmatch(flag)]
+            warnings += [f"{student} {name} {record.get('origin', {}).get('email')}: {f}" for f in flags]
         return {row[1]: row[-1] for row in csv.reader(lines("out.csv"))}, "\n".join(warnings)
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from grading.classroom.notebooks import UNANSWERED
 from tests.grading.lms.test_untidy_downloads import c, write, zipped  # noqa: F401
 from tests.instructor import LAB, instructor  # noqa: F401
 
@@ -64,7 +65,9 @@ def test_the_flag_follows_the_files_in_the_folder(c):
 def test_an_export_is_named_beside_a_notebook_without_answers(c):
     write({"lab.ipynb": c.instructor.notebook(), "lab.py": "x = 1", "given.py": ""}, f"submitted/ada/{LAB}")
     c.instructor.grade()
-    assert c.instructor.records()["ada"]["flags"] == [f"lab.py was not read: {WHY}"]
+    assert c.instructor.records()["ada"]["flags"] == [
+        f"lab.py was not read: {WHY}; {UNANSWERED.format('lab.ipynb')}"
+    ]
 
 
 def test_the_flag_follows_the_latest_upload(c):

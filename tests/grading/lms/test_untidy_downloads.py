@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from grading.classroom.identity import read_origin
+from grading.classroom.notebooks import UNANSWERED
 from tests.grading.lms.test_collect import SETTINGS, graded
 from tests.instructor import LAB, SOLVED, instructor, write_zip  # noqa: F401
 from tests.tiny import ADD
@@ -149,7 +150,8 @@ def test_section_and_version_folders_are_not_mistaken_for_students(c):
     files = {"monday/ada/lab.ipynb": c.full, "monday/ben/lab.ipynb": c.blank, "tuesday/cem/lab.ipynb": c.full}
     files |= {"dee/final/lab.ipynb": c.full, "dee/old/lab.ipynb": c.half, "Section B/eve.ipynb": c.half}
     assert "!" not in c.collect(files)
-    assert (c.scores(), c.flags()) == ({"ada": 6, "ben": 0, "cem": 6, "dee": 6, "eve": 3}, {})
+    assert c.scores() == {"ada": 6, "ben": 0, "cem": 6, "dee": 6, "eve": 3}
+    assert c.flags() == {"ben": UNANSWERED.format("lab.ipynb")}
 
 
 def test_namesakes_in_two_sections_stay_apart(c):

@@ -139,7 +139,7 @@ def test_the_overview_counts_scores_failures_and_missing_students(instructor):
     instructor.grade()
     instructor.run("overview", "grades", "--roster", "roster.csv")
     page = Page("grades/overview.html")
-    assert "90 3 2 0 0 1 2.3 6" in page.text, "started, not started, late, flagged, median, mean, maximum"
+    assert "90 3 2 0 1 1 2.3 6" in page.text, "started, not started, late, flagged, median, mean, maximum"
     assert "Di Do no exercise written Ed Ek no submission" in page.text
     scores, failures = page.all("img")
     assert scores["alt"] == "Students by score: 1 from 0 to 0.6, 1 from 0.6 to 1.2, 1 from 5.4 to 6."
