@@ -20,7 +20,6 @@ from labkit.loading.statements import parsed
 from labkit.notebook.course.cells import PROGRAM_KINDS, Cell, is_in_program, kind_of, lab_in, read_notebook
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.program.dataflow import Dataflow
-from labkit.notebook.program.earlier import used_answers
 from labkit.notebook.program.project_file import embedded_in, embedded_modules
 
 
@@ -61,7 +60,7 @@ class LabNotebook(CourseNotebook):
         return self.submitted.path
 
     def has_other_answers(self) -> bool:
-        return bool(self.lab.bases) or any(used_answers(cell.source) for cell in self.cells)
+        return bool(self.lab.bases) or super().has_other_answers()
 
     def setup(self) -> None:
         """Start a kernel in a fresh course copy that includes the solutions to earlier notebooks."""
@@ -134,17 +133,12 @@ def _students_cells_and_inputs(lab: CourseLab, cells: Sequence[Cell]) -> set[Cel
         if cell.cell_type != "code" or kind_of(cell.id) == "check":
             continue
         is_edited = cell_digest(cell.source) not in lab.ids_by_digest
-        if is_in_program(cell) or is_edited or not wanted.isdisjoint(_provided_by(cell)):
+        is_input = not wanted.isdisjoint(Dataflow(parsed(cell.source).text).assigned)
+        is_question = kind_of(cell.id) == "predict"  # a demonstration raises if its question was not asked
+        if is_in_program(cell) or is_edited or is_input or is_question:
             chosen.add(cell)
             wanted |= names_read(cell)
     return chosen
-
-
-def _provided_by(cell: Cell) -> set[str]:
-    """Return the names that work only after a cell has run."""
-    if kind_of(cell.id) == "predict":
-        return {"reveal"}  # it looks up the cell's question
-    return set(Dataflow(parsed(cell.source).text).assigned)
 
 
 def _recording_of_program(lab: CourseLab, cells: Sequence[Cell]) -> str:

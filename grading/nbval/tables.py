@@ -52,7 +52,7 @@ def _row(plan: Plan, student: StudentWork, earned: Mapping[str, float], run_flag
     points: dict[str, float | None] = {question: 0.0 for lab in labs for question in lab.public_points}
     flags = [*student.problems, *student.notes]
     for work in student.labs:
-        flags += [work.submission.doubt, _missing_notebooks(work)]
+        flags += [work.submission.doubt, _unchecked_notebooks(work, earned)]
         for question in work.lab.public_points:
             if question in earned or work.notebook_for(question):
                 points[question] = earned.get(question)
@@ -63,11 +63,13 @@ def _row(plan: Plan, student: StudentWork, earned: Mapping[str, float], run_flag
     return Row(student.student, student.full_name, points, most, distinct_flags)
 
 
-def _missing_notebooks(work: LabWork) -> str:
-    names = [
-        work.file_name_for(question) for question in work.lab.public_points if not work.notebook_for(question)
-    ]
-    return f"not handed in: {listed(names)}" if names and work.submission.notebooks else ""
+def _unchecked_notebooks(work: LabWork, earned: Mapping[str, float]) -> str:
+    """Name the missing notebooks that have no flag yet, because their answers are in another notebook."""
+    unchecked = [id for id in work.lab.public_points if id not in earned and not work.notebook_for(id)]
+    names = [name for name in map(work.file_name_for, unchecked) if name not in work.submission.doubt]
+    if not names or work.submission.problem:
+        return ""
+    return f"the checks of {listed(names)} earned nothing, because that file is missing"
 
 
 def _maximum(plan: Plan, lab: CourseLab) -> float:

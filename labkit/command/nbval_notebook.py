@@ -24,6 +24,7 @@ from nbval.plugin import IPyNbCell, IPyNbFile, NbCellError, find_comment_markers
 from labkit.command.nbval_outputs import varying_cells
 from labkit.notebook.checking.check import USES_FAILING
 from labkit.notebook.course.cells import OWN, Cell, exercise_of, is_in_program, kind_of
+from labkit.notebook.program.earlier import used_answers
 
 STRICT = '__import__("os").environ.update(LABKIT_STRICT="1")\nfrom labkit import check\n'
 """Code prepended to each check cell, in case an earlier cell disabled strict mode or redefined ``check``."""
@@ -79,6 +80,7 @@ class CourseNotebook(IPyNbFile):
     """Whether the kernel works in the notebook's own folder, where kernels share saved answers."""
 
     timed_out: bool
+    skip_compare: tuple[str, ...]
     cells: Sequence[Cell]
     """The notebook's cells, in order. A final extra entry may hold a project's file, and is not executed."""
     checks: Mapping[str, str]
@@ -112,6 +114,7 @@ class CourseNotebook(IPyNbFile):
         self.started: set[CourseCell] = set()
         self.kernel = self._new_kernel()
         self.setup_sanitize_files()
+        self.skip_compare += ("image/svg+xml",)  # a chart's ids and layout depend on earlier charts and fonts
 
     def working_folder(self) -> Path:
         """Return the kernel's working directory."""
@@ -122,8 +125,8 @@ class CourseNotebook(IPyNbFile):
         return Path(self.path)
 
     def has_other_answers(self) -> bool:
-        """Whether reference solutions replace the learner's answers to earlier notebooks."""
-        return False
+        """Whether reference solutions may replace the learner's answers to earlier notebooks."""
+        return any(used_answers(cell.source) for cell in self.cells if cell.cell_type == "code")
 
     def catch_up(self, item: CourseCell) -> None:
         """Run the program's cells above `item` that this kernel has not run, without reporting them.

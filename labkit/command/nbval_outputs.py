@@ -2,39 +2,65 @@
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Iterator, Sequence
 
 from labkit.loading.statements import IMPORTS, parsed
 from labkit.notebook.course.cells import Cell, is_in_program, kind_of
 
-VARYING_KINDS = ("setup", "hint", "predict", "cluster")
+VARYING_KINDS = ("setup", "hint", "predict")
 SAVED_STATE = frozenset(
     {"hint", "predict", "reveal", "practice", "progress", "solution", "hand_in", "use_answers", "earlier_lab"}
 )
 """Functions whose output depends on the learner's saved guesses, attempts and answers."""
 INTERACTIVE = frozenset({"check", "check_project", "debug", "replay", "panel"})
 REAL_TIME = frozenset({"start_cluster", "Cluster"})
+IGNORE_OUTPUT = "# NBVAL_IGNORE_OUTPUT"
+"""nbval's own marker. A lab puts it in a cell whose results depend on the machine in some other way."""
 
 
 def varying_cells(cells: Sequence[Cell], *, has_other_answers: bool) -> Iterator[Cell]:
     """Yield the cells whose output may rightly differ from the saved one.
 
-    `has_other_answers` says that reference solutions replace the learner's answers to earlier notebooks.
+    `has_other_answers` says that reference solutions may replace the learner's answers to earlier notebooks.
     Every simulation may then take another course.
     """
     varying = {*SAVED_STATE, *INTERACTIVE, *REAL_TIME}
     if has_other_answers:
         varying.add("simulate")
+    keys = set(_prediction_keys(cells))
     for cell in cells:
         if cell.cell_type != "code":
             continue
-        is_affected_demonstration = has_other_answers and not is_in_program(cell)
-        if kind_of(cell.id) in VARYING_KINDS or is_affected_demonstration or varying & names_read(cell):
+        nodes = list(_nodes(cell))
+        is_declared = kind_of(cell.id) == "cluster" or IGNORE_OUTPUT in cell.source
+        is_real_time = is_declared or any(isinstance(node, ast.Await) for node in nodes)
+        shows_guess = any(isinstance(node, ast.Constant) and node.value in keys for node in nodes)
+        uses_other_answers = has_other_answers and not is_in_program(cell)
+        uses_varying = kind_of(cell.id) in VARYING_KINDS or not varying.isdisjoint(names_read(cell))
+        if is_real_time or shows_guess or uses_other_answers or uses_varying:
             yield cell
         for use in parsed(cell.source).every:
-            is_from_processes = kind_of(cell.id) == "cluster" and not isinstance(use.statement, IMPORTS)
-            if is_from_processes or varying & use.read:
+            if not isinstance(use.statement, IMPORTS) and (is_real_time or varying & use.read):
                 varying |= use.made
+
+
+def _prediction_keys(cells: Sequence[Cell]) -> Iterator[object]:
+    """Yield the key of each prediction. A lab's own functions take such a key to show the learner's guess."""
+    for cell in cells:
+        if cell.cell_type == "code" and "predict" in names_read(cell):
+            for node in _nodes(cell):
+                if (
+                    isinstance(node, ast.keyword)
+                    and node.arg == "key"
+                    and isinstance(node.value, ast.Constant)
+                ):
+                    yield node.value.value
+
+
+def _nodes(cell: Cell) -> Iterator[ast.AST]:
+    for use in parsed(cell.source).every:
+        yield from ast.walk(use.statement)
 
 
 def names_read(cell: Cell) -> set[str]:

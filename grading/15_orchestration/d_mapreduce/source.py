@@ -385,6 +385,7 @@ assert output.startswith("Worker: output/reduce-0 first appears with 2 of 2")
 # `demos.with_ray` runs the function on a Ray instance that labkit manages, or tells you that Ray is not available.
 
 # %% run
+# NBVAL_IGNORE_OUTPUT
 def word_count(ray):
     @ray.remote(num_returns=4)
     def map_task(words):

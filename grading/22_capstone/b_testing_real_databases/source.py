@@ -54,6 +54,7 @@ predict("22.5", "At PostgreSQL's Repeatable Read level, how many doctors "
         options={"0": "none", "1": "one", "2": "both"})
 
 # %% run
+# NBVAL_IGNORE_OUTPUT
 import figures_b
 import stores
 
@@ -194,6 +195,7 @@ predict("22.5", "Which reads, together with the writes, will be linearizable?",
                  "neither": "neither"})
 
 # %% run
+# NBVAL_IGNORE_OUTPUT
 etcd = stores.etcd_experiment()
 for fault, start_ms, end_ms in etcd.faults:
     print(f"{start_ms / 1000:.1f} s to {end_ms / 1000:.1f} s: {fault}")
@@ -281,6 +283,7 @@ check("22.6")
 # Now we run your schedule against real Redis, and compare the result with the model's.
 
 # %% run
+# NBVAL_IGNORE_OUTPUT
 with your_code():
     schedule = fault_schedule()
     redis_run = stores.redis_experiment(schedule)
