@@ -19,14 +19,18 @@ ATTACHMENT = "attachment:"
 DATA_URL = re.compile(
     r"data:[\w/.+;=-]{0,80};base64,([a-z0-9+/=%\r\n]++(?=[)\"'>])|[a-z0-9+/=%]+)", re.IGNORECASE
 )
-CODE_BLOCK = r"^[ ]*+(?P<fence>`{3,}+(?![^\n]*`)|~{3,}+)(?s:.*?)(?:^[ ]*+(?P=fence)|\Z)"
+CODE_BLOCK = r"""
+    ^[ \t]*+(?:(?:[-+*]|\d++[.)])[ \t]++)?  # a block may begin a list item
+    (?P<fence>`{3,}+(?![^\n]*`)|~{3,}+) (?s:.*?) (?:^[ \t]*+(?P=fence)|\Z)
+"""
 IMAGE = re.compile(
     CODE_BLOCK
     + r"""
     | (?<!`)(?P<ticks>`++).{1,1000}?(?P=ticks) | <!--(?s:.{0,2000}?)--> | \\.  # these hide an image too
-    | !\[(?P<alt>(?:[^\[\]]|\[[^\[\]]*+\])*)\]
+    | !\[(?P<alt>(?:\\.|[^\\\[\]]|\[[^\[\]]*+\])*)\]
       (?: \((?P<target>(?:[^()]|\([^()]*+\))*)\) | \[(?P<label>[^\[\]]*+)\] )?
-    | <img\s(?:[^<>]*?\s)?src\s*=\s*(?P<src>"[^"]*+"|'[^']*+'|[^\s<>]++)[^<>]*+>?
+    | <img\s(?:(?:"[^"]*+"|'[^']*+'|[^<>"'])*?\s)?  # a quoted attribute may contain < or >
+      src\s*=\s*(?P<src>"[^"]*+"|'[^']*+'|[^\s<>]++)[^<>]*+>?
     | (?P<svg><svg\b[^<>]*+>)
     """,
     re.VERBOSE | re.MULTILINE | re.IGNORECASE,
