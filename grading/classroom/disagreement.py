@@ -58,7 +58,7 @@ def disagreement(
     cause = f"{obstacle} ({what})" if obstacle else cause_of(verdict) or f"{verdict.check.title}: {what}"
     is_explained = obstacle or cause_of(verdict) or OF_SANDBOX.search(verdict.what)
     if verdict in contradicted and not is_explained:
-        cause = f"{cause.rstrip('.')}; {EDITED_GIVEN}"
+        cause = f"{cause.rstrip('.')}; the grader's runs may have found a rare bug, or {EDITED_GIVEN}"
     student = f"Python {local.python}" + f", labkit {local.labkit}" * bool(local.labkit)
     grader = f"the grader (Python {platform.python_version()})"
     if has_passed or verdict in contradicted:

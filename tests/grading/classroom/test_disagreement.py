@@ -87,7 +87,7 @@ ONLY_THERE = {
     ),
     "a missing method": (DOUBLE.replace("2 * number", "number.doubled()"), "has no attribute 'doubled'"),
     "a missing argument": (DOUBLE.replace("2 * number", "abs(number, double=True)"), "TypeError"),
-    "another result": (DOUBLE.replace("2 *", "3 *"), ""),
+    "another result": (DOUBLE.replace("2 *", "3 *"), "may have found a rare bug, or the student may"),
 }
 
 
