@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import shlex
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field
 from importlib import metadata
@@ -105,8 +104,7 @@ def _conflict(folder: Path, problem: str, changes: Sequence[FileChange], advice:
     lines = [f"The handout in {folder} {problem}. Nothing was changed."]
     if changes:
         lines += ["The update would have:", *map(str, changes)]
-    command = f"labkit-grader handout {shlex.quote(str(folder))} --replace"
-    lines += [advice, f"To replace them, add --replace, as in: {command}"]
+    lines += [advice, "To replace them, run the same grader's handout command with --replace."]
     return HandoutConflict("\n".join(lines))
 
 

@@ -56,6 +56,7 @@ def refusal(instructor):
     printed = instructor.run("handout", HANDOUT, status=2)
     assert snapshot(HANDOUT) == before
     assert "--replace" in printed
+    assert "labkit-grader handout" not in printed  # the installed grader would undo a clone's changes
     instructor.run("handout", HANDOUT, "--replace")
     assert (HANDOUT / CHECKS).read_text() == (instructor.lab.lab.root / CHECKS).read_text()
     assert "Changes" not in instructor.run("handout", HANDOUT)
