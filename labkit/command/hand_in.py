@@ -24,6 +24,7 @@ from labkit.loading.statements import parsed, rewritten
 from labkit.nodes import breakpoints
 from labkit.nodes.plain import counted
 from labkit.notebook.course.cells import Cell, answered_in, is_in_program, lab_in
+from labkit.notebook.course.given_edits import clone_warnings
 from labkit.notebook.course.lab import CourseError, Lab, current_lab_id, is_in_package, is_strict, lab_at
 from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.display.shell import notebook_file, notebook_shell
@@ -99,6 +100,7 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     interruption = "" if is_blank else " The file is complete, so you can interrupt this."
     print(f"\nChecking the saved answers.{interruption}", flush=True)
     results: dict[str, dict[str, dict[str, str]]] = {copy.name: {} for copy in copies}
+    given_edits = list(clone_warnings(lab))
     passed = 0
     try:
         for copy in copies:
@@ -107,7 +109,7 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
             count, warnings = _check(
                 lab, notebook, copy, notebooks.questions[copy.name], budget, results[copy.name]
             )
-            warnings = list(dict.fromkeys([*warnings, *notebook.portability_warnings()]))
+            warnings = list(dict.fromkeys([*warnings, *given_edits, *notebook.portability_warnings()]))
             _warn(warnings)
             notebooks.warnings += warnings
             passed += count

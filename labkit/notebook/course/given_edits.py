@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import hashlib
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -12,6 +13,10 @@ from labkit.notebook.course.folder import released_files
 from labkit.notebook.course.lab import Lab, installed_course
 
 STRAY = "{} did not come with the lab, so checks ignore it, as the grader does. Rename or delete it."
+EDITED = (
+    "{} differs from the original. It is not handed in, and the grader uses its own copy. "
+    "Move any code or imports of yours out of it, then delete it and {}."
+)
 
 
 def given_warnings(lab: Lab) -> Iterator[str]:
@@ -20,10 +25,30 @@ def given_warnings(lab: Lab) -> Iterator[str]:
         yield STRAY.format(path.name)
     for path in lab.files("given"):
         if _is_edited(lab, path):
-            yield (
-                f"{path.name} differs from the original. It is not handed in, and the grader uses its own "
-                f"copy. Move any code or imports of yours out of it, then delete it and {lab.remedy}."
-            )
+            yield EDITED.format(path.name, lab.remedy)
+
+
+def clone_warnings(lab: Lab) -> Iterator[str]:
+    """Yield a warning for each file of given code that was edited in a clone since the last pull or push.
+
+    After ``make lab``, the clone is the installed course, so only Git has the original. Checks do not call
+    this, because a lab's author runs them on edited given code.
+    """
+    if not lab.is_in_clone:
+        return
+    commit = _git(lab.folder, "merge-base", "HEAD", "@{upstream}").decode().strip() or "HEAD"
+    for path in lab.files("given"):
+        original = _git(lab.folder, "cat-file", "blob", f"{commit}:./{path.name}")
+        if original and _code(original) != _code(path.read_bytes()):
+            yield EDITED.format(path.name, lab.remedy)
+
+
+def _git(folder: Path, *arguments: str) -> bytes:
+    """Return the output of a Git command, or nothing if it fails or Git is not installed."""
+    try:
+        return subprocess.run(["git", *arguments], cwd=folder, capture_output=True, check=True).stdout
+    except (OSError, subprocess.CalledProcessError):
+        return b""
 
 
 def _is_edited(lab: Lab, path: Path) -> bool:

@@ -27,7 +27,14 @@ from typing import Any
 from labkit.judging.verdict import Check
 from labkit.loading.moved import moved_modules
 from labkit.notebook.course.check_modules import Importer
-from labkit.notebook.course.folder import copies_in, is_course, lab_folders, released_files, uses_labkit
+from labkit.notebook.course.folder import (
+    HANDOUT,
+    copies_in,
+    is_course,
+    lab_folders,
+    released_files,
+    uses_labkit,
+)
 from labkit.notebook.course.lab_files import CHECKS, checked_ids, files_of, module_name
 from labkit.notebook.course.lab_files import ignored_checks as ignored_checks  # released here
 from labkit.notebook.course.merge_conflicts import first_marker
@@ -79,6 +86,11 @@ class Lab:
         return is_in_package(self.folder)
 
     @property
+    def is_in_clone(self) -> bool:
+        """Whether the lab is in a Git clone of the whole course, which ``labkit lab`` does not update."""
+        return os.path.exists(self.root / ".git") and os.path.exists(self.root / "grading" / "__main__.py")
+
+    @property
     def root(self) -> Path:
         """The course's root folder, which contains ``labs/``. A standalone lab is its own root."""
         return self.folder if self.is_standalone else self.folder.parent.parent
@@ -103,6 +115,10 @@ class Lab:
     @property
     def remedy(self) -> str:
         """How the learner gets back a missing file of the lab. Only a course folder is updated."""
+        if self.is_in_clone:
+            return "check out the original with git"
+        if os.path.exists(self.root / HANDOUT) and not os.environ.get("LABKIT_SOURCE"):
+            return "run labkit lab --from HANDOUT"
         return "copy the original from a course folder" if self.is_standalone else "run labkit lab"
 
     def load_checks(self, given: types.ModuleType | None) -> list[Check]:
