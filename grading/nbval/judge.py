@@ -1,4 +1,4 @@
-"""The test items of ``--judge``, which report the verdicts of the judge that ``grade`` uses."""
+"""The test items of ``--lab-judge``, which report the verdicts of the judge that ``grade`` uses."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def new_judge(course: Path, host: str, budget: str, submissions: Sequence[Path],
         if host == "process":
             require_fork()
     except CourseError as error:
-        raise CourseError(f"{error}\nUnder pytest, the option --host is called --judge-host.") from None
+        raise CourseError(f"{error}\nUnder pytest, the option --host is called --lab-host.") from None
     private = [*submissions, scratch, course / "grading", course / ".labkit"]
     if settings.secret_file:
         private.append(settings.secret_file)
@@ -100,7 +100,8 @@ def _explanation(result: QuestionResult) -> Iterator[str]:
     for check in sorted(result["checks"], key=lambda check: check.get("rank", len(result["checks"]))):
         if check["status"] == "passed" and check["points"] == check["max"]:
             continue
-        yield f"- {check.get('problem') or check.get('rule') or check['title']}"
-        yield from (f"  {line}" for line in check["what"].splitlines())
+        title = check.get("problem") or check.get("rule") or check["title"]
+        yield f"- {title}"
+        yield from (f"  {line}" for line in check["what"].splitlines() if line.rstrip(".") != title)
         if "look_at" in check:
             yield f"  Look at: {check['look_at']}"

@@ -13,7 +13,13 @@ from grading.authoring.execute import course_copy, environment, hide_installed_s
 from grading.classroom.notebooks import Notebook, read
 from grading.classroom.work import Work
 from grading.content.course import CourseLab, open_lab
-from labkit.command.nbval_notebook import CourseCell, CourseCheck, CourseNotebook, UnreadableNotebook
+from labkit.command.nbval_notebook import (
+    CourseCell,
+    CourseCheck,
+    CourseNotebook,
+    Unreadable,
+    UnreadableNotebook,
+)
 from labkit.command.nbval_outputs import names_read
 from labkit.command.update.cells import cell_digest
 from labkit.loading.statements import parsed
@@ -48,12 +54,17 @@ class LabNotebook(CourseNotebook):
     student = ""
 
     def collect(self) -> Iterator[pytest.Item]:
-        """Yield the cells. With ``--judge``, leave out the checks and unneeded demonstrations."""
-        items = list(super().collect())
-        if not self.config.option.judge:
+        """Yield the cells. With ``--lab-judge``, leave out the checks and unneeded demonstrations."""
+        try:
+            items = list(super().collect())
+            needed = _students_cells_and_inputs(self.lab, [*self.first, *self.cells])
+        except (TypeError, ValueError, RecursionError) as error:  # malformed tags, or code nested too deeply
+            problem = f"{self.path.name} cannot be run in the kernel: {error}"
+            yield Unreadable.from_parent(self, name="the notebook", problem=problem)
+            return
+        if not self.config.option.lab_judge:
             yield from items
             return
-        needed = _students_cells_and_inputs(self.lab, [*self.first, *self.cells])
         yield from (item for item in items if isinstance(item, LabCell) and item.content in needed)
 
     def saved_file(self) -> Path:

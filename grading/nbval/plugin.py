@@ -1,9 +1,9 @@
 """A pytest plugin that runs a class's notebooks under nbval, and awards points for the public checks.
 
-    pytest --nbval-lax SUBMISSIONS --judge --students-csv FILE
+    pytest --nbval-lax SUBMISSIONS --lab-judge --students-csv FILE
 
-Each notebook runs in a real kernel, in a copy of the course, and every cell is a test item. With ``--judge``,
-the points come from the judge that ``grade`` uses. Without it, they come from the notebook's check cells.
+Each notebook runs in a real kernel, in a copy of the course, and every cell is a test item.
+With ``--lab-judge``, the points come from the judge that ``grade`` uses, and otherwise from the check cells.
 
 Either way, the kernel runs the submitted code with your permissions.
 """
@@ -38,7 +38,7 @@ __all__ = ["CELL_TIMEOUT_S", "NBVAL_TIMEOUT_S", "CheckCell", "LabCell", "LabNote
 TRUST = "labkit: submitted code runs with your permissions; only labkit-grader grade confines it to a sandbox"
 ALL_OR_NOTHING = (
     "Each check cell earned all of its points or none, on all of the student's answers. "
-    "Pass --judge for partial credit, and to judge each answer by itself."
+    "Pass --lab-judge for partial credit, and to judge each answer by itself."
 )
 
 PLAN = pytest.StashKey[Plan]()
@@ -50,12 +50,12 @@ FLAGS = pytest.StashKey[dict[str, tuple[str, ...]]]()
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("labkit", "course notebooks under nbval")
     group.addoption(
-        "--judge",
+        "--lab-judge",
         action="store_true",
         help="take the points from the judge of labkit-grader grade, which gives partial credit",
     )
     group.addoption(
-        "--judge-host", default="sandbox", choices=HOSTS, help="where the judge runs submitted code (sandbox)"
+        "--lab-host", default="sandbox", choices=HOSTS, help="where the judge runs submitted code (sandbox)"
     )
     group.addoption("--only-lab", default="", metavar="LAB", help="grade only this lab, such as 01")
     group.addoption("--students-csv", metavar="FILE", help="write a table with a row for each student")
@@ -66,15 +66,15 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--lab-budget",
         choices=tuple(BUDGETS),
-        help="how many runs a check makes (small; with --judge, hidden, as in grade)",
+        help="how many runs a check makes (default: small, or with --lab-judge that of grade)",
     )
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.stash[PLAN], config.stash[TABLE], config.stash[FLAGS] = Plan(), [], {}
     if not _is_active(config):
-        if config.option.judge or config.option.students_csv:
-            raise pytest.UsageError("--judge and --students-csv need --nbval-lax or --nbval.")
+        if config.option.lab_judge or config.option.students_csv:
+            raise pytest.UsageError("--lab-judge and --students-csv need --nbval-lax or --nbval.")
         return
     for name in filter(None, [config.option.points_csv, config.option.students_csv]):
         _require_writable(Path(name))
@@ -183,7 +183,8 @@ def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> Gen
             terminalreporter.line(printable(line))
     if config.option.points_csv:
         tables.write_points(Path(config.option.points_csv), results)
-    if config.option.students_csv and rows:
+    has_run = bool(results) or "failed" in terminalreporter.stats
+    if config.option.students_csv and has_run:  # a mistyped command must not erase the last scores
         tables.write_students(Path(config.option.students_csv), rows, plan.labs)
 
 

@@ -8,7 +8,8 @@ from dataclasses import asdict, dataclass, field
 import pytest
 
 from grading.nbval.judge import JudgedQuestion
-from grading.nbval.notebook import CheckCell, LabCell
+from grading.nbval.notebook import CheckCell, LabCell, LabNotebook
+from labkit.command.nbval_notebook import Unreadable
 
 ERROR = "error"
 """The outcome of a question that could not be run. This is not the student's fault."""
@@ -58,6 +59,8 @@ def result_of(item: pytest.Item, report: pytest.TestReport) -> Result | None:
         return _checked(item, report)
     if isinstance(item, LabCell) and has_run and report.failed:
         return Result(item.parent.student, flags=[f"{item.name} of {item.path.name} fails in the kernel"])
+    if isinstance(item, Unreadable) and isinstance(item.parent, LabNotebook):
+        return Result(item.parent.student, flags=[item.problem])
     return None
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -12,11 +13,15 @@ import pytest
 
 from grading.classroom.report import printable
 from grading.content.course import CourseLab, all_labs, open_lab
+from grading.nbval.files import GRADABLE_SUFFIXES, paths_below
 from grading.nbval.judge import Judge, JudgedLab, new_judge
 from grading.nbval.notebook import lab_notebook
 from grading.nbval.students import ClassFolder, Student, find_students, lab_of
 from grading.nbval.submissions import LabWork, StudentWork, read_work
 from labkit.command.nbval_notebook import UnreadableNotebook
+
+SKIPPED_BY_DEFAULT = ("build", "CVS", "dist", "venv")
+INSTRUCTORS_TESTS = "tests"
 
 
 @dataclass
@@ -28,7 +33,7 @@ class Plan:
     labs: list[CourseLab] = field(default_factory=list)
     unowned: list[str] = field(default_factory=list)
     claimed: set[Path] = field(default_factory=set)
-    failing: list[StudentWork] = field(default_factory=list)
+    with_problems: list[StudentWork] = field(default_factory=list)
     """The students whose problems are reported as a failing test."""
     judge: Judge | None = None
 
@@ -43,39 +48,51 @@ def make_plan(config: pytest.Config) -> Plan:
     option, course = config.option, Path(config.option.course).absolute()
     arguments = [argument_path(config, argument) for argument in config.args]
     missing = [path for path in arguments if not os.path.exists(path)]
-    if missing and option.judge:
-        raise pytest.UsageError(f"--judge grades whole files and folders, but {missing[0]} is neither.")
+    if missing and option.lab_judge:
+        raise pytest.UsageError(f"--lab-judge grades whole files and folders, but {missing[0]} is neither.")
     arguments = [path for path in arguments if path not in missing]
     if not arguments:
         return Plan()
-    if option.judge:
-        config.getini("norecursedirs").clear()  # a student's login may be "dist" or "CVS"
-
-    def is_excluded(path: Path) -> bool:
-        return bool(config.hook.pytest_ignore_collect(collection_path=path, config=config))
 
     labs = {id: open_lab(id, course) for id in all_labs(course)}
     only = open_lab(option.only_lab, course).id if option.only_lab else ""
-    folder = find_students(arguments, labs, is_excluded)
+    folder = find_students(arguments, labs, partial(_is_excluded, config))
     submitters = [student for student in folder.students if _course_files(student, labs)]
-    if not submitters and not option.judge:
+    if not submitters and not option.lab_judge:
         return Plan()
+    if not folder.students:
+        raise pytest.UsageError(f"No submission was found in {folder.root}.")
+    claimed = _claimed(folder, submitters, labs)
+    if config.inipath and config.inipath.is_file() and config.inipath.parent in claimed:
+        raise pytest.UsageError(
+            f"pytest took its settings from a student's file, {config.inipath}. "
+            "Name the folder of the whole class, or remove that file."
+        )
 
     scratch = TemporaryDirectory(prefix="labkit-nbval-")
     config.add_cleanup(scratch.cleanup)
-    plan = Plan(folder.root, unowned=folder.unowned, claimed=_claimed(folder, submitters, labs))
-    if option.judge:
+    plan = Plan(folder.root, unowned=folder.unowned, claimed=claimed)
+    if option.lab_judge:
         budget = option.lab_budget or "hidden"
-        plan.judge = new_judge(course, option.judge_host, budget, arguments, Path(scratch.name))
+        plan.judge = new_judge(course, option.lab_host, budget, arguments, Path(scratch.name))
         plan.claimed.update(arguments)
     for student in folder.students:
         work = read_work(folder, student, labs, only, Path(scratch.name))
         plan.students.append(work)
-        if work.problems and (option.judge or _course_files(student, labs)):
-            plan.failing.append(work)
-    ids = {only} if only else {work.lab.id for student in plan.students for work in student.labs}
-    plan.labs = [labs[id] for id in sorted(ids)]
+        if work.problems and (option.lab_judge or _course_files(student, labs)):
+            plan.with_problems.append(work)
+    ids = {only} if only else {id for student in plan.students for id in student.lab_ids}
+    plan.labs = [labs[id] for id in sorted(ids) if labs[id].public_points]
     return plan
+
+
+def _is_excluded(config: pytest.Config, path: Path) -> bool:
+    """Whether pytest ignores a path. Its defaults must not hide a student, whose login may be "dist"."""
+    is_named = path in (argument_path(config, name) for name in config.option.ignore or ())
+    is_skipped_by_default = path.name in SKIPPED_BY_DEFAULT or os.path.exists(path / "pyvenv.cfg")
+    if is_skipped_by_default and not is_named:
+        return not any(file.suffix in GRADABLE_SUFFIXES for file in paths_below(path, lambda _: False))
+    return bool(config.hook.pytest_ignore_collect(collection_path=path, config=config))
 
 
 def _course_files(student: Student, labs: Mapping[str, CourseLab]) -> list[Path]:
@@ -88,9 +105,10 @@ def _claimed(folder: ClassFolder, submitters: list[Student], labs: Mapping[str, 
     In a class, these are the students' whole folders, since one student's ``conftest.py`` or tests could stop
     the run for everyone. In one person's folder, pytest still runs the other tests and notebooks.
     """
-    if len(submitters) == 1:
-        return set(_course_files(submitters[0], labs))
-    return {path for student in submitters for path in folder.own_paths(student)}
+    if len(submitters) <= 1:
+        return {path for student in submitters for path in _course_files(student, labs)}
+    others = (student for student in folder.students if student.name != INSTRUCTORS_TESTS)
+    return {path for student in (*submitters, *others) for path in folder.own_paths(student)}
 
 
 class Collectors:
@@ -104,7 +122,7 @@ class Collectors:
         for student in self._plan.students:
             for work in student.labs:
                 yield from self._of_lab(work)
-        for student in self._plan.failing:
+        for student in self._plan.with_problems:
             path = self._plan.root / student.student
             unreadable = UnreadableNotebook.from_parent(self._session, path=path, nodeid=self._id(path))
             unreadable.problem = "\n".join(map(printable, student.problems))

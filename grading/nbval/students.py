@@ -11,16 +11,20 @@ from functools import cached_property
 from pathlib import Path
 
 from grading.content.course import CourseLab
+from grading.lms.files import File
+from grading.lms.folder_names import without_versions
 from grading.lms.layouts import attribute
 from grading.lms.named_folders import ADVICE
 from grading.lms.staging import content
-from grading.lms.uploads import Upload
+from grading.lms.uploads import Upload, has_copies, listed
 from grading.nbval.files import NO_FILE, examined, paths_below
 from labkit.notebook.course.lab import COURSE
 
 COURSE_FOLDERS = ("labs", COURSE)
 HAND_IN_NAME = re.compile(r"lab(\d\d)-hand-in")
+DOWNLOAD_NUMBER = re.compile(r"(?:\(\d+\)|-\d+)\.\w+$")
 COLLECT_FIRST = "sort the files with labkit-grader collect first"
+MERGED = "{} were taken to be one student's work"
 UNNAMED = "the path does not identify a student"
 
 
@@ -30,7 +34,17 @@ class Student:
 
     name: str
     uploads: dict[Path, Upload] = field(default_factory=dict)
-    doubts: list[str] = field(default_factory=list)
+
+    @property
+    def doubts(self) -> list[str]:
+        """The reasons why the files may not all be this student's."""
+        doubts = [upload.origin.notes.replace(ADVICE, COLLECT_FIRST) for upload in self.uploads.values()]
+        entries: dict[str, list[File]] = {}
+        for upload in self.notebooks().values():
+            entries.setdefault(upload.entry, []).append(upload.file)
+        if has_copies(entries.values()):
+            doubts.append(MERGED.format(listed(entries)))
+        return list(dict.fromkeys(filter(None, doubts)))
 
     def notebooks(self) -> dict[Path, Upload]:
         """Return the notebooks and archives, including those that cannot be read."""
@@ -64,23 +78,21 @@ def find_students(
     root = _root(arguments, course_folders)
     paths = sorted({path for argument in arguments for path in paths_below(argument, is_excluded)})
     files = [examined(path, root) for path in paths]
+    # ``attribute`` returns copies of the files, and normalizes their paths. Only `read` stays the same.
     path_by_reader = {file.read: path for file, path in zip(files, paths, strict=True)}
 
     _, uploads = attribute(files, course_folders | notebook_names, source=root.name)
-    if _is_one_students(uploads, course_folders):
-        uploads = [Upload(file, root.name) for file in files]
+    if _belongs_to_one_student(uploads, course_folders):
+        uploads = _as_one_student(uploads, root.name)
 
     students: dict[str, Student] = {}
     unowned = []
-    for upload in uploads:
+    for upload in _without_doubtful_names(uploads):
         if upload.file.is_notebook and not upload.student:
             upload = _named_by_path(upload, root, course_folders)
         if upload.student:
             student = students.setdefault(upload.student, Student(upload.student))
             student.uploads[path_by_reader[upload.file.read]] = upload
-            doubt = upload.origin.notes.replace(ADVICE, COLLECT_FIRST)
-            if doubt and doubt not in student.doubts:
-                student.doubts.append(doubt)
         elif not upload.is_metadata and upload.file.parts[-1] != NO_FILE:
             unowned.append(upload.file.path)
     by_name = sorted(students.values(), key=lambda student: student.name.casefold())
@@ -104,15 +116,42 @@ def _root(arguments: Sequence[Path], course_folders: Collection[str]) -> Path:
     return root
 
 
-def _is_one_students(uploads: Sequence[Upload], course_folders: Collection[str]) -> bool:
+def _belongs_to_one_student(uploads: Sequence[Upload], course_folders: Collection[str]) -> bool:
     """Whether the folder holds one person's work, rather than that of a class."""
     work = [upload for upload in uploads if content(upload).lab or content(upload).problem]
     if not work or any(upload.problem for upload in work):
         return False
     names = {upload.student for upload in work if upload.student}
-    # In a lab's folder, one other name is a renamed notebook. Several are the layout LAB/STUDENT.ipynb.
-    is_renamed = len(names) == 1 and all(_is_in_course(upload, course_folders) for upload in work)
-    return is_renamed or not names
+    names_nobody = len(names) <= 1 and not any(map(without_versions, names))  # such as "backup"
+    if names_nobody:
+        return not _has_repeated_downloads(work)
+    # Other names in a lab's folder are renamed notebooks. With copies, the layout is LAB/STUDENT.ipynb.
+    is_in_course = all(_is_in_course(upload, course_folders) for upload in work)
+    renamed_labs = {content(upload).lab for upload in work if upload.student}
+    return is_in_course and len(renamed_labs) == 1 and not has_copies([upload.file] for upload in work)
+
+
+def _has_repeated_downloads(work: Sequence[Upload]) -> bool:
+    """Whether a browser has numbered several students' files of the same name, as in ``lab (1).zip``."""
+    numbered = any(DOWNLOAD_NUMBER.search(upload.file.path) for upload in work)
+    return numbered and has_copies([upload.file] for upload in work)
+
+
+def _as_one_student(uploads: Sequence[Upload], student: str) -> list[Upload]:
+    named = {upload.student: upload.file.path for upload in uploads if upload.student and content(upload).lab}
+    doubt = MERGED.format(listed(named.values())) if len(named) > 1 else ""
+    return [Upload(upload.file, student).doubted(doubt) for upload in uploads]
+
+
+def _without_doubtful_names(uploads: Sequence[Upload]) -> list[Upload]:
+    """Drop the name of a folder that may hold several students, if only one of them would be graded."""
+    doubted: dict[str, list[File]] = {}
+    for upload in uploads:
+        is_directly_inside = "/".join(upload.file.parts[:-1]) == upload.entry
+        if is_directly_inside and ADVICE in upload.origin.notes:
+            doubted.setdefault(upload.student, []).append(upload.file)
+    shared = {student for student, files in doubted.items() if has_copies([file] for file in files)}
+    return [Upload(upload.file) if upload.student in shared else upload for upload in uploads]
 
 
 def _is_in_course(upload: Upload, course_folders: Collection[str]) -> bool:
@@ -126,7 +165,7 @@ def _named_by_path(upload: Upload, root: Path, course_folders: Collection[str]) 
     folders = [name for name in upload.file.parts[:-1] if name not in course_folders]
     if upload.problem and folders:
         name = "/".join(folders)
-    elif _is_in_course(upload, course_folders):
+    elif _is_in_course(upload, course_folders) and not DOWNLOAD_NUMBER.search(upload.file.path):
         name = f"{root.name}/{upload.file.parts[0]}"
     else:
         name = upload.file.path

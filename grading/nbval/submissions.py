@@ -63,6 +63,8 @@ class StudentWork:
     student: str
     full_name: str = ""
     labs: list[LabWork] = field(default_factory=list)
+    lab_ids: set[str] = field(default_factory=set)
+    """The labs for which the student handed in a file, even an unreadable one."""
     problems: list[str] = field(default_factory=list)
     """The reasons why files could not be graded."""
     notes: list[str] = field(default_factory=list)
@@ -78,6 +80,8 @@ def read_work(
         lab = lab_of(upload, labs)
         if only and lab and lab.id != only:
             continue
+        if lab:
+            work.lab_ids.add(lab.id)
         if content(upload).problem:
             work.problems.append(content(upload).problem)
         elif lab is None:

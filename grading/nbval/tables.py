@@ -25,7 +25,7 @@ class Row:
     student: str
     full_name: str
     points: dict[str, float | None]
-    most: float
+    max_points: float
     flags: list[str]
 
     def total(self, questions: Iterable[str] | None = None) -> float | None:
@@ -48,7 +48,7 @@ def student_rows(plan: Plan, results: Iterable[Points], flags: dict[str, tuple[s
 
 
 def _row(plan: Plan, student: StudentWork, earned: Mapping[str, float], run_flags: Sequence[str]) -> Row:
-    labs = [work.lab for work in student.labs] or plan.labs
+    labs = [lab for lab in plan.labs if lab.id in student.lab_ids] or plan.labs
     points: dict[str, float | None] = {question: 0.0 for lab in labs for question in lab.public_points}
     flags = [*student.problems, *student.notes]
     for work in student.labs:
@@ -100,11 +100,17 @@ def student_lines(rows: Sequence[Row], labs: Sequence[CourseLab]) -> Iterator[st
     names = [_display_name(row) for row in rows]
     width = min(max(map(len, names), default=0), NAME_WIDTH_MAX)
     for name, row in zip(names, rows, strict=True):
-        line = f"{name:{width}}  {_number(row.total()) or '?':>5} of {row.most:3g}"
+        line = f"{name:{width}}  {_number(row.total()) or '?':>5} of {row.max_points:3g}"
         if len(labs) > 1:
-            totals = (f"lab {lab.id}: {_number(row.total(lab.public_points)) or 'none'}" for lab in labs)
+            totals = (f"lab {lab.id}: {_lab_total(row, lab)}" for lab in labs)
             line += f"  ({', '.join(totals)})"
         yield line + "".join(f"  ! {flag.splitlines()[0]}" for flag in row.flags)
+
+
+def _lab_total(row: Row, lab: CourseLab) -> str:
+    if row.points.keys().isdisjoint(lab.public_points):
+        return "none"
+    return _number(row.total(lab.public_points)) or "?"
 
 
 def _display_name(row: Row) -> str:
@@ -133,6 +139,6 @@ def write_students(path: Path, rows: Iterable[Row], labs: Sequence[CourseLab]) -
         table = csv.writer(file)
         table.writerow(["student", "name", *questions, "total", "max_points", "flags"])
         for row in rows:
-            numbers = [*map(row.points.get, questions), row.total(), row.most]
+            numbers = [*map(row.points.get, questions), row.total(), row.max_points]
             flags = as_text("; ".join(row.flags))
             table.writerow([as_text(row.student), as_text(row.full_name), *map(_number, numbers), flags])

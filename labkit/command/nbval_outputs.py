@@ -23,7 +23,7 @@ def varying_cells(cells: Sequence[Cell], *, has_other_answers: bool) -> Iterator
     """Yield the cells whose output may rightly differ from the saved one.
 
     `has_other_answers` says that reference solutions may replace the learner's answers to earlier notebooks.
-    Every simulation may then take another course.
+    Every simulation may then have another result.
     """
     varying = {*SAVED_STATE, *INTERACTIVE, *REAL_TIME}
     if has_other_answers:

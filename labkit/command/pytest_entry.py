@@ -23,13 +23,13 @@ from labkit.nodes.interrupts import Interrupt
 GRADER_PLUGIN, KIT_PLUGIN = "grading.nbval_plugin", "labkit.command.nbval_plugin"
 OPTIONS_WITH_VALUES = (
     "--course",
-    "--judge-host",
+    "--lab-host",
     "--lab-budget",
     "--only-lab",
     "--points-csv",
     "--students-csv",
 )
-GRADER_OPTIONS = ("--judge", *OPTIONS_WITH_VALUES)
+GRADER_OPTIONS = ("--lab-judge", *OPTIONS_WITH_VALUES)
 GRADER_FOLDER = Path(__file__).resolve().parents[2] / "grading"
 
 breakpoints.remember_terminal()  # pytest imports this module before it starts to capture output
@@ -44,7 +44,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config, args: list[str]) 
     for option, value in pairwise(args):  # pytest takes the value of an unknown option for a path to test
         if option in OPTIONS_WITH_VALUES and value in options.file_or_dir:
             options.file_or_dir.remove(value)
-    if uses_nbval and "--judge" in named:
+    if uses_nbval and "--lab-judge" in named:
         options.noconftest = True  # a student's conftest.py would run in the judge's process
     else:
         enter_first_project(options.file_or_dir)

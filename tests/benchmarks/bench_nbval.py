@@ -89,7 +89,9 @@ def compare(python, lab, folder, clock):
     write_class(lab, folder)
     (folder / "course.toml").write_text('[grading]\nsecret = "key"\n')
     (folder / "key").write_text("a secret for this benchmark only")
-    nbval = seconds("pytest", "--nbval-lax", "class", "--judge", "--students-csv", "scores.csv", "-n", "auto")
+    nbval = seconds(
+        "pytest", "--nbval-lax", "class", "--lab-judge", "--students-csv", "scores.csv", "-n", "auto"
+    )
     grade = seconds("grading", "grade", "submitted", "--out", "grades", "--jobs", "2")
     print(f"lab {lab.id}: nbval {nbval:.1f} s, grade {grade:.1f} s, ratio {nbval / grade:.2f}")
     print("\n".join(differences(folder)) or "  all points agree", flush=True)

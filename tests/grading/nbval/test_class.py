@@ -20,7 +20,7 @@ from tests.sample_class import cells_of, prefixed, save, save_hand_in, with_answ
 from tests.tiny import ADD, DOUBLE, copy_course, hand_in
 
 pytestmark = pytest.mark.slow
-JUDGE = ("--judge", "--judge-host", "process")
+JUDGE = ("--lab-judge", "--lab-host", "process")
 DOCUMENTED = DOUBLE.replace("    return", '    "Return twice the number."\n    return')
 WRONG_DOUBLE = DOUBLE.replace("2 *", "3 *")
 
@@ -76,7 +76,7 @@ def test_the_output_ends_with_a_line_for_each_student_also_in_parallel(small_cla
         "ada@example.org      5 of   5",
         "cat                  0 of   5  ! nothing handed in: the folder is empty or cannot be read",
     ]
-    assert ("Pass --judge" in serial.text) == (not scorer)
+    assert ("Pass --lab-judge" in serial.text) == (not scorer)
     parallel = run(small_class, *scorer, "-n", "2", "--dist", "loadscope", "--points-csv", "parallel.csv")
     assert parallel.rows == serial.rows
     assert (small_class / "parallel.csv").read_text() == (small_class / "serial.csv").read_text()
@@ -109,7 +109,7 @@ def test_the_judge_has_the_sandbox_the_settings_and_the_leak_filter_of_grade(lab
         lab, tmp_path, "quotes", ex2=prefixed(DOCUMENTED, "import linecache; raise KeyError(linecache.cache)")
     )
     hand_in(lab, tmp_path, "dist", ex1=prefixed(ADD, "assert abs(request.amount) < 9"), ex2=DOUBLE)
-    result = run(tmp_path, "--judge")
+    result = run(tmp_path, "--lab-judge")
     assert result.totals == {"dist": "10", "fools": "4", "quotes": "0", "reads": "0"}, result.text
     assert result.rows["dist"]["max_points"] == "10"
     assert "details withheld" in result.rows["quotes"]["flags"]
@@ -119,9 +119,11 @@ def test_the_judge_has_the_sandbox_the_settings_and_the_leak_filter_of_grade(lab
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        (["--judge"], "--judge-host"),
+        (["--lab-judge"], "--lab-host"),
         (["--points-csv", "absent/points.csv"], "cannot be written"),
         (["--only-lab", "77"], "77"),
+        (["absent"], "not found: absent"),
+        ([*JUDGE, "--ignore", "submitted/ada"], "No submission was found"),
         ([*JUDGE, "absent"], "absent is neither"),
     ],
 )
@@ -138,6 +140,23 @@ def test_the_tests_beside_one_persons_notebook_still_run(lab, tmp_path):
         "def test_it(): ..."
     )
     assert "test_mine.py::test_it PASSED" in run(tmp_path, "-v").text
+
+
+def test_pytests_defaults_hide_no_student_and_run_no_students_tests(lab, tmp_path):
+    for student in ("build", "eve", "left out"):
+        hand_in(lab, tmp_path, student, ex2=DOUBLE)
+    for name in ("eve/pyvenv.cfg", "venv/pyvenv.cfg", "cat/test_mine.py"):
+        (tmp_path / "submitted" / name).parent.mkdir(exist_ok=True)
+        (tmp_path / "submitted" / name).write_text("import os; os._exit(7)")
+    assert run(tmp_path, "--ignore", "submitted/left out").totals == {"build": "1", "cat": "0", "eve": "1"}
+
+
+def test_a_notebook_that_the_kernel_cannot_run_is_judged_and_flagged(lab, tmp_path):
+    path = hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE)
+    path.write_text(path.read_text().replace('["setup"]', "[{}]"))
+    row = run(tmp_path, *JUDGE).rows["ada"]
+    assert row["total"] == "5"
+    assert "cannot be run in the kernel" in row["flags"]
 
 
 def own_cell(source):

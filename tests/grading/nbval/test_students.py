@@ -78,6 +78,46 @@ def test_files_without_a_clear_owner_are_never_added_together(tmp_path):
     assert folder.unowned == ["dan.pdf"]
 
 
+@pytest.mark.parametrize(
+    "files",
+    [
+        ["lab01-hand-in (1).zip", "lab01-hand-in (2).zip", ZIP],
+        [f"{LAB}-1.ipynb", NOTEBOOK],
+        [f"{LAB}/{LAB} (1).ipynb", f"{LAB}/{NOTEBOOK}"],
+        [f"{LAB}/ada.ipynb", f"{LAB}/{NOTEBOOK}"],
+        ["hw1/ada.ipynb", "hw1/bob.ipynb", "hw2/cat.ipynb", "hw2/dan.ipynb"],
+        [f"submission1/{ZIP}", f"submission2/{ZIP}"],
+    ],
+)
+def test_copies_that_may_be_from_different_people_each_get_a_row(tmp_path, files):
+    write(tmp_path, *files)
+    assert len(names(tmp_path)) == len(files)
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        [f"{LAB}_final.ipynb"],
+        [f"labs/{LAB}/{NOTEBOOK}", f"backup/{NOTEBOOK}"],
+        [NOTEBOOK, ZIP, f"{LAB}-Copy1.ipynb"],
+    ],
+)
+def test_one_students_versions_get_one_row(tmp_path, files):
+    write(tmp_path / "ada", *files)
+    assert names(tmp_path) == names(tmp_path / "ada") == ["ada"]
+
+
+def test_a_students_own_subfolder_is_not_split(tmp_path):
+    write(tmp_path, f"ada/uni/{NOTEBOOK}", f"ada/uni/{ZIP}", f"bob/{ZIP}", "bob/lab01-hand-in (1).zip")
+    assert names(tmp_path) == ["ada", "bob"]
+
+
+def test_separate_uploads_under_one_name_are_flagged(tmp_path):
+    write(tmp_path, "team_01a.ipynb", "team_01b.ipynb")
+    (team,) = find_students([tmp_path], LABS, lambda _: False).students
+    assert team.doubts == ["team_01a.ipynb, team_01b.ipynb were taken to be one student's work"]
+
+
 def test_a_student_without_usable_work_is_listed_with_the_reason(tmp_path):
     folder = tmp_path / "class"
     write(folder, "pdf/lab.pdf", "tar/lab.tar.gz", "empty/.DS_Store", "link/.keep", "pipe/.keep")
