@@ -161,14 +161,15 @@ def test_the_documented_policy_can_be_appended_to_a_new_course_toml(tmp_path):
         assert (found.late_policy.slip_days, found.max_slip_days("01")) == (3, 2)
 
 
-def test_the_sample_class_has_three_flags_to_review(instructor, monkeypatch):
+def test_the_sample_class_has_four_flags_to_review(instructor, monkeypatch):
     instructor.run("sample", "sample", "--lab", "90")
     monkeypatch.chdir("sample")
     instructor.run("collect", "submissions.zip", "--lab", "90", "--times", "times.csv")
     printed = instructor.grade()
     flagged = {student[:10]: text for student, text in flags(instructor).items() if text}
-    assert list(flagged) == ["student007", "student008", "student009"]
-    for cause, text in zip(("gives no time", ".pdf", "Markdown"), flagged.values(), strict=True):
+    assert list(flagged) == ["student005", "student007", "student008", "student009"]
+    causes = ("no exercise is answered", "gives no time", ".pdf", "Markdown")
+    for cause, text in zip(causes, flagged.values(), strict=True):
         assert cause in text
         assert cause in printed
 
