@@ -63,9 +63,9 @@ def make_plan(config: pytest.Config) -> Plan:
     if not folder.students:
         raise pytest.UsageError(f"No submission was found in {folder.root}.")
     claimed = _claimed(folder, submitters, labs)
-    if config.inipath and config.inipath.is_file() and config.inipath.parent in claimed:
+    if config.inipath and config.inipath.parent in claimed and config.getini("addopts"):
         raise pytest.UsageError(
-            f"pytest took its settings from a student's file, {config.inipath}. "
+            f"pytest took options from a student's file, {config.inipath}. "
             "Name the folder of the whole class, or remove that file."
         )
 

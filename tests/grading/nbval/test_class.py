@@ -14,7 +14,7 @@ from grading.authoring.execute import execute, executed_path
 from grading.classroom.grade import Grading
 from grading.classroom.settings import Settings
 from grading.classroom.submissions import find_submissions
-from grading.content.course import open_lab
+from grading.content.course import ROOT, open_lab
 from grading.untrusted import sandbox
 from tests.sample_class import cells_of, prefixed, save, save_hand_in, with_answers
 from tests.tiny import ADD, DOUBLE, copy_course, hand_in
@@ -157,6 +157,16 @@ def test_a_notebook_that_the_kernel_cannot_run_is_judged_and_flagged(lab, tmp_pa
     row = run(tmp_path, *JUDGE).rows["ada"]
     assert row["total"] == "5"
     assert "cannot be run in the kernel" in row["flags"]
+
+
+def test_the_courses_pytest_ini_is_harmless_but_a_students_own_options_are_refused(lab, tmp_path):
+    folders = [hand_in(lab, tmp_path, student).parent for student in ("ada", "bob")]
+    command = [sys.executable, "-m", "pytest", "--nbval-lax", "--collect-only", "--course=course", *folders]
+    settings = folders[0].with_name("pytest.ini")
+    settings.write_bytes((ROOT / "labs" / "pytest.ini").read_bytes())
+    assert subprocess.run(command, cwd=tmp_path).returncode == 0
+    settings.write_text("[pytest]\naddopts = -x")
+    assert b"from a student's file" in subprocess.run(command, cwd=tmp_path, capture_output=True).stderr
 
 
 def own_cell(source):
