@@ -1,4 +1,4 @@
-"""What a test item adds to the tables. It is attached to the item's report, which xdist forwards."""
+"""A test item's points and flags. They are attached to its report, which xdist forwards."""
 
 from __future__ import annotations
 

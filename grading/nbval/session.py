@@ -46,11 +46,7 @@ def argument_path(config: pytest.Config, argument: str) -> Path:
 def make_plan(config: pytest.Config) -> Plan:
     """Find and read the submissions among pytest's arguments. Raises CourseError."""
     option, course = config.option, Path(config.option.course).absolute()
-    arguments = [argument_path(config, argument) for argument in config.args]
-    missing = [path for path in arguments if not os.path.exists(path)]
-    if missing and option.lab_judge:
-        raise pytest.UsageError(f"--lab-judge grades whole files and folders, but {missing[0]} is neither.")
-    arguments = [path for path in arguments if path not in missing]
+    arguments = _existing_arguments(config)
     if not arguments:
         return Plan()
 
@@ -63,11 +59,7 @@ def make_plan(config: pytest.Config) -> Plan:
     if not folder.students:
         raise pytest.UsageError(f"No submission was found in {folder.root}.")
     claimed = _claimed(folder, submitters, labs)
-    if config.inipath and config.inipath.parent in claimed and config.getini("addopts"):
-        raise pytest.UsageError(
-            f"pytest took options from a student's file, {config.inipath}. "
-            "Name the folder of the whole class, or remove that file."
-        )
+    _refuse_students_options(config, claimed)
 
     scratch = TemporaryDirectory(prefix="labkit-nbval-")
     config.add_cleanup(scratch.cleanup)
@@ -81,9 +73,34 @@ def make_plan(config: pytest.Config) -> Plan:
         plan.students.append(work)
         if work.problems and (option.lab_judge or _course_files(student, labs)):
             plan.with_problems.append(work)
-    ids = {only} if only else {id for student in plan.students for id in student.lab_ids}
-    plan.labs = [labs[id] for id in sorted(ids) if labs[id].public_points]
+    plan.labs = _labs_in_table(plan.students, labs, only)
     return plan
+
+
+def _existing_arguments(config: pytest.Config) -> list[Path]:
+    """Return the arguments that are files or folders. pytest handles the others, such as node ids."""
+    existing = []
+    for argument in config.args:
+        path = argument_path(config, argument)
+        if os.path.exists(path):
+            existing.append(path)
+        elif config.option.lab_judge:
+            raise pytest.UsageError(f"--lab-judge grades whole files and folders, but {path} is neither.")
+    return existing
+
+
+def _refuse_students_options(config: pytest.Config, claimed: set[Path]) -> None:
+    if config.inipath and config.inipath.parent in claimed and config.getini("addopts"):
+        raise pytest.UsageError(
+            f"pytest took options from a student's file, {config.inipath}. "
+            "Name the folder of the whole class, or remove that file."
+        )
+
+
+def _labs_in_table(students: list[StudentWork], labs: Mapping[str, CourseLab], only: str) -> list[CourseLab]:
+    submitted = {id for student in students for id in student.lab_ids}
+    ids = [only] if only else sorted(submitted)
+    return [labs[id] for id in ids if labs[id].public_points]
 
 
 def _is_excluded(config: pytest.Config, path: Path) -> bool:
@@ -103,7 +120,7 @@ def _claimed(folder: ClassFolder, submitters: list[Student], labs: Mapping[str, 
     """Return the paths that only this plugin collects.
 
     In a class, these are the students' whole folders, since one student's ``conftest.py`` or tests could stop
-    the run for everyone. In one person's folder, pytest still runs the other tests and notebooks.
+    the whole run. If there is only one student, pytest still runs the other tests and notebooks.
     """
     if len(submitters) <= 1:
         return {path for student in submitters for path in _course_files(student, labs)}

@@ -94,14 +94,19 @@ def read_work(
         work.labs.append(lab_work)
         if lab_work.submission.problem:
             work.problems.append(lab_work.submission.problem)
-    for parent in sorted({path.parent for path in student.uploads}):
-        origin = read_origin(parent)  # ``collect`` writes it
-        work.full_name = work.full_name or origin.name
-        if not only or parent.name == labs[only].name:
-            work.notes += filter(None, [origin.notes, origin.history_notes, origin.uncollected])
+    _add_metadata(work, student, labs.get(only))
     if not work.labs and not work.problems:
         work.problems.append(_why_nothing(student, only))
     return work
+
+
+def _add_metadata(work: StudentWork, student: Student, only: CourseLab | None) -> None:
+    """Add the name and the warnings that ``collect`` recorded, if it wrote the student's folder."""
+    for parent in sorted({path.parent for path in student.uploads}):
+        origin = read_origin(parent)
+        work.full_name = work.full_name or origin.name
+        if only is None or parent.name == only.name:
+            work.notes += filter(None, [origin.notes, origin.history_notes, origin.uncollected])
 
 
 def _why_nothing(student: Student, only: str) -> str:

@@ -32,10 +32,8 @@ def varying_cells(cells: Sequence[Cell], *, has_other_answers: bool) -> Iterator
     for cell in cells:
         if cell.cell_type != "code":
             continue
-        nodes = list(_nodes(cell))
-        is_declared = kind_of(cell.id) == "cluster" or IGNORE_OUTPUT in cell.source
-        is_real_time = is_declared or any(isinstance(node, ast.Await) for node in nodes)
-        shows_guess = any(isinstance(node, ast.Constant) and node.value in keys for node in nodes)
+        is_real_time = _is_real_time(cell)
+        shows_guess = _mentions(cell, keys)
         uses_other_answers = has_other_answers and not is_in_program(cell)
         uses_varying = kind_of(cell.id) in VARYING_KINDS or not varying.isdisjoint(names_read(cell))
         if is_real_time or shows_guess or uses_other_answers or uses_varying:
@@ -43,6 +41,15 @@ def varying_cells(cells: Sequence[Cell], *, has_other_answers: bool) -> Iterator
         for use in parsed(cell.source).every:
             if not isinstance(use.statement, IMPORTS) and (is_real_time or varying & use.read):
                 varying |= use.made
+
+
+def _is_real_time(cell: Cell) -> bool:
+    is_declared = kind_of(cell.id) == "cluster" or IGNORE_OUTPUT in cell.source
+    return is_declared or any(isinstance(node, ast.Await) for node in _nodes(cell))
+
+
+def _mentions(cell: Cell, constants: set[object]) -> bool:
+    return any(isinstance(node, ast.Constant) and node.value in constants for node in _nodes(cell))
 
 
 def _prediction_keys(cells: Sequence[Cell]) -> Iterator[object]:
