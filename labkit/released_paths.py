@@ -23,6 +23,7 @@ _KEPT_THEIR_NAME = {
     ("nodes", "state"): "replicas",
     ("", "runs"): "actor byzantine disk explorer frozen nemesis network runtime search shrink simulation"
     " states workload world",
+    ("runs", "diagnosis"): "excerpt fault_list step_recorder storm subjects summary suspicion",
     ("", "cluster"): "host",
     ("", "consistency"): "linearizability models",
     ("", "judging"): "by_hand parallel portfolio verdict",
@@ -56,7 +57,7 @@ _RENAMED = {
     "notebook.tour_recording": "notebook.tour.recording",
     "notebook.tour_script": "notebook.tour.script",
     "runs.times": "runs.timing_feasibility",
-    "runs.watched": "runs.step_recorder",
+    "runs.watched": "diagnosis.step_recorder",
 }
 MOVED = {
     ".".join(filter(None, ["labkit", old, module])): f"labkit.{current}.{module}"

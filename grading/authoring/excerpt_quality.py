@@ -8,7 +8,7 @@ Run ``python -m grading.authoring.excerpt_quality 24``.
 - The sample is the first SAMPLE bugs, in the order of a hash of their names, whose rejecting check reports an
   excerpt under the public seed. A shrunk schedule or a unit test is not an excerpt, and is left out.
 - The first, third, ... bug are reported apart from the others, so that the weights in
-  ``labkit/runs/suspicion.py`` can be tuned on one half. Adding a bug moves others between the halves.
+  ``labkit/diagnosis/suspicion.py`` can be tuned on one half. Adding a bug moves others between the halves.
 - Any faulty step counts, even if a different one caused the failure.
 """
 

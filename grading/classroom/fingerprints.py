@@ -20,7 +20,17 @@ from grading.content.course import GRADING, CourseLab, open_lab
 from labkit.notebook.course.cells import NOTEBOOK_BYTES_MAX
 from labkit.notebook.program.answers import earlier_labs
 
-KIT_PACKAGES = ("consistency", "judging", "loading", "nodes", "notebook", "runs")
+KIT_PACKAGES = (
+    "consistency",
+    "diagnosis",
+    "judging",
+    "loading",
+    "mistakes",
+    "nodes",
+    "notebook",
+    "runs",
+    "state",
+)
 GRADER_PACKAGES = ("classroom", "content", "untrusted")
 WITHOUT_PROJECTS = re.compile(r"([01]\d|2[0-3])_")
 """Matches the folders of labs 00 to 23, which are not projects.

@@ -13,6 +13,8 @@ from grading.oral.continuation import REPAIRED
 from grading.oral.harm import NO_PROGRESS, Harm
 from grading.oral.runs import Observation
 from grading.oral.wording import effects_of, input_of, joined, lasting, updates_of
+from labkit.diagnosis.step_recorder import RunStep, Watched, steps_of
+from labkit.diagnosis.subjects import Subjects
 from labkit.nodes.counterexample import FormattedStep, Step
 from labkit.nodes.facts import Violation
 from labkit.nodes.formatting import changes, sendings
@@ -20,8 +22,6 @@ from labkit.nodes.history import Operation
 from labkit.nodes.message import is_message
 from labkit.nodes.trace import ENDS, Event
 from labkit.runs.runtime import Runtime
-from labkit.runs.step_recorder import RunStep, Watched, steps_of
-from labkit.runs.subjects import Subjects
 from labkit.state.values import fields_of
 
 ROWS_MAX = 25

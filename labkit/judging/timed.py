@@ -16,6 +16,12 @@ from pathlib import PurePath
 from types import FrameType
 from typing import Any, NamedTuple, NoReturn
 
+from labkit.diagnosis.excerpt import Excerpt
+from labkit.diagnosis.fault_list import fault_lines
+from labkit.diagnosis.step_recorder import Watched, steps_of
+from labkit.diagnosis.storm import storm_in
+from labkit.diagnosis.subjects import Subjects
+from labkit.diagnosis.summary import formatted_step, progress_line, state_lines, storm_state_lines
 from labkit.judging.goals import GoalMissed
 from labkit.judging.minimize import EVENTS, Minimizer, Outcome
 from labkit.judging.replayed import Replayed
@@ -29,18 +35,12 @@ from labkit.nodes.legacy_text import read_exception
 from labkit.nodes.plain import NotPlainData, counted
 from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.runs.duplicates import duplicates_of
-from labkit.runs.excerpt import Excerpt
 from labkit.runs.explorer import Experiment, schedule_of
-from labkit.runs.fault_list import fault_lines
 from labkit.runs.network import Link
 from labkit.runs.replica_state import final_comparison
 from labkit.runs.scripted import FAULTS, OPERATIONS, Omission, ScriptedSimulation, group_of
 from labkit.runs.shrink import STEPS_MAX, counterexample
 from labkit.runs.simulation import Simulation
-from labkit.runs.step_recorder import Watched, steps_of
-from labkit.runs.storm import storm_in
-from labkit.runs.subjects import Subjects
-from labkit.runs.summary import formatted_step, progress_line, state_lines, storm_state_lines
 from labkit.runs.timing_feasibility import pace_of
 from labkit.state.conflicts import Moment
 

@@ -29,10 +29,11 @@ PACKAGES = {
     "mistakes": ("nodes",),
     "loading": ("mistakes", "nodes"),
     "runs": ("mistakes", "nodes", "state"),
+    "diagnosis": ("runs", "nodes", "state"),
     "consistency": ("nodes",),
     "figures": ("nodes", "state"),
     "cluster": ("runs", "loading", "nodes"),
-    "judging": ("cluster", "consistency", "runs", "loading", "mistakes", "nodes", "state"),
+    "judging": ("cluster", "consistency", "diagnosis", "runs", "loading", "mistakes", "nodes", "state"),
     "debugger": ("figures", "runs", "loading", "nodes", "state"),
     "notebook": (
         "debugger",

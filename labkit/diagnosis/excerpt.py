@@ -14,13 +14,13 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, islice
 
+from labkit.diagnosis.step_recorder import RunStep, interleaved
+from labkit.diagnosis.subjects import NOTHING, Subjects
+from labkit.diagnosis.suspicion import Suspicion
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.history import Operation
 from labkit.nodes.trace import ENDS, Event
 from labkit.runs.scripted import FAULTS, MESSAGE_FAULTS, Injected, ScriptedSimulation
-from labkit.runs.step_recorder import RunStep, interleaved
-from labkit.runs.subjects import NOTHING, Subjects
-from labkit.runs.suspicion import Suspicion
 from labkit.state.diff import differences
 
 EXCERPT_MAX = 25

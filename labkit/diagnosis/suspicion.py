@@ -16,9 +16,9 @@ from itertools import accumulate
 from statistics import median
 from typing import NamedTuple
 
+from labkit.diagnosis.step_recorder import RunStep, interleaved
+from labkit.diagnosis.subjects import Mentions, Subjects
 from labkit.nodes.trace import Event
-from labkit.runs.step_recorder import RunStep, interleaved
-from labkit.runs.subjects import Mentions, Subjects
 
 # A step's score is the sum of the weights that apply, minus the logarithm of its form's frequency.
 # ``python -m grading.authoring.excerpt_quality`` measures the effect of changing them.

@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 
+from labkit.diagnosis.excerpt import Excerpt
 from labkit.nodes.facts import STORM
 from labkit.nodes.formatting import brief, cut
 from labkit.nodes.network_change import NORMAL_RATE, Ends, NetworkChange
 from labkit.nodes.trace import ID, KIND, NODE, TIME, Event
-from labkit.runs.excerpt import Excerpt
 from labkit.runs.fault_names import fault_counts
 from labkit.runs.interception import INTERCEPTION
 from labkit.runs.scripted import FAULTS, MESSAGE_FAULTS, Injected, ScriptedSimulation

@@ -2,8 +2,8 @@
 
 from types import SimpleNamespace
 
+from labkit.diagnosis.fault_list import fault_lines
 from labkit.nodes.system import System
-from labkit.runs.fault_list import fault_lines
 from labkit.runs.scripted import ScriptedSimulation
 from tests.cluster_programs import Beat
 

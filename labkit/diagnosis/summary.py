@@ -11,6 +11,9 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from labkit.diagnosis.excerpt import Excerpt
+from labkit.diagnosis.fault_list import milliseconds
+from labkit.diagnosis.step_recorder import RunStep, State
 from labkit.nodes.counterexample import FormattedStep, Step
 from labkit.nodes.formatting import attribute_of, brief, changes, other_messages, sendings
 from labkit.nodes.handle import view
@@ -18,10 +21,7 @@ from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
 from labkit.nodes.printing import printed_by
 from labkit.nodes.trace import Event
-from labkit.runs.excerpt import Excerpt
-from labkit.runs.fault_list import milliseconds
 from labkit.runs.scripted import ScriptedSimulation
-from labkit.runs.step_recorder import RunStep, State
 from labkit.state.declaration import Snapshot
 from labkit.state.text import SHORT_MAX, VALUE_MAX, listed, readable
 from labkit.state.values import Text, is_same, public
