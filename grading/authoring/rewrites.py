@@ -113,10 +113,10 @@ class RepeatPrevious(Rewrite):
 
     def apply(self, node: Node, source: str | None, effects: list[Effect]) -> Iterator[Effect]:
         previous = vars(node).setdefault("_previous_sends", {})
-        if source in previous:
+        if source is not None and source in previous:
             yield "send", source, previous.pop(source)
         for effect in effects:
-            if self.messages.are_sent_by(effect):
+            if effect[0] == "send" and self.messages.are_sent_by(effect):
                 previous[effect[1]] = effect[2]
             yield effect
 

@@ -16,7 +16,6 @@ from typing import Any
 from grading.oral.bank import Clients
 from grading.oral.harm import WRONG_RESULT, Harm, keys_of, no_progress, wrong_read
 from grading.oral.runs import MeteredProgram, Observation
-from grading.oral.wording import first_line
 from labkit.judging.verdict import Undecided
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -91,7 +90,7 @@ class Schedule:
         with suppress(Undecided):
             if self.experiment.judge and (found := self.experiment.judge(history_only)):
                 witness = next((one for one in found.about if isinstance(one, Operation)), None)
-                verdict = cut(first_line(found.what), VERDICT_MAX).removesuffix(".")
+                verdict = cut(found.claim, VERDICT_MAX).removesuffix(".")
                 return Harm(WRONG_RESULT, f"The check reports: {verdict}.", witness)
         return None
 

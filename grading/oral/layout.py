@@ -17,8 +17,10 @@ from grading.oral.bank import Question
 from grading.oral.candidates import CONTEXT_LINES, DiffLine
 from grading.oral.harm import NO_PROGRESS
 from grading.oral.preparation import ChangeQuestion
+from grading.oral.results import RESULTS_MAX
 from grading.oral.story import Row
-from grading.oral.wording import first_line, joined
+from grading.oral.wording import joined
+from labkit.nodes.legacy_text import without_remarks
 from labkit.state.text import cut
 
 LINES = 134
@@ -28,7 +30,7 @@ CHANGE_LINES, QUESTION_LINES, ROW_SPACING = 4, 1, 0.1
 """The lines for headings and margins."""
 MARK_WIDTHS = {"first": 38, "violation": 14, "decisive": 14}
 ROWS_MAX, ROWS_WANTED, ROWS_MIN = 15, 8, 3
-RESULTS_MAX, CONTRAST_MAX, REPORT_MAX, CODE_MAX = 190, 330, 230, 200
+CONTRAST_MAX, REPORT_MAX, CODE_MAX = 330, 230, 200
 
 
 class Code(NamedTuple):
@@ -69,7 +71,10 @@ class Answer:
     def report(self) -> str:
         """The first line of the check's message, unless the harm says the same."""
         is_about_history = self.change["is_about_history"] and self.change["harm"] not in ("", NO_PROGRESS)
-        return "" if is_about_history else cut(first_line(self.change["check"]["what"]), REPORT_MAX)
+        if is_about_history:
+            return ""
+        what = self.change.get("report") or without_remarks(self.change["check"]["what"])
+        return cut(what.partition("\n")[0], REPORT_MAX)
 
     @property
     def follows_violation(self) -> bool:
@@ -91,7 +96,7 @@ class Answer:
     def rows(self) -> list[tuple[Row, str]]:
         """The most relevant rows, each with its results as one text."""
         rows = (row for row in self.change["rows"] if row["rank"] < self.rows_shown)
-        return [(row, joined(row["results"], RESULTS_MAX)) for row in rows]
+        return [(row, _results(row)) for row in rows]
 
     @property
     def height(self) -> float:
@@ -116,6 +121,12 @@ class Answer:
             + _lines(code, CODE_WIDTH)
             + (not change["is_first"])
         )
+
+
+def _results(row: Row) -> str:
+    if row.get("is_shortened"):
+        return "; ".join(row["results"])
+    return joined(row["results"], RESULTS_MAX)
 
 
 def fitted(changes: Sequence[ChangeQuestion], questions: Sequence[Question]) -> list[Answer]:

@@ -8,7 +8,7 @@ import traceback
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
-from typing import TypedDict
+from typing import NotRequired, TypedDict
 
 from grading.classroom.explanation import messages_of
 from grading.classroom.grade import answers_digest, work_of
@@ -18,7 +18,7 @@ from grading.classroom.submissions import Location, read_submission
 from grading.content.course import CourseLab, open_lab
 from grading.oral.bank import Bank
 from grading.oral.candidates import DiffLine
-from grading.oral.runs import Budget, OutOfTime
+from grading.oral.runs import Budget, Outcome, OutOfTime
 from grading.oral.search import SEARCH_SHARE, WANTED, Finding, Search
 from grading.oral.story import Row
 from grading.oral.wording import Contrast
@@ -58,6 +58,8 @@ class ChangeQuestion(TypedDict):
     is_decisive: bool
     violates_at_once: bool
     is_about_history: bool
+    report: NotRequired[str]
+    """The check's message without its remarks, which could suggest a wrong cause."""
 
 
 class Prepared(TypedDict):
@@ -199,7 +201,14 @@ def _question(finding: Finding) -> ChangeQuestion:
         is_decisive=cause.is_decisive,
         violates_at_once=story.violates_at_once,
         is_about_history=violation is not None and not violation.at and violation.rule != check.title,
+        report=_report(failure.outcome),
     )
+
+
+def _report(outcome: Outcome) -> str:
+    if outcome.violation:
+        return outcome.violation.claim
+    return outcome.verdict.what if outcome.verdict else ""
 
 
 def _check_result(finding: Finding) -> CheckResult:

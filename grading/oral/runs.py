@@ -29,7 +29,8 @@ from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.nodes.node_state import snapshot_of
-from labkit.nodes.trace import HANDLERS, Event
+from labkit.nodes.steps import steps_in
+from labkit.nodes.trace import Event
 from labkit.runs.runtime import Runtime
 from labkit.runs.scripted import FAULTS, FOREVER
 from labkit.state.declaration import Snapshot
@@ -131,12 +132,11 @@ class Observation:
     harm: Harm | None = None
 
     def __post_init__(self) -> None:
-        latest, calls = dict[NodeId, Call](), iter(self.calls)
-        for event in self.simulation.trace if self.simulation and self.calls else ():
-            if event.kind in HANDLERS and (call := next(calls, None)):
-                latest[event.node] = call
-            elif event.kind == "crash" and event.data == "within":
-                latest[event.node].cut = event.id
+        if not (self.simulation and self.calls):
+            return
+        steps = [step for step in steps_in(self.simulation.trace) if step.runs_handler]
+        for call, step in zip(self.calls, steps, strict=False):
+            call.cut = step.cut
 
 
 class MeteredProgram:

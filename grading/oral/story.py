@@ -5,21 +5,25 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import groupby, islice, takewhile
-from typing import TypedDict
+from typing import NotRequired, TypedDict
 
 from grading.oral.cause import Cause
 from grading.oral.continuation import REPAIRED
 from grading.oral.harm import NO_PROGRESS, Harm
+from grading.oral.results import results_of
 from grading.oral.runs import Observation
-from grading.oral.wording import effects_of, input_of, joined, lasting, updates_of
+from grading.oral.wording import input_of, joined, lasting, updates_of
 from labkit.diagnosis.step_recorder import RunStep, Watched, steps_of
 from labkit.diagnosis.subjects import Subjects
-from labkit.nodes.counterexample import FormattedStep, Step
+from labkit.nodes.counterexample import FormattedStep
+from labkit.nodes.effect_lines import Describer, effect_lines
 from labkit.nodes.facts import Violation
-from labkit.nodes.formatting import changes, sendings
+from labkit.nodes.formatting import state_changes
 from labkit.nodes.history import Operation
 from labkit.nodes.message import is_message
+from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.trace import ENDS, Event
 from labkit.runs.runtime import Runtime
 from labkit.state.values import fields_of
@@ -43,6 +47,8 @@ class Row(TypedDict):
     results: list[str]
     mark: str
     rank: int
+    is_shortened: NotRequired[bool]
+    """Whether the results are ready to print. A released sheet has them all, ordered by relevance."""
 
 
 class Story:
@@ -137,7 +143,7 @@ class Story:
     @property
     def _unsaved(self) -> list[str]:
         """The names that only the submitted code saves in the decisive step."""
-        return [text.split()[1] for text in self._cause.contrast["submitted"] if text.startswith("saves ")]
+        return self._cause.contrast["unsaved"]
 
     @staticmethod
     def _reply_to(end: RunStep | None) -> list[RunStep]:
@@ -181,7 +187,7 @@ class Story:
     def _consequences(self) -> list[RunStep]:
         """Return the steps that the decisive step's messages lead to, and its node's next steps."""
         step, harm = self._decisive, self._harm
-        differing = " ".join(self._cause.contrast["changed"])
+        differing = self._cause.contrast["new_messages"]
         first = [one for one in step.deliveries if type(one.event.data).__name__ in differing]
         first += step.deliveries[:1] if self._unsaved else []
         first += [one for start in self._outline() if start.is_restart for one in start.deliveries[:1]]
@@ -265,26 +271,22 @@ class Story:
             event = f"{one.node} runs on_start after its restart"
         mark = {self._first: "first", self._violating: "violation", self._decisive: "decisive"}.get(one, "")
         results = [] if is_decisive else self._results(one)
-        return Row(time=_time(one.event.time_us), event=event, results=results, mark=mark, rank=rank)
+        return Row(
+            time=_time(one.event.time_us),
+            event=event,
+            results=results,
+            mark=mark,
+            rank=rank,
+            is_shortened=True,
+        )
 
     def _results(self, step: RunStep) -> list[str]:
-        """Describe a step's results. Those that involve a client or the affected value come first."""
-        done = step.intended[: step.cut]
-        value = self._harm.value if self._harm else ""
-        shown = [one for one in done if one[0] not in ("save", "set_timer", "cancel_timer")]
-        replies = [one for one in shown if one[0] == "send" and one[1] not in self._servers]
+        """Describe a step's results. Prefer the replies to the affected clients, and the affected value."""
         operations = (self._harm.write, self._harm.witness) if self._harm else ()
-        replies.sort(key=lambda one: all(one[1] != op.client for op in operations if op))
-        others = [one for one in shown if one not in replies]
-        updates = updates_of(step.state_before, step.state, [value] if value else ())
-        wanted = [*self._cause.contrast["attributes"], *self._unsaved]
-        texts = sorted(updates, key=lambda text: not (updates[text] in wanted or (value and value in text)))
-        results = [*texts[:2], *effects_of(others, MESSAGE_MAX), *texts[2:]]
-        lost = [f"its {name} to {id} is lost" for name, id in _lost(step)]
-        saved = list(dict.fromkeys(name for one in done if one[0] == "save" for name in one[1]))
-        is_silent = not any(one[0] == "send" for one in done)
-        quiet = ["sends nothing"] * is_silent + [f"saves {', '.join(saved)}"] * bool(saved and not results)
-        return [*effects_of(replies, MESSAGE_MAX), *results[:1], *lost, *results[1:], *quiet]
+        clients = {operation.client for operation in operations if operation}
+        value = self._harm.value if self._harm else ""
+        attributes = [*self._cause.contrast["attributes"], *self._unsaved]
+        return results_of(step, clients, attributes, value)
 
 
 def _steps_of(run: Observation) -> list[RunStep]:
@@ -328,7 +330,7 @@ def _position(one: RunStep | int) -> tuple[int, bool]:
 
 def _is_fault(event: Event) -> bool:
     if event.kind == "net":
-        return not (event.data.startswith(("copying ", "no longer copying ")) or "'s clock:" in event.data)
+        return event.data.action not in ("copy", "end copy", "clock", "normal clock")
     return event.kind in FAULT_KINDS or (event.kind == "start" and event.id > 1)
 
 
@@ -348,12 +350,18 @@ def _fault_text(events: Iterable[Event]) -> str:
 
 
 def _network_text(event: Event) -> str:
-    action = getattr(event.data, "action", "")
-    if action == "cut":
-        return f"partition {event.data}" if "|" in event.data else f"link cut: {event.data.replace('✗', '→')}"
-    if event.data.startswith("all links") and "loss=0, duplication=0, tail=0" in event.data:
+    change = event.data
+    if not isinstance(change, NetworkChange):  # a note
+        return str(change)
+    if change.action == "cut" and len(change.links) == 1:
+        ((source, destination),) = change.links
+        return f"link cut: {source} → {destination}"
+    if change.action == "cut":
+        return f"partition {change}"
+    if change.action == "reliable":
         return "reliable delivery"
-    return "all links connected" if event.data == "healed" else str(event.data)
+    heals_all = change.action == "heal" and not (change.links or change.nodes)
+    return "all links connected" if heals_all else str(change)
 
 
 def _delay(step: RunStep) -> str:
@@ -365,21 +373,12 @@ def _delay(step: RunStep) -> str:
     return f" (late; sent at {_time(sent_us)})" if (step.event.time_us or 0) - sent_us > LATE_US else ""
 
 
-def _lost(step: RunStep) -> Iterable[tuple[str, str]]:
-    return dict.fromkeys((type(event.data).__name__, event.node) for event in step.lost)
-
-
 def _time(time_us: int | None) -> str:
     return "" if time_us is None else f"{time_us // 1000:,}"
 
 
 def _formatted(step: RunStep) -> FormattedStep:
-    event = step.event
-    data = () if event.kind == "start" and not step.is_restart else event.data
-    return FormattedStep(
-        Step(event.kind, step.node, event.peer, data, step.cut),
-        changes(step.state_before, step.state) if step.before and step.after else (),
-        sendings((one[1], one[2]) for one in step.intended[: step.cut] if one[0] == "send"),
-        at_ms=round((event.time_us or 0) / 1000, 1),
-        number=step.number,
-    )
+    state = state_changes(step.state_before, step.state) if step.before and step.after else None
+    lines = effect_lines(step.effects, Describer(attributes=step.after))
+    formatted = FormattedStep.of(step.call, lines, state, step.message_id)
+    return replace(formatted, at_ms=step.at_ms, number=step.number)

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any, TypedDict
 
 from grading.oral.harm import CALL_MAX
 from grading.oral.runs import Call
-from labkit.nodes.formatting import as_words, attribute_of, changes, difference
-from labkit.nodes.message import is_message
+from labkit.nodes.effect_lines import Describer, EffectLine, effect_lines
+from labkit.nodes.formatting import StateChanges, as_words, attribute_of, difference, state_changes
+from labkit.nodes.legacy_text import kind_of_result
 from labkit.nodes.node import Effect
 from labkit.nodes.plain import counted
-from labkit.nodes.trace import Event
+from labkit.nodes.trace import Event, events_of
+from labkit.nodes.wording import Wording, is_report
 from labkit.state.declaration import Snapshot
 from labkit.state.diff import Change, differences
 from labkit.state.text import brief, cut, listed, readable
@@ -22,10 +24,6 @@ from labkit.state.values import MISSING, is_private, is_same
 
 MESSAGE_MAX, LATER_MAX, VALUE_MAX = 150, 110, 60
 DIFFERS = "(different in the omitted part)"
-_INTERNAL_COUNTER = re.compile(r"\w+\._\w+ \d+→\d+")
-"""Matches an update such as ``log._commit 3→4``, which is the bookkeeping of given code."""
-_GUESS = re.compile(r"\. Before that, .*| \(\S+ has restarted during this run\)|\. [^.]* or reordered\.")
-"""Matches the hints that help a student to look for an unknown bug. On a sheet, they suggest wrong causes."""
 
 
 class Contrast(TypedDict):
@@ -36,43 +34,66 @@ class Contrast(TypedDict):
     both: list[str]
     attributes: list[str]
     """The names of the attributes that differ afterwards."""
+    unsaved: list[str]
+    """The names that only the submitted code saves."""
+    new_messages: list[str]
+    """The classes of the messages that only the changed code sends."""
     later: str
     """If the step sends the same messages in both versions, a later step that does not."""
 
 
+def wording_for(limit: int = MESSAGE_MAX) -> Wording:
+    """Return a sheet's wording, with `limit` characters for each message."""
+    return Wording(message=partial(readable, limit=limit), value=partial(readable, limit=VALUE_MAX))
+
+
 def input_of(event: Event, limit: int = MESSAGE_MAX) -> str:
     """Describe the event that runs a handler."""
-    if event.kind == "deliver":
-        return f"{event.node} receives {readable(event.data, limit)} from {event.peer}"
-    if event.kind == "timer":
-        return f"{event.node}'s timer {readable(event.data, VALUE_MAX)} fires"
-    if event.kind == "invoke":
-        f, *given = event.data
-        arguments = ", ".join(readable(one, CALL_MAX) for one in given if one is not None)
-        return f"{event.node} invokes {f}({arguments})"
-    return f"{event.node} {'restarts' if event.id > 1 else 'starts'}"
+    return replace(wording_for(limit), value=partial(readable, limit=CALL_MAX)).sentence(event)
+
+
+def lines_of(
+    effects: Iterable[Effect], limit: int, is_wanted: Callable[[EffectLine], bool] = lambda _: False
+) -> list[EffectLine]:
+    """Describe effects in order, with `limit` characters for each message."""
+    wording = wording_for(limit)
+
+    def describe(event: Event) -> str:
+        is_long = event.kind == "error" or (event.kind == "save" and len(event.data) > 1)
+        return Describer()(event) if is_long else wording.effect(event)
+
+    events = events_of(filter(_is_action, effects), "")
+    return effect_lines(events, describe, is_wanted=is_wanted, format_message=wording.message)
 
 
 def effects_of(effects: Iterable[Effect], limit: int = MESSAGE_MAX) -> list[str]:
-    """Describe effects in order. Equal messages to several nodes are combined."""
-    receivers: dict[str, list[str]] = {}
-    for effect in effects:
-        for text in _texts(effect, limit):
-            receivers.setdefault(text, []).extend(effect[1:2] if effect[0] == "send" else ())
-    return [f"{text} to {', '.join(dict.fromkeys(ids))}" if ids else text for text, ids in receivers.items()]
+    """Return the texts of ``lines_of``."""
+    return [line.text for line in lines_of(effects, limit)]
+
+
+def _is_action(effect: Effect) -> bool:
+    """Whether a handler did this. A program's own facts only restate its state."""
+    if effect[0] == "fact":
+        return is_report(effect[1], effect[2])
+    return effect[0] != "print"
 
 
 def updates_of(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> dict[str, str]:
     """Describe the changes to a node's attributes. Map each description to the name of its attribute."""
-    if not (before.attributes and after.attributes):  # a state was not recorded
-        return {}
-    updates = {as_words(change): attribute_of(change[0]) for change in changes(before, after, about)}
-    return {text: name for text, name in updates.items() if not _INTERNAL_COUNTER.fullmatch(text)}
+    return {as_words(change): attribute_of(change[0]) for change in changes_of(before, after, about).listed}
 
 
-def first_line(message: str) -> str:
-    """Return the first line of a check's message, without its guesses about the cause."""
-    return _GUESS.sub("", message.partition("\n")[0])
+def changes_of(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> StateChanges:
+    """Return the changes to a node's attributes, if both states were recorded."""
+    if not (before.attributes and after.attributes):
+        return StateChanges((), 0)
+    return state_changes(before, after, about, _is_internal_counter)
+
+
+def _is_internal_counter(change: Change) -> bool:
+    """Whether a change is like ``log._commit 3→4``, which is the bookkeeping of given code."""
+    is_private_field = len(change.path) == 2 and str(change.path[1]).startswith("_")
+    return is_private_field and type(change.old) is type(change.new) is int
 
 
 def joined(items: Sequence[str], limit: int) -> str:
@@ -82,7 +103,7 @@ def joined(items: Sequence[str], limit: int) -> str:
     """
     seen, turns = Counter[str](), {}
     for place, item in enumerate(items):
-        kind = re.sub(r"\d", "", re.split(r"[(\[=]", item)[0])
+        kind = kind_of_result(item)
         turns[place] = seen[kind]
         seen[kind] += 1
     kept = sorted(turns, key=turns.__getitem__)
@@ -135,7 +156,7 @@ def contrast(changed: Call, submitted: Call, earlier: Iterable[Call] = ()) -> Co
         *([] if ends_alike else _ending(changed)),
         *(text for one in state for text in _left(one, one.new)),
     ]
-    shared = effects_of(sorted(_without(new, only_new), key=_importance))
+    shared = effects_of(_without(new, only_new))
     return Contrast(
         submitted=old_texts,
         changed=[f"{text} {DIFFERS}" if text in old_texts else text for text in new_texts],
@@ -145,6 +166,8 @@ def contrast(changed: Call, submitted: Call, earlier: Iterable[Call] = ()) -> Co
             *common,
         ],
         attributes=attributes,
+        unsaved=[name for name, _ in _saved(only_old)],
+        new_messages=[type(effect[2]).__name__ for effect in only_new if effect[0] == "send"],
         later="",
     )
 
@@ -190,41 +213,13 @@ def later_difference(changed: Sequence[Call], submitted: Sequence[Call]) -> str:
     return ""
 
 
-def _importance(effect: Effect) -> int:
-    return {"fact": 0, "send": 1, "save": 2}.get(effect[0], 3)
-
-
-def _texts(effect: Effect, limit: int) -> Iterator[str]:
-    match effect:
-        case "send", _, message:
-            yield f"sends {readable(message, limit)}"
-        case "save", fields:
-            yield from (f"saves {name} = {readable(value, VALUE_MAX)}" for name, value in fields.items())
-        case "set_timer", name, *_:
-            yield f"sets timer {readable(name, VALUE_MAX)}"
-        case "cancel_timer", name:
-            yield f"cancels timer {readable(name, VALUE_MAX)}"
-        case "fact", _, report if hasattr(report, "entry"):  # from a replicated log that a lab provides
-            yield f"applies the log entry {readable(report.entry, limit)}"
-        case "fact", (str(), str(), int(), int()), report if is_message(report):  # from ``trace_report``
-            yield f"reports {readable(report, limit)}"
-        case "ok", _, result:
-            yield f"completes its operation with the result {readable(result, VALUE_MAX)}"
-        case "fail", _:
-            yield "reports that its operation failed"
-        case "info", _:
-            yield "gives up on its operation"
-        case "error", text:
-            yield f"raises {cut(text.partition(':')[0], VALUE_MAX)}"
-
-
 def _single(effects: Iterable[Effect]) -> list[Effect]:
-    """Split each save into its fields, and leave out the effects that have no description."""
+    """Split each save into its fields, and leave out prints and facts."""
     single: list[Effect] = []
     for effect in effects:
         if effect[0] == "save":
             single += [("save", {name: value}) for name, value in effect[1].items()]
-        elif any(_texts(effect, VALUE_MAX)):
+        elif _is_action(effect):
             single.append(effect)
     return single
 

@@ -118,7 +118,7 @@ class ServedNode:
         self.handle = self.program.handle(role, id, peers, system, seed)
         return self.handle.start(dict(storage), incarnation, now_us)
 
-    def _effects(self, effects: list[Effect]) -> bytes:
+    def _effects(self, effects: list[Any]) -> bytes:
         encoded: list[Any] = []
         for effect in effects:
             kind = effect[0]

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import json
 import struct
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
@@ -83,7 +83,8 @@ def encodable(text: str) -> str:
 
 def write_effect(effect: Effect) -> list[Any]:
     """Encode an effect as a list of JSON values."""
-    kind, *rest = effect
+    kind = effect[0]
+    rest: Sequence[Any] = effect[1:]
     if kind == "send":
         return [kind, rest[0], encode(rest[1])]
     if kind == "save":
@@ -188,7 +189,7 @@ def read_name(raw: Any) -> str:
     return raw
 
 
-def _read_effect(raw: Any, expected: Expected, value: Callable[[Any], Any]) -> Effect | None:
+def _read_effect(raw: Any, expected: Expected, value: Callable[[Any], Any]) -> Any:
     """Validate an effect's arguments. Return None if its kind or its number of arguments is wrong."""
     match raw:
         case "send", peer, body:

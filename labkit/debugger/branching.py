@@ -7,11 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
-from typing import Any, NamedTuple, get_args
+from typing import Any, NamedTuple, cast, get_args
 
 from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError, NodeState, Step
 from labkit.debugger.timeline import Timeline
+from labkit.nodes.events import Kind
 from labkit.nodes.formatting import brief
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
@@ -127,7 +128,7 @@ def _move_message(stepper: Stepper, kind: str, number: int) -> Step:
         link = (other for other in stepper.in_flight.values() if other[2:4] == sent[2:4])
         if stepper.system.fifo and (oldest := next(link)).id != number:
             raise DebuggerError(f"this link is FIFO: deliver or drop message #{oldest.id} first")
-    return stepper.take(kind, data=number)
+    return stepper.take("deliver" if kind == "deliver" else "drop", data=number)
 
 
 def _act_on_node(stepper: Stepper, method: str, node: NodeId, argument: Any = None) -> list[Step]:
@@ -150,7 +151,7 @@ def _act_on_node(stepper: Stepper, method: str, node: NodeId, argument: Any = No
     if method == "restart":  # a FIFO link loses the messages sent to the node while it was down
         lost = [n for n, sent in stepper.in_flight.items() if sent.peer == node and stepper.system.fifo]
         return [*(stepper.take("drop", data=number) for number in lost), stepper.take("start", node)]
-    return [stepper.take(method, node, argument)]
+    return [stepper.take(cast(Kind, method), node, argument)]
 
 
 def _expect_status(stepper: Stepper, node: NodeId, *allowed: str) -> None:

@@ -13,6 +13,7 @@ from typing import Any
 
 from labkit.debugger.steps import NodeState, Numbering, Step
 from labkit.nodes import network_change
+from labkit.nodes.events import Kind
 from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.program import Program
@@ -146,7 +147,7 @@ class Stepper(Runtime):
 
     # -- new steps ------------------------------------------------------------------------------
 
-    def take(self, kind: str, node: NodeId = "", data: Any = None) -> Step:
+    def take(self, kind: Kind, node: NodeId = "", data: Any = None) -> Step:
         """Execute a new step. The caller must have checked that the step is possible.
 
         `data` is the message number for a delivery or drop, the name of a timer, or the disk ``Damage`` for a
@@ -177,7 +178,7 @@ class Stepper(Runtime):
         self._advance(due[0])
         return self.take(*due[1:])
 
-    def _pending(self) -> Iterator[tuple[int, str, NodeId, Any]]:
+    def _pending(self) -> Iterator[tuple[int, Kind, NodeId, Any]]:
         for number, sent in self.in_flight.items():
             member = self._members[sent.peer or ""]
             is_lost = not member.up or (sent.node, sent.peer) in self._cuts

@@ -1,4 +1,4 @@
-"""Split a trace into numbered steps. A step is one event, such as a delivery or a crash, with its effects.
+"""The steps of a trace (see ``nodes/steps.py``) as the debugger shows them: numbered, and with node states.
 
 Steps that run a handler are numbered as in a check's report. Faults and lost messages between
 steps 120 and 121 are numbered 120a, 120b and so on.
@@ -9,20 +9,19 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, NamedTuple
 
 from labkit.nodes.formatting import brief
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import Ends, NetworkChange
-from labkit.nodes.plain import counted
+from labkit.nodes.steps import steps_in
 from labkit.nodes.system import Call
-from labkit.nodes.trace import HANDLERS, Event, Trace
+from labkit.nodes.trace import FAULTS, HANDLERS, Event, Trace
+from labkit.nodes.wording import CRASHES_IN_HANDLER, Wording
 from labkit.state.declaration import Display, Snapshot
 from labkit.state.diff import Change, differences
 from labkit.state.text import UNLIMITED, text
-
-FAULTS = ("crash", "pause", "resume", "net")
 
 
 class DebuggerError(ValueError):
@@ -126,34 +125,16 @@ class Step:
 
         The event's message is truncated to `limit` characters, or summarized if `limit` is None.
         """
-        event, node = self.event, self.node
-        if event.kind in ("deliver", "drop"):
-            message = brief(event.data) if limit is None else text(event.data, limit)
-            title = f"{node} receives {message} from {event.peer}"
-            title = title if event.kind == "deliver" else f"{message} from {event.peer} to {node} is lost"
-        else:
-            title = f"{node}'s timer {text(event.data)} fires" if event.kind == "timer" else _sentence(event)
+        wording = Wording(message=brief, value=text) if limit is None else _wording(limit)
+        title = wording.sentence(self.event)
+        if self.crash:
+            title += CRASHES_IN_HANDLER
         lost = dict.fromkeys(f"{type(e.data).__name__} to {e.node}" for e in self.effects if e.kind == "drop")
-        title += ", and crashes in the handler" if self.crash else ""
         return f"{title} (lost: {', '.join(lost)})" if lost else title
 
     def describe_effect(self, event: Event, limit: int = 200) -> str:
         """Describe one of the step's effects in a single line."""
-        if event.kind == "send":
-            return f"sends #{event.id} to {event.peer}: {text(event.data, limit)}"
-        if event.kind == "drop":
-            return f"message #{event.id} from {event.peer} to {event.node} is lost"
-        if event.kind == "save":
-            return f"saves {', '.join(event.data)}"
-        if event.kind == "set_timer":
-            name, least, most = event.data
-            upper = f" to {most / 1000:g}" if most != least else ""
-            return f"sets timer {text(name)} for {least / 1000:g}{upper} ms"
-        if event.kind == "crash":
-            return f"crashes after {counted(event.id, 'effect')}; the handler's other effects never happen"
-        if event.kind in ("print", "error", "note"):
-            return {"print": "prints ", "error": "raises ", "note": ""}[event.kind] + str(event.data)
-        return _sentence(event).removeprefix(f"{event.node} ")
+        return _wording(limit).numbered_effect(event)
 
     def details(self, limit: int = 200) -> Iterator[str]:
         """Yield one line of text for each of the step's changes and effects."""
@@ -171,8 +152,9 @@ class Step:
         return f"step {self.number}{when}: {self.title()}"
 
 
-def _sentence(event: Event) -> str:
-    return str(event._replace(time_us=None)).strip()
+def _wording(limit: int) -> Wording:
+    formatted = partial(text, limit=limit)
+    return Wording(message=formatted, value=formatted)
 
 
 class Numbering:
@@ -206,19 +188,14 @@ class Numbering:
 def split(trace: Trace, details: Mapping[int, Any]) -> tuple[list[Step], list[int]]:
     """Split `trace` into steps without node states. Also return the step index of each trace event."""
     steps: list[Step] = []
-    owners: list[int] = []
-    latest: dict[NodeId, int] = {}  # each node's latest step; a real cluster interleaves nodes' events
-    for row, event in enumerate(trace):
-        owner = _owner(event, steps, latest)
-        if owner is None:
-            owner = latest[event.node] = len(steps)
-            steps.append(Step(0, event, [], details.get(row), row))
-        else:
-            steps[owner].effects.append(event)
-        owners.append(owner)
+    owners = [0] * len(trace)
     numbering = Numbering()
-    for step in steps:
+    for index, grouped in enumerate(steps_in(trace)):
+        step = Step(0, grouped.event, grouped.effects, details.get(grouped.row), grouped.row)
         step.number = numbering.next(step)
+        steps.append(step)
+        for row in grouped.rows:
+            owners[row] = index
     _add_cuts(steps, trace.unlogged_heals)
     return steps, owners
 
@@ -233,22 +210,6 @@ def _add_cuts(steps: list[Step], unlogged_heals: Mapping[int, list[Event]]) -> N
             cuts = step.cuts = frozenset() if rest is None else rest.links
         if step.event.kind == "net" and step.detail:
             cuts = step.cuts = step.detail[0]
-
-
-def _owner(event: Event, steps: list[Step], latest: Mapping[NodeId, int]) -> int | None:
-    """Return the index of the step that caused `event`, or None if `event` begins a new step."""
-    if event.kind == "drop":
-        if not steps:
-            return None
-        last = steps[-1]
-        previous = last.effects[-1] if last.effects else last.event
-        is_lost_at_once = (previous.kind, previous.node, previous.id) == ("send", event.peer, event.id)
-        is_crash = last.event.time_us == event.time_us and (last.event.kind == "crash" or last.crash)
-        is_disconnected = is_crash and last.node in (event.node, event.peer)
-        return len(steps) - 1 if is_lost_at_once or is_disconnected else None
-    if event.kind in HANDLERS or (event.kind in FAULTS and event.data != "within"):
-        return None
-    return latest.get(event.node)
 
 
 def with_logged_states(steps: list[Step], known: Mapping[NodeId, NodeState]) -> list[Step]:

@@ -188,10 +188,10 @@ class View:
     def _step(self, step: Step) -> dict[str, Any]:
         debugger, event = self.debugger, step.event
         shown = [one for one in step.changes if not self._is_hidden(step.node, one.path)]
-        changes = [change.describe(DETAIL_LENGTH) for change in shown[: MAX_LINES + 1]]
+        changes = [change.describe(DETAIL_LENGTH) for change in shown[:MAX_LINES]]
         if hidden := len(step.changes) - len(shown):
             changes.append(f"({counted(hidden, 'change')} to private fields)")
-        changes += [f"storage {c.describe(DETAIL_LENGTH)}" for c in step.storage_changes[: MAX_LINES + 1]]
+        changes += [f"storage {c.describe(DETAIL_LENGTH)}" for c in step.storage_changes[:MAX_LINES]]
         effects = [
             (
                 cut(step.describe_effect(effect, DETAIL_LENGTH), 4 * DETAIL_LENGTH),
@@ -202,14 +202,14 @@ class View:
         sent = (
             debugger.timeline.sends.get((event.peer, event.id)) if event.kind in ("deliver", "drop") else None
         )
-        is_cut = max(len(changes), len(step.effects)) > MAX_LINES
+        change_count = len(shown) + bool(hidden) + len(step.storage_changes)
         return {
             "heading": f"Step {step.number}" + (f" at {_time(step)}" if step.time_ms is not None else ""),
             "title": step.title(4 * DETAIL_LENGTH),
             "sentAt": sent and str(debugger.timeline.steps[sent[0]].number),
             "changes": changes[:MAX_LINES],
             "effects": effects,
-            "more": "Some lines are left out. In Python, step.full_text has them all." * is_cut,
+            "more": _left_out(change_count - MAX_LINES, len(step.effects) - MAX_LINES),
         }
 
     def _is_hidden(self, node: NodeId, path: Path) -> bool:
@@ -325,3 +325,12 @@ def button_html(open_debugger: Callable[[], Session]) -> str:
     except ImportError:  # no anywidget
         return ""
     return place_in_html(lambda: debugger_view(View(open_debugger)))
+
+
+def _left_out(changes: int, effects: int) -> str:
+    """Count the changes and effects that the page has no room for."""
+    counts = {"more change": changes, "more effect": effects}
+    texts = [counted(count, noun) for noun, count in counts.items() if count > 0]
+    if not texts:
+        return ""
+    return f"Left out: {' and '.join(texts)}. In Python, step.full_text has them all."

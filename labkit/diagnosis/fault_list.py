@@ -9,7 +9,7 @@ from itertools import islice
 from labkit.diagnosis.excerpt import Excerpt
 from labkit.nodes.facts import STORM
 from labkit.nodes.formatting import brief, cut
-from labkit.nodes.network_change import NORMAL_RATE, Ends, NetworkChange
+from labkit.nodes.network_change import Ends, NetworkChange
 from labkit.nodes.trace import ID, KIND, NODE, TIME, Event
 from labkit.runs.fault_names import fault_counts
 from labkit.runs.interception import INTERCEPTION
@@ -43,7 +43,7 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
         else:
             is_elsewhere = all(run.trace[one.row].node not in nodes for one in group)
         is_hidden = first.kind in MESSAGE_FAULTS and excerpt.step_at(first.row) not in excerpt.steps
-        is_repair = first.kind == "clock" and NORMAL_RATE in run.trace[first.row].data
+        is_repair = first.kind == "clock" and run.trace[first.row].data.action == "normal clock"
         return is_hidden or is_repair, is_elsewhere, min(abs(first.row - row) for row in rows)
 
     def line(group: list[Injected]) -> str:
@@ -133,7 +133,7 @@ def _lift_time(run: ScriptedSimulation, row: int) -> int | None:
     """Return the time at which the message rule that was added at `row` is lifted, or None."""
     rule = run.trace[row].data
     changes = (event for _, event in _network_changes(run, row))
-    return next((e.time_us for e in changes if e.data.action == "lift" and e.data.rule == rule), None)
+    return next((e.time_us for e in changes if e.data.rule == rule), None)
 
 
 def _heal_time(run: ScriptedSimulation, group: Sequence[Injected]) -> int | None:

@@ -10,13 +10,15 @@ from dataclasses import dataclass, field
 from itertools import zip_longest
 from typing import Any
 
+from labkit.nodes.counterexample import Step
 from labkit.nodes.handle import Handle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.program import Program
-from labkit.nodes.trace import HANDLERS, Event, Trace, event_of
+from labkit.nodes.steps import steps_in
+from labkit.nodes.trace import EFFECTS, Event, Trace
 from labkit.state.declaration import Snapshot
 from labkit.state.diff import changed_keys, differences
 
@@ -83,7 +85,7 @@ class RunStep:
     `cause` is the step that sent the message or set the timer that triggered this step, and `previous` is the
     same node's preceding step. `intended` lists all effects (sends, saves, ...) that the handler returned; if
     the node crashed in this step, only the first `cut` effects were applied. `state` is the node's
-    state after the step, or is empty if it was not recorded. `deliveries` and `timeouts` are the
+    state after the step, or is empty unless it `has_state`. `deliveries` and `timeouts` are the
     steps that this step caused. `lost` lists the drop events of messages that were sent in this step and
     never arrived. `only_counts` marks a periodic timer that does nothing but change numbers, as a tick does.
     """
@@ -104,6 +106,24 @@ class RunStep:
     cut: int | None = None
     leaders_before: tuple[NodeId, ...] = ()
     leaders_after: tuple[NodeId, ...] = ()
+    has_state: bool = False
+
+    @property
+    def call(self) -> Step:
+        """The handler call, as a step of a counterexample."""
+        event = self.event
+        is_first_boot = event.kind == "start" and not self.is_restart
+        return Step(event.kind, event.node, event.peer, () if is_first_boot else event.data, self.cut)
+
+    @property
+    def message_id(self) -> int:
+        """The id of the message that the step delivers, or 0."""
+        return self.event.id if self.event.kind == "deliver" else 0
+
+    @property
+    def at_ms(self) -> float:
+        """The step's time, to a tenth of a millisecond."""
+        return round((self.event.time_us or 0) / 1000, 1)
 
     @property
     def node(self) -> NodeId:
@@ -181,39 +201,63 @@ def interleaved(lists: Iterable[Iterable[RunStep]]) -> Iterator[RunStep]:
 
 def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
     """Build the steps of a run from its trace and the handler calls that `watched` recorded."""
-    steps: list[RunStep] = []
-    latest: dict[NodeId, RunStep] = {}
-    causes: dict[Any, RunStep] = {}
-    delivered: set[int] = set()
-    for row, event in enumerate(map(event_of, trace.rows)):
-        kind, node = event.kind, event.node
-        if kind in HANDLERS:
-            if len(steps) == len(watched.calls):  # the handler did not return
-                break
-            intended, state = watched.calls[len(steps)]
-            step = RunStep(len(steps) + 1, row, event, intended, state, previous=latest.get(node))
-            if kind == "deliver":
-                step.cause, step.is_duplicate = causes[event.id], event.id in delivered
-                step.cause.deliveries.append(step)
-                delivered.add(event.id)
-            elif kind == "timer":
-                step.cause = causes[node, event.data]
-                step.cause.timeouts.append(step)
-            steps.append(step)
-            latest[node] = step
-        elif kind == "drop":
-            causes[event.id].lost.append(event)
-        elif kind == "crash" and event.data == "within":
-            latest[node].cut = event.id
-        elif node in latest and kind not in ("crash", "pause", "resume", "note"):
-            latest[node].effects.append(event)
-            if kind in ("send", "set_timer"):
-                causes[event.id if kind == "send" else (node, event.data[0])] = latest[node]
-    for step in steps:
-        step.lost = [event for event in step.lost if event.id not in delivered]
+    steps = linked_steps(trace, len(watched.calls))  # the last handler may not have returned
+    for step, (intended, state) in zip(steps, watched.calls, strict=False):
+        step.intended = intended
+        step.state = state
+        step.has_state = watched.with_states
         step.only_counts = _only_counts(step)
     _add_leaders(steps, trace)
     return steps
+
+
+def linked_steps(trace: Trace, count: int | None = None) -> list[RunStep]:
+    """Return the first `count` handler calls of a simulation with their causes and losses, but no states."""
+    calls = [call for call in steps_in(trace) if call.runs_handler][:count]
+    unknown = Snapshot()
+    links = _Links()
+    steps = []
+    for number, call in enumerate(calls, 1):
+        effects = [event for event in call.effects if event.kind in EFFECTS]
+        step = RunStep(number, call.row, call.event, [], unknown, effects=effects, cut=call.cut)
+        links.add(step)
+        steps.append(step)
+    for drop in trace.of_kind("drop"):
+        links.add_loss(drop)
+    return steps
+
+
+class _Links:
+    """Links each step to its node's previous step, and to the step that caused it."""
+
+    def __init__(self) -> None:
+        self._latest: dict[NodeId, RunStep] = {}
+        self._senders: dict[int, RunStep] = {}
+        self._timer_setters: dict[tuple[NodeId, Any], RunStep] = {}
+        self._delivered: set[int] = set()
+
+    def add(self, step: RunStep) -> None:
+        event = step.event
+        step.previous = self._latest.get(event.node)
+        self._latest[event.node] = step
+        if event.kind == "deliver":
+            step.cause = self._senders[event.id]
+            step.cause.deliveries.append(step)
+            step.is_duplicate = event.id in self._delivered
+            self._delivered.add(event.id)
+        elif event.kind == "timer":
+            step.cause = self._timer_setters[event.node, event.data]
+            step.cause.timeouts.append(step)
+        for effect in step.effects:
+            if effect.kind == "send":
+                self._senders[effect.id] = step
+            elif effect.kind == "set_timer":
+                self._timer_setters[event.node, effect.data[0]] = step
+
+    def add_loss(self, drop: Event) -> None:
+        """Note a lost message, unless a copy of it arrived."""
+        if drop.id in self._senders and drop.id not in self._delivered:
+            self._senders[drop.id].lost.append(drop)
 
 
 def _only_counts(step: RunStep) -> bool:

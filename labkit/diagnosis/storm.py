@@ -8,15 +8,15 @@ describes the first round of the cycle instead.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import islice, takewhile
 from typing import Any, NamedTuple
 
-from labkit.nodes.counterexample import Step
+from labkit.diagnosis.step_recorder import RunStep, linked_steps
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import is_message
-from labkit.nodes.trace import HANDLERS, Event, Trace, event_of
+from labkit.nodes.trace import Trace
 from labkit.state.values import fields_of
 
 LAST_STEPS = 300
@@ -27,19 +27,10 @@ ROUND_MAX = 6
 """The maximum number of steps that are shown of one round."""
 
 
-class ChainStep(NamedTuple):
-    """A step in a chain of causes. `number` counts from 1, and the `cause` of a chain's first step is 0."""
-
-    number: int
-    event: Event
-    kind: Any
-    cause: int
-
-
 class Storm(NamedTuple):
     """The first `round` of a cycle, and the `share` of the later steps that are of the same kinds."""
 
-    round: Sequence[ChainStep]
+    round: Sequence[RunStep]
     share: float
 
     @property
@@ -55,82 +46,66 @@ class Storm(NamedTuple):
             f"began at step {first.number}, at {(first.event.time_us or 0) / 1000:,.0f} ms, and such steps "
             f"are {self.share:.0%} of all later ones:"
         )
-        steps = [Step(one.event.kind, one.event.node, one.event.peer, one.event.data) for one in self.round]
+        steps = [replace(step.call, cut=None) for step in self.round]
         nodes = tuple(dict.fromkeys(step.node for step in steps))
         return replace(violation, what="\n".join([summary, *map(str, steps)]), about=nodes)
 
 
 def storm_in(trace: Trace) -> Storm | None:
     """Return the cycle that dominates the end of `trace`, or None if no chain of causes repeats itself."""
-    steps = _steps(trace)
-    last = list(steps.values())[-LAST_STEPS:]
-    votes = Counter(kinds for step in last if (kinds := _recurring_kinds(steps, step)))
+    steps = linked_steps(trace)
+    last = steps[-LAST_STEPS:]
+    votes = Counter(filter(None, map(_recurring_kinds, last)))
     if not votes:
         return None
     kinds = votes.most_common(1)[0][0]
-    lengths = {0: 0}
-    for step in steps.values():
-        lengths[step.number] = lengths[step.cause] + 1 if step.kind in kinds else 0
-    end = max(last, key=lambda step: lengths[step.number])
-    chain = list(islice(_causes(steps, end), lengths[end.number]))[::-1]
+    lengths: dict[RunStep | None, int] = {None: 0}
+    for step in steps:
+        lengths[step] = lengths[step.cause] + 1 if _kind(step) in kinds else 0
+    end = max(last, key=lengths.__getitem__)
+    chain = list(islice(end.causes(), lengths[end]))[::-1]
     if not chain:
         return None
     first_round = _first_round(chain)
-    later = list(steps.values())[first_round[0].number - 1 :]
-    return Storm(first_round, sum(step.kind in kinds for step in later) / len(later))
+    later = steps[first_round[0].number - 1 :]
+    return Storm(first_round, sum(_kind(step) in kinds for step in later) / len(later))
 
 
-def _steps(trace: Trace) -> dict[int, ChainStep]:
-    steps: dict[int, ChainStep] = {}
-    causes: dict[Any, int] = {}
-    for event in map(event_of, trace.rows):
-        if event.kind == "send":
-            causes[event.id] = len(steps)
-        elif event.kind == "set_timer":
-            causes[event.node, event.data[0]] = len(steps)
-        elif event.kind in HANDLERS:
-            key = {"deliver": event.id, "timer": (event.node, event.data)}.get(event.kind)
-            number = len(steps) + 1
-            steps[number] = ChainStep(number, event, (event.kind, type(event.data)), causes.get(key, 0))
-    return steps
+def _kind(step: RunStep) -> tuple[str, type]:
+    return step.event.kind, type(step.event.data)
 
 
-def _causes(steps: dict[int, ChainStep], step: ChainStep) -> Iterator[ChainStep]:
-    """Yield `step`, its cause, the cause of that step, and so on."""
-    yield step
-    while step.cause:
-        yield (step := steps[step.cause])
-
-
-def _recurring_kinds(steps: dict[int, ChainStep], step: ChainStep) -> frozenset[Any]:
+def _recurring_kinds(step: RunStep) -> frozenset[Any]:
     """Return the kinds that recur among a step's causes. Timers count only if messages alone do not recur."""
-    causes = list(islice(_causes(steps, step), CAUSES_MAX))
+    causes = list(islice(step.causes(), CAUSES_MAX))
     for chain in takewhile(lambda one: one.event.kind == "deliver", causes), causes:
-        counts = Counter(one.kind for one in chain)
+        counts = Counter(map(_kind, chain))
         if kinds := frozenset(kind for kind, count in counts.items() if count >= REPEATS_MIN):
             return kinds
     return frozenset()
 
 
-def _first_round(chain: Sequence[ChainStep]) -> Sequence[ChainStep]:
+def _first_round(chain: Sequence[RunStep]) -> Sequence[RunStep]:
     """Return the first round that the next one repeats. Earlier rounds may have made progress.
 
     Fields that still differ between the last two rounds, such as a request id, are ignored.
     """
-    kinds = [step.kind for step in chain]
+    kinds = [_kind(step) for step in chain]
     tail = kinds[-CAUSES_MAX:]
     size = next((n for n in range(1, ROUND_MAX) if tail[n:] == tail[:-n]), ROUND_MAX)
     last_rounds = zip(chain[-2 * size : -size], chain[-size:], strict=False)
     ignored = {name for one, other in last_rounds for name in _differing_fields(one, other)}
     for start in range(len(chain) - 2 * size + 1):
         pairs = zip(chain[start : start + size], chain[start + size : start + 2 * size], strict=True)
-        if all(one.kind == other.kind and _differing_fields(one, other) <= ignored for one, other in pairs):
+        if all(
+            _kind(one) == _kind(other) and _differing_fields(one, other) <= ignored for one, other in pairs
+        ):
             return chain[start : start + size]
     return chain[:size]
 
 
-def _differing_fields(one: ChainStep, other: ChainStep) -> set[tuple[Any, str]]:
-    if one.kind != other.kind or not is_message(one.event.data):
+def _differing_fields(one: RunStep, other: RunStep) -> set[tuple[Any, str]]:
+    if _kind(one) != _kind(other) or not is_message(one.event.data):
         return set()
     others = fields_of(other.event.data)
-    return {(one.kind, name) for name, value in fields_of(one.event.data).items() if value != others[name]}
+    return {(_kind(one), name) for name, value in fields_of(one.event.data).items() if value != others[name]}

@@ -1,4 +1,4 @@
-"""Describe a failed simulation: selected steps, the point at which progress stopped, and the final state.
+"""Summarize a failed simulation: the point at which progress stopped, and the final state.
 
 An ``Excerpt`` selects the steps. Its *subject values* are the values that the failure is about, such as a
 key.
@@ -8,111 +8,33 @@ from __future__ import annotations
 
 import textwrap
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from labkit.diagnosis.excerpt import Excerpt
+from labkit.diagnosis.excerpt_steps import formatted_step
 from labkit.diagnosis.fault_list import milliseconds
 from labkit.diagnosis.step_recorder import RunStep, State
-from labkit.nodes.counterexample import FormattedStep, Step
-from labkit.nodes.formatting import attribute_of, brief, changes, other_messages, sendings
+from labkit.nodes.counterexample import Step
+from labkit.nodes.formatting import brief
 from labkit.nodes.handle import view
 from labkit.nodes.history import Operation
 from labkit.nodes.plain import counted
-from labkit.nodes.printing import printed_by
 from labkit.nodes.trace import Event
 from labkit.runs.scripted import ScriptedSimulation
 from labkit.state.declaration import Snapshot
 from labkit.state.text import SHORT_MAX, VALUE_MAX, listed, readable
 from labkit.state.values import Text, is_same, public
 
-SENDS_SHOWN, NODES_SHOWN, STATE_MAX = 2, 3, 150
+NODES_SHOWN = 3
+STATE_MAX = 150
 STORM_STATE_LINES, STORM_STATE_COLUMNS = 4, 100
 """The space for one node's state at the beginning of a message storm."""
-
-
-def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
-    """Describe one step for the report: its state changes, its effects, and the faults that hit it."""
-    event = step.event
-    gone = [(brief(value), "", f"is gone from {step.node}") for value in excerpt.dropped_by(step)]
-    news = changes(step.state_before, step.state, about=excerpt.subjects.values) if step.previous else ()
-    if step.node not in excerpt.servers:  # hide a client's private attributes
-        news = tuple(change for change in news if not change[0].startswith("_"))
-    holders = excerpt.subjects.held_in(step.before) | excerpt.subjects.held_in(step.after)
-    news = tuple(
-        sorted(news, key=lambda one: (attribute_of(one[0]) not in holders, one[0] in excerpt.counters))
-    )
-    data = () if event.kind == "start" and not step.is_restart else event.data
-    return FormattedStep(
-        Step(event.kind, step.node, event.peer, data, step.cut),
-        (*gone, *news),
-        tuple(_results(step, excerpt)),
-        "; ".join([*_cycle_note(step, excerpt), *_fault_notes(step)]),
-        round((event.time_us or 0) / 1000, 1),
-        printed_by(step.intended),
-        step.number,
-        step.leaders_before,
-        step.leaders_after,
-    )
-
-
-def _cycle_note(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
-    if step in excerpt.cycle:
-        yield f"CYCLE {excerpt.cycle.index(step) + 1} of {len(excerpt.cycle)}"
-
-
-def _fault_notes(step: RunStep) -> Iterator[str]:
-    if step.is_duplicate:
-        yield "DUPLICATE"
-    receivers: dict[str, list[str]] = {}
-    for one in step.lost:
-        receivers.setdefault(type(one.data).__name__, []).append(one.node)
-    for name, ids in list(receivers.items())[:2]:
-        yield f"LOST: its {name} to {_names(sorted(set(ids)), 40)}"
-    skipped = [] if step.cut is None else [one for one in step.intended if one[0] != "print"][step.cut :]
-    if texts := [text for text in map(_effect, skipped) if text]:
-        yield f"NOT DONE: {', '.join(texts[:3])}"
-
-
-def _results(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
-    sent = sendings((one.peer or "", one.data) for one in step.effects if one.kind == "send")
-    awaited = {step.event.peer, *(one.node for one in step.deliveries if one in excerpt.steps)}
-    shown = sorted(sent, key=lambda one: awaited.isdisjoint(one.peers))[:SENDS_SHOWN]
-    yield from (one for one in sent if one in shown)  # prefer a reply, and messages that the excerpt delivers
-    if omitted := [one for one in sent if one not in shown]:
-        yield other_messages(omitted)
-    if saved := _saved([one.data for one in step.effects if one.kind == "save"]):
-        yield f"saves {saved}"
-    timers = [brief(one.data[0]) for one in step.effects if one.kind == "set_timer"]
-    # A run can stall because messages keep postponing a timeout.
-    postpones = step.event.kind == "deliver" and timers and not (step.timeouts or excerpt.is_unsafe)
-    if step.is_restart or postpones:
-        yield f"sets timer {', '.join(timers[:3])}" if timers else "sets no timer"
-    for one in step.effects:
-        if one.kind in ("ok", "fail", "info"):
-            yield {"ok": f"completes with {brief(one.data)}", "fail": "fails", "info": "gives up"}[one.kind]
-        elif one.kind == "error":
-            yield f"raises {one.data.partition(':')[0]}"
-    is_unchanged = step.after and step.keeps_state and step.cut is None
-    if is_unchanged and not (step.effects or step.is_restart):
-        yield "no effect"
-
-
-def _saved(saves: Sequence[dict[str, Any]]) -> str:
-    return _names(list(dict.fromkeys(name for fields in saves for name in fields)), 60)
 
 
 def _names(names: Sequence[str], limit: int) -> str:
     """Join names with commas. If they do not fit, count those in the middle."""
     return listed(map(Text, names), limit)
-
-
-def _effect(effect: tuple[Any, ...]) -> str:
-    if effect[0] == "send":
-        return f"send {effect[1]} {brief(effect[2])}"
-    if effect[0] == "save":
-        return f"save {_saved([effect[1]])}"
-    return f"set timer {brief(effect[1])}" if effect[0] == "set_timer" else ""
 
 
 def progress_line(run: ScriptedSimulation, excerpt: Excerpt) -> str:

@@ -15,6 +15,8 @@ from labkit.nodes.counterexample import FINAL_STATE, MINIMIZED, Counterexample
 from labkit.nodes.plain import counted
 from labkit.state.tables import Comparison, Origin
 
+HEADINGS = "Step", "Input", "What the node did", "How its state changed"
+CHANGES_SHOWN = 8
 INPUTS_SHOWN = 3
 """A test of one node shows this many of its last inputs. The earlier ones are folded."""
 
@@ -34,10 +36,11 @@ def folded(summary: str, html: str, *, is_open: bool = False) -> str:
 def _of_one_node(example: Counterexample, show_steps: bool) -> Iterator[str]:
     rows = _step_rows(example)
     shown = len(rows) if show_steps else INPUTS_SHOWN
-    headings = "Input", "What the node did"
+    if omitted := max(0, example.events - len(rows)):
+        yield f'<div class="lk-caption">Not shown: {omitted:,} of the {example.events:,} inputs</div>'
     if earlier := rows[:-shown]:
-        yield folded(counted(len(earlier), "earlier input"), _table(earlier, headings))
-    yield _table(rows[-shown:], headings)
+        yield folded(counted(len(earlier), "earlier input"), _table(earlier))
+    yield _table(rows[-shown:])
     if essentials := example.replicas and example.replicas.essentials():
         yield _state(essentials)
 
@@ -60,7 +63,7 @@ def _of_run(example: Counterexample, last: int | None, show_steps: bool) -> Iter
     elif state and diagram:
         yield folded(f"State of the nodes: {', '.join(essentials.field_names if essentials else ())}", state)
     minimized = "".join(_fact(label, text) for label, text in example.summary if label == MINIMIZED)
-    steps = minimized + _table(_step_rows(example), ("Event", "Effects"))
+    steps = minimized + _table(_step_rows(example))
     yield folded(example.heading().capitalize(), steps, is_open=show_steps)
 
 
@@ -77,7 +80,7 @@ def _origin(example: Counterexample, origin: Origin) -> str:
     text, position = f"{origin.when.capitalize()}: {origin.text}", example.position_of(origin.step)
     if not position:
         return f"<div>{escape(text)}</div>"
-    return folded(text, _table([_step_rows(example)[position - 1]], ("Event", "Effects")))
+    return folded(text, _table([_step_rows(example)[position - 1]]))
 
 
 def _other_state(example: Counterexample) -> str:
@@ -95,14 +98,19 @@ def _fact(label: str, text: str) -> str:
 def _step_rows(example: Counterexample) -> list[str]:
     rows = []
     for (number, step), head in zip(example.numbered(), example.heads(), strict=True):
-        effects = ["; ".join(step.details) or "nothing", *(f"printed: {line}" for line in step.printed)]
-        cells = f"<td>{escape(head)}</td><td>{'<br>'.join(map(escape, effects))}</td>"
+        effects = [*step.effect_texts, *(f"printed: {line}" for line in step.printed)]
+        cells = _cell(head.split("\n")) + _cell(effects) + _cell(step.change_texts(CHANGES_SHOWN))
         rows.append(f'<tr><th scope="row">{number}</th>{cells}</tr>')
     return rows
 
 
-def _table(rows: list[str], headings: tuple[str, str]) -> str:
-    head = "".join(f'<th scope="col">{heading}</th>' for heading in ("Step", *headings))
+def _cell(lines: list[str]) -> str:
+    items = "\n".join(f"<div>{escape(line)}</div>" for line in lines)
+    return f"<td>{items}</td>"
+
+
+def _table(rows: list[str]) -> str:
+    head = "".join(f'<th scope="col">{heading}</th>' for heading in HEADINGS)
     return (
         f'<table class="lk-step-table"><thead><tr>{head}</tr></thead><tbody>{"".join(rows)}</tbody></table>'
     )

@@ -103,7 +103,7 @@ def step_labels(scene: Scene) -> list[tuple[int, int, list[list[str]]]]:
     limit = max(28, 200 // len(scene.moments))
     labels = []
     for index, moment in enumerate(scene.moments):
-        lines = [[moment.label], *map(_forms, moment.changes)]
+        lines = [[moment.label], *map(_forms, moment.sent + moment.changes)]
         whole = [[form for form in forms if 0 < len(form) <= limit and "…" not in form] for forms in lines]
         kept = [forms for forms in whole if forms][:LINES_MAX]
         versions = [[forms[0] for forms in kept], [forms[-1] for forms in kept]]

@@ -29,7 +29,7 @@ def _rows(scene: Scene, width: int) -> list[str]:
     timed += [
         (index, 0, _moment_row(scene, moment, width))
         for index, moment in enumerate(scene.moments)
-        if moment.marks or moment.changes or moment.note
+        if moment.marks or moment.changes or moment.sent or moment.note
     ]
     return [row for _, _, row in sorted(timed, key=lambda item: item[:2])]
 

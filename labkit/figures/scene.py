@@ -27,7 +27,7 @@ class Moment:
     - Others: s disk write, d state change, t timer, f fact recorded for invariants, p printed output, n note.
 
     ``label`` names the event in a diagram of steps, unless an arrow already does. ``note`` is the author's
-    own text for the event.
+    own text for the event. ``sent`` has the labels of the messages that are not drawn as arrows.
     """
 
     at: float
@@ -39,6 +39,7 @@ class Moment:
     effects: list[str] = field(default_factory=list)
     label: str = ""
     note: str = ""
+    sent: list[Change] = field(default_factory=list)
 
 
 class Arrow(NamedTuple):

@@ -7,72 +7,54 @@ any peer.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from functools import partial
-from itertools import groupby
 from typing import Any
 
 from labkit.judging.cases import HarnessStep, Taken
 from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.counterexample import FormattedStep, Step
-from labkit.nodes.formatting import Sending, as_words, attribute_of, brief, changes, other_messages, sendings
-from labkit.nodes.history import Operation, call_text
+from labkit.nodes.effect_lines import Describer, effect_lines
+from labkit.nodes.formatting import StateChanges, first_state, state_changes
+from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.nodes.node_state import snapshot_of
-from labkit.nodes.plain import counted
 from labkit.nodes.printing import printed_by
 from labkit.nodes.program import Program, Unwritten
+from labkit.nodes.system import Call
+from labkit.nodes.trace import events_of
 from labkit.state.declaration import Snapshot
-from labkit.state.replicas import is_saved
-from labkit.state.values import MISSING
-
-EFFECTS_SHOWN = 8
-"""A report lists at most this many different messages of one step, and this many of its saves."""
 
 
 class _Transcript:
     """What a failure report needs from a harness. Unlike the harness, it does not keep the node alive."""
 
-    def __init__(self, id: NodeId, storage: dict[str, Any]) -> None:
-        self.id, self.storage = id, storage
-        self.operations: dict[int, Operation] = {}
+    def __init__(self, id: NodeId, storage: dict[str, Any], records_state: bool) -> None:
+        self.id = id
+        self.storage = storage
+        self.records_state = records_state
+        self.calls: dict[int, Call] = {}
 
-    def describe(
-        self, step: Step, before: Snapshot, after: Snapshot, disk: dict[str, Any], effects: list[Effect]
-    ) -> FormattedStep:
+    def describe(self, record: HarnessStep, before: Snapshot) -> FormattedStep:
         """Describe a step for a counterexample. This is only called if the check fails."""
-        sent = _first_messages(sendings(effect[1:] for effect in effects if effect[0] == "send"))
-        changed = changes(before, after) if before.attributes else ()
-        led, leads = ((self.id,) if state.display.leads else () for state in (before, after))
-        note, printed = "; ".join(self._notes(effects, after.attributes, disk)), printed_by(effects)
-        return FormattedStep(
-            step, changed, sent, note, printed=printed, leaders_before=led, leaders_after=leads
+        after = record.state
+        describer = Describer(record.storage, after.attributes, self.calls)
+        effects = effect_lines(events_of(record.effects, self.id), describer)
+        return replace(
+            FormattedStep.of(record.step, effects, self._changes(record, before)),
+            printed=printed_by(record.effects),
+            leaders_before=(self.id,) if before.display.leads else (),
+            leaders_after=(self.id,) if after.display.leads else (),
         )
 
-    def _notes(self, effects: list[Effect], after: Mapping[str, Any], disk: dict[str, Any]) -> Iterator[str]:
-        """Describe saves, ended operations and errors, in order. Of many saves, count those in the middle."""
-        saves = [place for place, effect in enumerate(effects) if effect[0] == "save"]
-        omitted = set(saves[EFFECTS_SHOWN - 3 : -2] if len(saves) > EFFECTS_SHOWN else ())
-        notes = {place: self._note(effect, after, disk) for place, effect in enumerate(effects)}
-        described = (place for place, note in notes.items() if note)
-        for is_omitted, places in groupby(described, lambda place: place in omitted):
-            if is_omitted:
-                yield f"({counted(len(list(places)), 'more save')})"
-            else:
-                yield from (notes[place] for place in places)
-
-    def _note(self, effect: Effect, after: Mapping[str, Any], disk: dict[str, Any]) -> str:
-        if effect[0] == "save":
-            return _saved(effect[1], after, disk)
-        if effect[0] == "error":
-            return f"raises {effect[1].partition(':')[0]}"
-        ends = {"ok": "completes", "fail": "fails", "info": "gives up on"}
-        if effect[0] not in ends:
-            return ""
-        asked = self.operations.get(effect[1])
-        what = call_text(asked) if asked else f"operation {effect[1]}"
-        return f"{ends[effect[0]]} {what}" + (f" with {brief(effect[2])}" if effect[0] == "ok" else "")
+    def _changes(self, record: HarnessStep, before: Snapshot) -> StateChanges | None:
+        if not self.records_state:
+            return None
+        if record.step.kind == "start" and record.incarnation == 1:
+            return first_state(record.state)
+        return state_changes(before, record.state)
 
 
 class NodeHarness:
@@ -101,7 +83,7 @@ class NodeHarness:
         self.now_us = 0
         self._incarnation, self._calls = 0, 0
         self._seen = Snapshot()
-        self._transcript = _Transcript(id, self.storage)
+        self._transcript = _Transcript(id, self.storage, self._records_state)
         is_restart, reserved = self._is_restart(), trial().reserved
         self._boot(Step("start", id, None, None if is_restart else tuple(sorted(storage.items()))))
         reserved[id] = [*reserved.get(id, ()), self._handle] if is_restart else [self._handle]
@@ -128,7 +110,7 @@ class NodeHarness:
         """Invoke an operation on a client node, and return the ``Operation`` for use with ``outcome``."""
         operation = Operation(self._calls, self.id, self.id, f, key, value)
         self._calls += 1
-        self._transcript.operations[operation.id] = operation
+        self._transcript.calls[operation.id] = f, key, value
         step = Step("invoke", self.id, None, (f, key, value))
         self._run_step(step, lambda: self._handle.invoke(operation, self.now_us))
         return operation
@@ -193,10 +175,10 @@ class NodeHarness:
         self.effects = handler()
         if self._records_state:
             self._seen = snapshot_of(self._handle, before)
-        describe = partial(transcript.describe, step, before, self._seen, disk, self.effects)
         record = HarnessStep(
             step, *self._place, self._incarnation, self.now_us, disk, self._seen, self.effects
         )
+        describe = partial(transcript.describe, record, before)
         is_first = step.kind == "start" and step.data is not None
         trial().taken.append(Taken(transcript, is_first, describe, record))
         for effect in self.effects:
@@ -209,8 +191,8 @@ class NodeHarness:
                 self.sent.append((peer, message))
             case "save", fields:
                 self.storage.update(fields)
-            case "set_timer", name, *limits:
-                self.timers[name] = tuple(limits)
+            case "set_timer", name, least_us, most_us:
+                self.timers[name] = least_us, most_us
             case "cancel_timer", name:
                 self.timers.pop(name, None)
             case "ok" | "fail" | "info" as kind, *ended:
@@ -242,26 +224,6 @@ def node_harness(
     `storage` provides the node's initial stored values, as if they had been saved before a crash.
     """
     return NodeHarness(program, role, id, tuple(peers), tuple(clients), storage or {})
-
-
-def _first_messages(sent: tuple[Sending, ...]) -> tuple[str, ...]:
-    """Return a step's messages. If there are too many, keep the first few and count the others."""
-    if len(sent) <= EFFECTS_SHOWN:
-        return sent
-    return (*sent[: EFFECTS_SHOWN - 1], other_messages(sent[EFFECTS_SHOWN - 1 :]))
-
-
-def _saved(fields: Mapping[str, Any], after: Mapping[str, Any], disk: Mapping[str, Any]) -> str:
-    """Describe the changes that saving `fields` makes to the storage `disk`.
-
-    A value is omitted if the node's attribute of the same name (in `after`) already shows it.
-    """
-    parts = dict[str, None]()
-    for change in changes(Snapshot({name: disk.get(name) for name in fields}), Snapshot(fields)):
-        name = attribute_of(change[0])
-        is_shown = name in fields and is_saved(after.get(name, MISSING), fields[name])
-        parts[name if is_shown else as_words(change)] = None
-    return f"saves {', '.join(parts) or 'nothing new'}"
 
 
 # Released names.

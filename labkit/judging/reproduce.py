@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
-from typing import Any
 
 from labkit.judging.cases import HarnessStep, last_case_steps
 from labkit.judging.replayed import Replayed, base_seed_of
 from labkit.judging.verdict import Check, Trial, Verdict, run_trial
 from labkit.judging.watchdog import watched
 from labkit.nodes.counterexample import Counterexample, Step
+from labkit.nodes.events import row_of
 from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.history import History
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
-from labkit.nodes.trace import ENDS, HANDLERS, KIND, Trace
+from labkit.nodes.trace import ENDS, HANDLERS, KIND, Trace, event_of
 from labkit.runs.duplicates import saved_duplicates
 from labkit.runs.explorer import Experiment, schedule_of
 from labkit.runs.runtime import Runtime
@@ -150,20 +150,11 @@ def _step_check(steps: Sequence[HarnessStep], verdict: Verdict) -> FailingRun:
             rows.append((now_us, "invoke", step.node, None, step.data, id))
         else:
             rows.append((now_us, step.kind, step.node, step.source, step.data, 0))
-        for kind, *details in one.effects:
-            if kind in ENDS and (step.node, details[0]) in in_flight:
-                details[0] = in_flight.pop((step.node, details[0]))
-                getattr(history, kind)(*details, time_us=now_us)
-            rows.append((now_us, *_effect_row(kind, step.node, details, len(rows))))
+        for effect in one.effects:
+            event = event_of(row_of(effect, step.node, now_us, message_id=len(rows)))
+            if event.kind in ENDS and (step.node, event.id) in in_flight:
+                event = event._replace(id=in_flight.pop((step.node, event.id)))
+                getattr(history, event.kind)(event.id, *effect[2:], time_us=now_us)
+            rows.append(event)
     violation = Violation(verdict.check.title, verdict.what) if verdict.status == "failed" else None
     return FailingRun("by hand", verdict, violation, trace, history, focus, harness_steps=tuple(steps))
-
-
-def _effect_row(kind: str, node: str, details: list[Any], number: int) -> tuple[Any, ...]:
-    """Convert an effect to a trace row without a timestamp."""
-    if kind == "send":
-        return kind, node, details[0], details[1], number
-    if kind in ENDS:
-        return kind, node, None, details[1] if kind == "ok" else None, details[0]
-    data = tuple(details) if kind in ("set_timer", "fact") else next(iter(details), None)
-    return {"unwritten": "error", "fault": "note"}.get(kind, kind), node, None, data, 0

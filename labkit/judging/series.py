@@ -34,7 +34,9 @@ class Series(ABC):
             self.run(driver, number)
         except CheckViolation as failure:
             if run.violation is None:
-                failure.what = self._with_context(failure.what, run)
+                explained = self.explained(Violation("", failure.what), run)
+                failure.what = explained.what
+                failure.remarks = explained.remarks
                 failure.args = (failure.what,)
             elif run.violation.rule not in (RAISED, STORM, UNWRITTEN):
                 run.violation = self.explained(run.violation, run)
@@ -42,9 +44,10 @@ class Series(ABC):
 
     def explained(self, violation: Violation, run: Runtime) -> Violation:
         """Return `violation` with the context in its message."""
-        return replace(violation, what=self._with_context(violation.what, run))
-
-    def _with_context(self, what: str, run: Runtime) -> str:
-        first, newline, rest = what.partition("\n")
         context = self.context(run)
-        return f"{first.removesuffix('.')}. {context}{newline}{rest}" if context else what
+        if not context:
+            return violation
+        first, newline, rest = violation.what.partition("\n")
+        remark = f". {context}"
+        what = f"{first.removesuffix('.')}{remark}{newline}{rest}"
+        return replace(violation, what=what, remarks=(*violation.remarks, remark))

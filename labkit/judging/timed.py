@@ -17,11 +17,12 @@ from types import FrameType
 from typing import Any, NamedTuple, NoReturn
 
 from labkit.diagnosis.excerpt import Excerpt
+from labkit.diagnosis.excerpt_steps import formatted_step
 from labkit.diagnosis.fault_list import fault_lines
 from labkit.diagnosis.step_recorder import Watched, steps_of
 from labkit.diagnosis.storm import storm_in
 from labkit.diagnosis.subjects import Subjects
-from labkit.diagnosis.summary import formatted_step, progress_line, state_lines, storm_state_lines
+from labkit.diagnosis.summary import progress_line, state_lines, storm_state_lines
 from labkit.judging.goals import GoalMissed
 from labkit.judging.minimize import EVENTS, Minimizer, Outcome
 from labkit.judging.replayed import Replayed
@@ -137,7 +138,12 @@ class _Scenario:
         what = assertion_text(error) if self.current.is_own_test else str(error)
         if not isinstance(error, CheckViolation):
             return Violation(self.current.check.title, what)
-        violation = Violation((error.rule or self.current.check).title, what, about=error.about)
+        violation = Violation(
+            (error.rule or self.current.check).title,
+            what,
+            about=error.about,
+            remarks=getattr(error, "remarks", ()),
+        )
         return replace(violation, safety=error.safety, look_at=error.look_at, stated=error.rule)
 
 

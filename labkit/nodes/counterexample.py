@@ -10,150 +10,30 @@ from __future__ import annotations
 
 import hashlib
 import json
-import re
-import textwrap
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from itertools import starmap
 from pathlib import Path
 from typing import Any
 
+from labkit.nodes import step_listing
 from labkit.nodes.atomic_file import open_atomic
-from labkit.nodes.fast_init import fast_init
-from labkit.nodes.formatting import Change, Sending, as_words, difference, is_long
-from labkit.nodes.legacy_text import read_result
-from labkit.nodes.message import NodeId, canonical, decode, encode
+from labkit.nodes.formatted_step import FormattedStep as FormattedStep
+from labkit.nodes.formatted_step import Results
+from labkit.nodes.formatted_step import Step as Step
+from labkit.nodes.message import canonical
 from labkit.nodes.plain import counted
+from labkit.nodes.step_listing import DETAILS_MAX as DETAILS_MAX
 from labkit.state.tables import Comparison
-from labkit.state.text import VALUE_MAX, brief, cut, short_form_of
+from labkit.state.text import brief as brief
 
-LINE_MAX, DETAILS_MAX = 100, 3
-"""The maximum line width, and the maximum number of lines for the results of one step."""
-HEAD_MAX = 120
-"""The width at which a step is wrapped."""
 MINIMIZED, FAULTS, LAST_PROGRESS, FINAL_STATE = "minimized", "faults", "last progress", "final state"
 """The labels of the rows in a counterexample's summary."""
 STATE_THEN = "state then"
 """The label of the row that replaces FINAL_STATE for a message storm: the state when its cycle began."""
 NODE_HARNESS = "by hand"
 """The ``kind`` in the setup of a counterexample that comes from a single-node unit test."""
-
-
-@fast_init
-@dataclass(frozen=True, slots=True)
-class Step:
-    """One handler call at `node`.
-
-    If `cut` is set, the node crashes after the handler's first `cut` effects, such as sends and saves.
-    """
-
-    kind: str
-    node: NodeId
-    source: NodeId | None = None
-    data: Any = None
-    cut: int | None = None
-
-    def __str__(self) -> str:
-        return self.text()
-
-    def text(self, *, is_timed: bool = False) -> str:
-        """Describe the step. Unless the run has a clock (`is_timed`), a crashed node restarts at once."""
-        restarts = "" if is_timed else " and restarts"
-        crash = "" if self.cut is None else f", crashes after {counted(self.cut, 'effect')}{restarts}"
-        if self.kind == "start" and is_timed:
-            return f"{self.node} {'restarts' if self.data is None else 'starts'}{crash}"
-        if self.kind == "start" and self.data:
-            return f"{self.node} starts with {', '.join(f'{k} = {brief(v)}' for k, v in self.data)}"
-        if self.kind == "start":
-            return f"{self.node} crashes and restarts{crash}"
-        if self.kind == "deliver":
-            return f"{self.source} → {self.node}  {brief(self.data)}{crash}"
-        if self.kind == "invoke":
-            f, *given = self.data
-            arguments = ", ".join(cut(short_form_of(v) or repr(v), LINE_MAX) for v in given if v is not None)
-            return f"{self.node} {f}({arguments}){crash}"
-        return f"{self.node}'s timer {self.data!r} fires{crash}"
-
-
-@dataclass(frozen=True, slots=True)
-class FormattedStep:
-    """A step annotated for a report: its state changes, sent messages, a note and, if known, its time."""
-
-    step: Step
-    changes: tuple[Change, ...] = ()
-    sent: tuple[str, ...] = ()
-    note: str = ""
-    at_ms: float | None = None
-    printed: tuple[str, ...] = field(default=(), compare=False)
-    """The handler's output. It is not serialized, so a ``print`` cannot change a counterexample's hash."""
-    number: int | None = None
-    """In an excerpt of a timed run, the step's position in the whole run."""
-    leaders_before: tuple[NodeId, ...] = field(default=(), compare=False)
-    leaders_after: tuple[NodeId, ...] = field(default=(), compare=False)
-    """The nodes that declare that they lead. Like ``Counterexample.replicas``, these are not hashed."""
-
-    def __str__(self) -> str:
-        return self.step.text(is_timed=self.number is not None) + self.when
-
-    @property
-    def when(self) -> str:
-        """The step's time and position in the run, formatted as a suffix, or "" if the time is unknown."""
-        position = "" if self.number is None else f" (step {self.number})"
-        return "" if self.at_ms is None else f", at {self.at_ms:g} ms{position}"
-
-    @property
-    def sendings(self) -> list[Sending]:
-        """The items of ``sent`` that describe messages. In a timed run, it also lists other effects."""
-        return [one for one in self.sent if isinstance(one, Sending)]
-
-    @property
-    def news(self) -> list[Change]:
-        """The state changes, except those that repeat a message or operation already shown for this step."""
-        shown = " ".join([str(self.step), *self.sent])
-        return [change for change in self.changes if not _is_repeated(change[2], shown)]
-
-    @property
-    def only_counts(self) -> bool:
-        """Whether the step has no other result than a change of numbers."""
-        is_silent = not (self.sent or self.note or self.printed)
-        return (
-            is_silent
-            and bool(self.changes)
-            and all(old.isdigit() and new.isdigit() for _, old, new in self.changes)
-        )
-
-    @property
-    def details(self) -> list[str]:
-        """The step's results as text: state changes, sent messages and the note."""
-        results, note = [*map(as_words, self.news), *self.sent], [self.note] if self.note else []
-        # In a timed run, the note describes faults, which explain the other results.
-        return results + note if self.number is None else note + results
-
-    def encoded(self) -> list[Any]:
-        """Serialize the step to JSON values. The time and the number are left out if they are unknown."""
-        step = self.step
-        call = [step.kind, step.node, step.source, encode(step.data), step.cut]
-        results = [[list(change) for change in self.changes], list(map(str, self.sent)), self.note]
-        position = [value for value in (self.at_ms, self.number) if value is not None]
-        return call + results + position
-
-    @classmethod
-    def from_encoded(cls, raw: Any, classes: Mapping[str, type]) -> FormattedStep:
-        """Rebuild a step from the output of ``encoded``."""
-        kind, node, source, data, effects, changes, sent, note, *position = raw
-        return cls(
-            Step(kind, node, source, decode(data, classes), effects),
-            changes=tuple((name, before, after) for name, before, after in changes),
-            sent=tuple(map(read_result, sent)),
-            note=note,
-            at_ms=position[0] if position else None,
-            number=position[1] if len(position) > 1 else None,
-        )
-
-
-def _is_repeated(value: str, shown: str) -> bool:
-    """Return whether `value` is a message or operation that already appears in the text `shown`."""
-    return bool(re.match(r"(\w+: )?\w+\(", value)) and value.split(": ", 1)[-1] in shown
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,16 +84,21 @@ class Counterexample:
         return raw
 
     def _hashed_part(self) -> dict[str, Any]:
-        return {
+        raw: dict[str, Any] = {
             "check": self.check, "rule": self.rule, "what": self.what, "events": self.events,
             "seed": self.seed, "setup": dict(self.setup), "steps": [step.encoded() for step in self.steps],
         }  # fmt: skip
+        if any(step.results for step in self.steps):
+            raw["results"] = [step.results and step.results.encoded() for step in self.steps]
+        return raw
 
     @classmethod
     def from_encoded(cls, raw: Any, classes: Mapping[str, type]) -> Counterexample:
         """Rebuild a counterexample from the output of ``encoded``. Raise ValueError if `raw` is malformed."""
         try:
             steps = tuple(FormattedStep.from_encoded(step, classes) for step in raw["steps"])
+            if "results" in raw:
+                steps = tuple(starmap(_with_results, zip(steps, raw["results"], strict=True)))
             if "leaders" in raw:
                 steps = tuple(map(_with_leaders, steps, raw["leaders"]))
             rest = {name: raw[name] for name in ("check", "rule", "what", "events", "seed", "setup")}
@@ -240,35 +125,15 @@ class Counterexample:
     def steps_text(self, last: int | None = None, details: int = DETAILS_MAX) -> str:
         """Format all steps, or only the final `last` steps.
 
-        A step's state changes are shortened if its results take up more than `details` extra lines.
+        `details` is the room for the results of each step: see ``step_listing.DETAILS_MAX``.
         """
-        heads = self.heads(last)
-        width = min(40, max(map(len, heads), default=0))
-        lines = [f"  {self.heading(last)}"]
-        numbered = self.numbered(last)
-        for place, ((number, formatted), head) in enumerate(zip(numbered, heads, strict=True)):
-            shorter = _with_references(formatted, numbered[place + 1 :])
-            lines += _lines(f"  {number:>3}  {head}", shorter, width, details)
-            lines += [f"         printed: {line}" for line in formatted.printed]
-        return "\n".join(lines)
+        most_relevant = next((step for _, step in self.numbered(1)), None)
+        lines = step_listing.listing(self.numbered(last), details, most_relevant)
+        return "\n".join([f"  {self.heading(last)}", *lines])
 
     def heads(self, last: int | None = None) -> list[str]:
-        """Return the first line of each step's description.
-
-        A long message is shown as a diff against the previous long message of the same class.
-        """
-        heads, latest = [], dict[type, tuple[int, Any]]()
-        for number, formatted in self.numbered(last):
-            head, message = str(formatted), formatted.step.data
-            if formatted.step.kind == "deliver" and is_long(message):
-                if earlier := latest.get(type(message)):
-                    changed = difference(message, earlier[1])
-                    text = f"{type(message).__name__} as in {earlier[0]}{', but ' * bool(changed)}{changed}"
-                    if len(changed) <= VALUE_MAX or brief(message) == brief(earlier[1]):
-                        head = head.replace(brief(message), cut(text, 2 * VALUE_MAX), 1)
-                latest[type(message)] = number, message
-            heads.append(head)
-        return heads
+        """Describe the input of each step, or of the final `last` steps."""
+        return step_listing.heads(self.numbered(last))
 
     @property
     def summary(self) -> list[tuple[str, str]]:
@@ -335,43 +200,8 @@ def _with_leaders(step: FormattedStep, raw: Any) -> FormattedStep:
     return replace(step, leaders_before=before, leaders_after=after)
 
 
-def _with_references(formatted: FormattedStep, later: list[tuple[int, FormattedStep]]) -> FormattedStep:
-    """Replace each long sent message by the number of a later step that shows its delivery."""
-
-    def shortened(one: str) -> str:
-        if isinstance(one, Sending) and len(one.message) > VALUE_MAX // 2:
-            for number, step in ((number, other.step) for number, other in later):
-                is_addressed = step.source == formatted.step.node and step.node in one.peers
-                if is_addressed and brief(step.data) == one.message:
-                    return one.replace(one.message, f"{type(step.data).__name__} (see {number})")
-        return one
-
-    sent = tuple(map(shortened, formatted.sent))
-    return replace(formatted, changes=tuple(formatted.news), sent=sent)
-
-
-def _lines(head: str, formatted: FormattedStep, width: int, details: int) -> list[str]:
-    """Format a step on one line if it fits; otherwise wrap its results onto more lines.
-
-    The last state changes are left out if the results need more than `details` lines. Messages never are.
-    """
-    joined = "; ".join(formatted.details)
-    if len(head) <= width + 7 and len(joined) + width <= LINE_MAX:
-        return [f"{head:<{width + 9}}{joined}".rstrip()]
-    margin, news = " " * 9, formatted.news
-
-    def wrapped(count: int) -> list[str]:
-        shown = (
-            news
-            if len(news) <= count + 1
-            else [*news[:count], ("…", "", f"{len(news) - count} more changes")]
-        )
-        joined = "; ".join(replace(formatted, changes=tuple(shown)).details)
-        return textwrap.wrap(joined, HEAD_MAX, initial_indent=margin, subsequent_indent=margin)
-
-    room = max(details, len(wrapped(1)))
-    lines = next(one for one in map(wrapped, range(len(news) + 1, 0, -1)) if len(one) <= room)
-    return [*textwrap.wrap(head, HEAD_MAX, subsequent_indent=margin + "    ", break_on_hyphens=False), *lines]
+def _with_results(step: FormattedStep, raw: Any) -> FormattedStep:
+    return step if raw is None else replace(step, results=Results.from_encoded(raw))
 
 
 # Released names.

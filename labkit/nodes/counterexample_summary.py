@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from labkit.nodes.counterexample import FormattedStep
 from labkit.nodes.formatting import attribute_of
 from labkit.nodes.plain import counted, words
+from labkit.nodes.trace import ENDS
 
 SHOWN, CONDENSED_MAX = 12, 25
 """The number of steps shown by default, and the maximum number kept after condensing."""
@@ -31,9 +32,8 @@ def naming(names: Iterable[str]) -> re.Pattern[str]:
 
 
 def _text(formatted: FormattedStep) -> str:
-    return " ".join(
-        [words(formatted.step.data), *map(" ".join, formatted.changes), *formatted.sent, formatted.note]
-    )
+    effects = [line.text for line in formatted.effects if line.kind in ("send", "save", *ENDS)]
+    return " ".join([words(formatted.step.data), *map(" ".join, formatted.changes), *effects])
 
 
 def condensed(steps: Sequence[FormattedStep], what: str) -> tuple[FormattedStep, ...]:
@@ -85,8 +85,8 @@ class _Row(NamedTuple):
 
 
 def _form(formatted: FormattedStep) -> tuple[Any, ...]:
-    """Return a key that is equal for similar steps: same node, message types and changed attributes."""
-    kinds = (found[0] for text in formatted.sent if (found := re.search(r"\w+(?=\()", text)))
+    """Return a key that is equal for similar steps: same node, kinds of effect and changed attributes."""
+    kinds = ((line.kind, line.message_class) for line in formatted.effects)
     changed = frozenset(attribute_of(path) for path, _, _ in formatted.changes)
     return formatted.step.kind, formatted.step.node, type(formatted.step.data), changed, tuple(kinds)
 

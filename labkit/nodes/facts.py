@@ -24,7 +24,8 @@ class Violation:
     lists the nodes, operations and values involved, and a ``Mark`` for each value that conflicts. ``safety``
     marks a safety property, which must hold even if faults and operations are omitted from the run.
     ``look_at`` is advice on where to look for the bug. ``stated`` is
-    the ``Requirement`` that a scenario's failed assertion named, if any.
+    the ``Requirement`` that a scenario's failed assertion named, if any. ``remarks`` are the parts of
+    ``what`` that only suggest a cause. An oral sheet, which knows the cause, leaves them out.
     """
 
     rule: str
@@ -35,6 +36,15 @@ class Violation:
     safety: bool = field(default=False, compare=False, repr=False)
     look_at: str = field(default="", compare=False, repr=False)
     stated: Any = field(default=None, compare=False, repr=False)
+    remarks: tuple[str, ...] = field(default=(), compare=False, repr=False)
+
+    @property
+    def claim(self) -> str:
+        """The first line of the message, without its remarks."""
+        what = self.what
+        for remark in self.remarks:
+            what = what.replace(remark, "")
+        return what.partition("\n")[0]
 
     @property
     def marks(self) -> tuple[Mark, ...]:

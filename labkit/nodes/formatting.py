@@ -1,27 +1,42 @@
-"""The results of a step as a counterexample stores them: its state changes and sent messages, as text."""
+"""Changes to a node's state and storage as text, in the form in which a counterexample stores them."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from itertools import groupby
-from typing import Any
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from itertools import chain, groupby
+from typing import Any, NamedTuple
 
 from labkit.nodes.message import NodeId, is_message
 from labkit.nodes.plain import counted
+from labkit.nodes.wording import sends
 from labkit.state import diff
 from labkit.state.declaration import Snapshot
+from labkit.state.replicas import is_saved
 from labkit.state.text import MESSAGE_MAX, SHORT_MAX, VALUE_MAX, fits, listed, readable, short_form_of
 from labkit.state.text import brief as brief
 from labkit.state.text import cut as cut
-from labkit.state.values import MISSING, fields_of, is_private
+from labkit.state.values import MISSING, Text, fields_of, is_private, is_same
 
 Change = tuple[str, str, str]
 """(path, before, after) as text. If `before` is empty, `after` describes added or removed items instead."""
 
 PATHS_MAX = 3
 """How many changes are listed for an attribute that has many."""
+FIELDS_MAX = 4
+"""How many fields of one save are listed."""
+SAVED_MAX = 32
+"""The length up to which a saved value is shown whole."""
+_LITERAL = re.compile(r"-?[\d.]+|None|True|False")
 REMOVED = "(removed)"
 """The new value in the change for a key that was deleted from a map."""
+
+
+class StateChanges(NamedTuple):
+    """The changes that a report lists for a step, and the number of its other changes."""
+
+    listed: tuple[Change, ...]
+    hidden: int
 
 
 def difference(message: Any, earlier: Any) -> str:
@@ -42,27 +57,49 @@ def changes(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> tup
     >>> changes(Snapshot({"term": 1, "locks": {}}), Snapshot({"term": 2, "locks": {"x": 7}}))
     (('term', '1', '2'), ("locks['x']", 'None', '7'))
     """
+    return state_changes(before, after, about).listed
+
+
+def state_changes(
+    before: Snapshot,
+    after: Snapshot,
+    about: Iterable[Any] = (),
+    is_hidden: Callable[[diff.Change], bool] = lambda _: False,
+) -> StateChanges:
+    """Like ``changes``, but also count the changes that are private, or that the caller hides."""
+    every = diff.differences(before, after)
+    shown = [change for change in every if not (is_hidden(change) or _is_private(change, before, after))]
+    hidden = len(every) - len(shown)
+    found: list[Change] = []
+    for name, group in groupby(shown, key=lambda change: change.path[0]):
+        texts = list(chain.from_iterable(map(_texts, group)))
+        new = after.attributes.get(name)
+        if len(texts) > PATHS_MAX and fits(new, VALUE_MAX):
+            texts = [(name, _text(before.attributes.get(name)), _text(new))]
+        elif len(texts) > PATHS_MAX + 1:
+            rest = name, "", f"has {counted(len(texts) - PATHS_MAX, 'more change')}"
+            texts = [*_by_relevance(texts, about)[:PATHS_MAX], rest]
+        found += texts
+    return StateChanges(tuple(found), hidden)
+
+
+def first_state(state: Snapshot) -> StateChanges:
+    """Return the changes of a node's first boot, which sets every attribute. They are only counted."""
+    return StateChanges((), len(state.attributes))
+
+
+def _by_relevance(texts: list[Change], about: Iterable[Any]) -> list[Change]:
     # A bare number would match too much text, so a value other than a string counts only as a key.
     wanted = [readable(value) if isinstance(value, str) else f"[{readable(value)}]" for value in about]
-    shown = (one for one in diff.differences(before, after) if _is_shown(one, before, after))
-    found: list[Change] = []
-    for name, group in groupby(shown, key=lambda one: one.path[0]):
-        texts = [text for one in group for text in _texts(one)]
-        old, new = before.attributes.get(name), after.attributes.get(name)
-        if len(texts) > PATHS_MAX and fits(new, VALUE_MAX):
-            texts = [(name, _text(old), _text(new))]
-        elif len(texts) > PATHS_MAX + 1:
-            texts.sort(key=lambda change: not any(text in part for text in wanted for part in change))
-            texts[PATHS_MAX:] = [(name, "", f"has {counted(len(texts) - PATHS_MAX, 'more change')}")]
-        found += texts
-    return tuple(found)
+
+    def is_unrelated(change: Change) -> bool:
+        return not any(text in " ".join(change) for text in wanted)
+
+    return sorted(texts, key=is_unrelated)
 
 
-def _is_shown(change: diff.Change, before: Snapshot, after: Snapshot) -> bool:
-    is_empty_attribute = len(change.path) == 1 and change.old is MISSING and change.new is None
-    return not is_empty_attribute and not any(
-        is_private(one.attributes, change.path) for one in (before, after)
-    )
+def _is_private(change: diff.Change, before: Snapshot, after: Snapshot) -> bool:
+    return is_private(before.attributes, change.path) or is_private(after.attributes, change.path)
 
 
 def _texts(change: diff.Change) -> Iterator[Change]:
@@ -76,7 +113,41 @@ def _texts(change: diff.Change) -> Iterator[Change]:
 
 
 def _text(value: Any) -> str:
-    return "None" if value is MISSING else str(brief(value))
+    if value is MISSING:
+        return "None"
+    looks_like_another_type = isinstance(value, str) and _LITERAL.fullmatch(value)
+    return readable(value, VALUE_MAX) if looks_like_another_type else str(brief(value))
+
+
+def saved_fields(
+    fields: Mapping[str, Any], storage: Mapping[str, Any], attributes: Mapping[str, Any]
+) -> list[str]:
+    """Describe the `fields` of one save. Those that `storage` already holds are only counted.
+
+    >>> saved_fields({"term": 2, "log": ()}, {"term": 1, "log": ()}, {})
+    ['term = 2', 'and 1 unchanged field']
+    """
+    changed = [name for name, value in fields.items() if not is_same(storage.get(name, MISSING), value)]
+    if fields and not changed:
+        return [f"{listed(map(Text, fields), VALUE_MAX)} (unchanged)"]
+    shown = changed[:FIELDS_MAX]
+    texts = [
+        _saved_field(name, storage.get(name, MISSING), fields[name], attributes.get(name, MISSING))
+        for name in shown
+    ]
+    if others := len(fields) - len(shown):
+        texts.append(f"and {counted(others, 'unchanged field' if shown == changed else 'more field')}")
+    return texts
+
+
+def _saved_field(name: str, old: Any, new: Any, attribute: Any) -> str:
+    """Show a short value. Of a long one, show what differs, unless the node's `attribute` shows it."""
+    if fits(new, SAVED_MAX):
+        return f"{name} = {readable(new)}"
+    if is_saved(attribute, new):
+        return name
+    text = ", ".join(map(as_words, changes(Snapshot({name: old}), Snapshot({name: new}))))
+    return text if 0 < len(text) <= 2 * VALUE_MAX else name
 
 
 def attribute_of(path: str) -> str:
@@ -94,7 +165,7 @@ def as_words(change: Change) -> str:
 
 
 class Sending(str):
-    """The description of a sent message, with fields for its recipients and the formatted message."""
+    """A sent message in a released counterexample, with fields for its recipients and the message's text."""
 
     peers: tuple[NodeId, ...]
     message: str
@@ -106,18 +177,9 @@ class Sending(str):
 
 
 def sendings(sent: Iterable[tuple[NodeId, Any]]) -> tuple[Sending, ...]:
-    """Describe sent messages, grouping equal messages, as in "sends n1, n3 Vote(1, 'n2')"."""
+    """Describe sent messages for a ``FormattedStep`` without results. A released name, unused by the kit."""
     groups: dict[Any, list[NodeId]] = {}
     for peer, message in sent:
         groups.setdefault(message, []).append(peer)
     briefs = ((tuple(peers), brief(message)) for message, peers in groups.items())
-    return tuple(Sending(f"sends {', '.join(peers)} {message}", peers, message) for peers, message in briefs)
-
-
-def other_messages(omitted: Iterable[Sending]) -> str:
-    """Count the messages that a report leaves out. A broadcast counts once for each recipient.
-
-    >>> other_messages(sendings([("n1", "a"), ("n2", "a"), ("n1", "b")]))
-    'sends 3 other messages'
-    """
-    return f"sends {counted(sum(len(one.peers) for one in omitted), 'other message')}"
+    return tuple(Sending(sends(peers, message), peers, message) for peers, message in briefs)

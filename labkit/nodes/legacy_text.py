@@ -21,6 +21,15 @@ from labkit.nodes.plain import is_message
 from labkit.state.text import readable, short_form_of
 
 _FRAME = re.compile(r"(?m)^  (?P<file>.+), line (?P<line>\d+), in [^:]*")
+_REMARK = re.compile(r"\. Before that, .*| \(\S+ has restarted during this run\)|\. [^.]* or reordered\.")
+_NETWORK_ACTIONS: dict[str, network_change.Action] = {
+    r"\S+'s clock runs at the normal rate": "normal clock",
+    r"\S+'s clock": "clock",
+    r"all links: .*loss=0, duplication=0, tail=0$": "reliable",
+    r"(all links|\S+ → \S+): ": "link",
+    r"copying ": "copy",
+    r"no longer copying ": "end copy",
+}
 _NO_CLOCK = "this check explores schedules without a clock"
 BLOCKED_CALL = r"BlockingCall: (\w+\(\)) "
 """Matches the exception for a blocking call, and captures the call."""
@@ -53,6 +62,11 @@ def read_exception(text: str) -> Raised:
     return Raised(name[0] if name else "", places, _NO_CLOCK in text)
 
 
+def exception_type(text: str) -> str:
+    """Return the name of the exception in the text of an ``error`` effect."""
+    return text.partition(":")[0]
+
+
 def read_stub(message: str) -> str:
     """Return the exercise id in the NotImplementedError of a notebook's stub, or "" if there is none.
 
@@ -71,6 +85,20 @@ def read_result(text: str) -> str:
     """
     found = re.fullmatch(r"sends (?!\d+ other messages?$)((?:\S+, )*\S+) (.*)", text, re.DOTALL)
     return Sending(text, tuple(found[1].split(", ")), found[2]) if found else text
+
+
+def kind_of_result(text: str) -> str:
+    """Classify a result in a saved oral sheet, which holds only text.
+
+    >>> kind_of_result("saves entry_7 = None")
+    'saves entry_ '
+    """
+    return re.sub(r"\d", "", re.split(r"[(\[=]", text)[0])
+
+
+def without_remarks(what: str) -> str:
+    """Remove the guesses about the cause from a check's message in a released oral sheet."""
+    return _REMARK.sub("", what)
 
 
 def released_text(value: Any) -> str:
@@ -102,4 +130,5 @@ def read_network_change(text: str) -> NetworkChange:
     if " | " in text:
         sides = [tuple(side.split()) for side in text.split(" | ")]
         return NetworkChange(text, "cut", network_change.partition(sides).links)
-    return NetworkChange(text)
+    actions = (action for pattern, action in _NETWORK_ACTIONS.items() if re.match(pattern, text))
+    return NetworkChange(text, next(actions, "other"))

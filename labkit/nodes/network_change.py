@@ -11,16 +11,17 @@ from labkit.nodes.message import NodeId
 Ends = tuple[NodeId, NodeId]
 """The source and the destination of a link."""
 
-Action = Literal["cut", "slow", "heal", "lift", "other"]
-
-NORMAL_RATE = "at the normal rate"
+Action = Literal[
+    "cut", "slow", "heal", "lift", "copy", "end copy", "clock", "normal clock", "link", "reliable", "other"
+]
+"""A "normal clock" runs at the normal rate. After "reliable", no link has random faults."""
 
 
 class NetworkChange(str):
     """A change in network conditions. It is the text that figures show, with fields for code to read.
 
     ``action`` says what happens to the directed ``links``, or to all links of the ``nodes``. A heal with
-    neither applies to the whole network. A "lift" ends the message rule that is described by ``rule``.
+    neither applies to the whole network. A "lift" or "end copy" ends the message rule described by ``rule``.
     """
 
     action: Action
@@ -76,7 +77,10 @@ def slow(id: NodeId, delay_ms: tuple[float, float]) -> NetworkChange:
 def set_link(ends: Iterable[NodeId], settings: Mapping[str, Any]) -> NetworkChange:
     """Describe new `settings` for one directed link, or for all links if `ends` is empty."""
     what = ", ".join(f"{name}={value}" for name, value in settings.items())
-    return NetworkChange(f"{' → '.join(ends) or 'all links'}: {what}")
+    link = " → ".join(ends)
+    has_no_faults = all(settings.get(name) == 0 for name in ("loss", "duplication", "tail"))
+    action: Action = "reliable" if has_no_faults and not link else "link"
+    return NetworkChange(f"{link or 'all links'}: {what}", action)
 
 
 def set_clock(id: NodeId, ahead_ms: float, drift_ppm: int) -> NetworkChange:
@@ -93,9 +97,10 @@ def set_clock(id: NodeId, ahead_ms: float, drift_ppm: int) -> NetworkChange:
     elif drift_ppm:
         speed = f"{abs(drift_ppm) / 10_000:.3g}% {'fast' if drift_ppm > 0 else 'slow'}"
     else:
-        speed = NORMAL_RATE
+        speed = "at the normal rate"
     offset = f", and is {abs(ahead_ms):,.0f} ms {'ahead' if ahead_ms > 0 else 'behind'}"
-    return NetworkChange(f"{id}'s clock runs {speed}{offset if abs(ahead_ms) >= 1 else ''}")
+    text = f"{id}'s clock runs {speed}{offset if abs(ahead_ms) >= 1 else ''}"
+    return NetworkChange(text, "clock" if drift_ppm else "normal clock")
 
 
 def heal(*ids: NodeId) -> NetworkChange:

@@ -19,21 +19,12 @@ from functools import lru_cache
 from types import FunctionType, MemberDescriptorType
 from typing import Any, ClassVar
 
+from labkit.nodes.events import Effect as Effect
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId, NotPlainData, is_message, plain
 from labkit.nodes.plain import SENDABLE, is_sendable, surely_plain
 from labkit.nodes.portable_random import portable
 from labkit.state.declaration import Show
-
-Effect = tuple[Any, ...]
-"""An action that a handler requests from the runtime. The first item is its kind:
-
-- ``("send", peer, message)``, ``("save", {name: value})``, ``("sync",)``
-- ``("set_timer", name, least_us, most_us)``, ``("cancel_timer", name)``
-- ``("ok", operation_id, result)``, ``("fail", operation_id)``, ``("info", operation_id)``
-- ``("fact", key, value)``, ``("print", text)``, and, only as the last effect, ``("error", text)`` when the
-  handler raised, or ``("unwritten", text)`` when it raised NotImplementedError
-"""
 
 HANDLERS = ("on_start", "on_message", "on_timer", "on_invoke")
 LOG_MIN = 8

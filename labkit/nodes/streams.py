@@ -53,8 +53,9 @@ class StepStream:
 
     def _record(self, node: Node, text: str) -> None:
         effects, line = node._effects, text.removesuffix("\n")
-        if effects and effects[-1] is self._unfinished:
-            start = effects[-1][1]
+        last = effects[-1] if effects else None
+        if last and last[0] == "print" and last is self._unfinished:
+            start = last[1]
             effects[-1] = ("print", joined := (start + line)[:JOINED_MAX])
             if sample := printing.sample.get():
                 sample.replace_last(start, joined)

@@ -36,21 +36,19 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple, get_args
 
+from labkit.nodes.events import Effect, EffectKind, EndKind, FaultKind, HandlerKind, Kind, Row, row_of
 from labkit.nodes.legacy_text import read_network_change
 from labkit.nodes.message import NodeId, canonical, decode, encode
 from labkit.nodes.network_change import NetworkChange
-from labkit.nodes.plain import counted, words
+from labkit.nodes.wording import log_line
 
-HANDLERS = ("start", "deliver", "timer", "invoke")
-"""The kinds of event that run a handler."""
-ENDS = ("ok", "fail", "info")
-"""The kinds of event that end a client's operation."""
-KINDS = (
-    *HANDLERS, "send", "save", "sync", "set_timer", "cancel_timer", *ENDS, "fact", "print",
-    "error", "drop", "crash", "pause", "resume", "net", "note",
-)  # fmt: skip
+HANDLERS: tuple[HandlerKind, ...] = get_args(HandlerKind)
+ENDS: tuple[EndKind, ...] = get_args(EndKind)
+EFFECTS: tuple[EffectKind, ...] = get_args(EffectKind)
+FAULTS: tuple[FaultKind, ...] = get_args(FaultKind)
+KINDS: tuple[Kind, ...] = get_args(Kind)
 
 
 class Event(NamedTuple):
@@ -60,7 +58,7 @@ class Event(NamedTuple):
     """
 
     time_us: int | None
-    kind: str
+    kind: Kind
     node: NodeId
     peer: NodeId | None = None
     data: Any = None
@@ -68,14 +66,25 @@ class Event(NamedTuple):
 
     def __str__(self) -> str:
         when = "" if self.time_us is None else f"{self.time_us / 1000:10.3f} ms  "
-        return f"{when}{_SENTENCES.get(self.kind, _plainly)(self)}"
+        indent = "    " if self.kind in EFFECTS else ""
+        return f"{when}{indent}{log_line(self)}"
 
 
-TIME, KIND, NODE, PEER, DATA, ID = range(6)
+TIME: Final = 0
+KIND: Final = 1
+NODE: Final = 2
+PEER: Final = 3
+DATA: Final = 4
+ID: Final = 5
 """The positions of an ``Event``'s fields in a trace *row*, which is a plain tuple because that is faster."""
 
-event_of: Callable[[tuple[Any, ...]], Event] = partial(tuple.__new__, Event)
+event_of: Callable[[Row], Event] = partial(tuple.__new__, Event)
 """Convert a trace row to an Event. Four times as fast as ``Event._make``, which checks the length."""
+
+
+def events_of(effects: Iterable[Effect], node: NodeId) -> list[Event]:
+    """Return the effects of a handler of `node` as events, without times or message ids."""
+    return [event_of(row_of(effect, node)) for effect in effects]
 
 
 class Trace:
@@ -88,9 +97,9 @@ class Trace:
 
     __slots__ = ("leadership", "nodes", "rows", "unlogged_heals")
 
-    def __init__(self, nodes: Iterable[NodeId], rows: list[tuple[Any, ...]] | None = None) -> None:
+    def __init__(self, nodes: Iterable[NodeId], rows: list[Row] | None = None) -> None:
         self.nodes = tuple(nodes)
-        self.rows: list[tuple[Any, ...]] = [] if rows is None else rows
+        self.rows: list[Row] = [] if rows is None else rows
         self.unlogged_heals: dict[int, list[Event]] = {}
         self.leadership: list[tuple[int, NodeId, bool]] = []
 
@@ -115,7 +124,7 @@ class Trace:
         ]
         return tail
 
-    def of_kind(self, *kinds: str) -> list[Event]:
+    def of_kind(self, *kinds: Kind) -> list[Event]:
         """The events of these kinds, in order."""
         return [event_of(row) for row in self.rows if row[KIND] in kinds]
 
@@ -149,9 +158,7 @@ class Trace:
         return pandas.DataFrame(rows, columns=["time_ms", *Event._fields[1:]])
 
 
-def _row(
-    time_us: Any, kind: str, node: str, peer: Any, data: Any, id: int, *, classes: Any
-) -> tuple[Any, ...]:
+def _row(time_us: Any, kind: Kind, node: str, peer: Any, data: Any, id: int, *, classes: Any) -> Row:
     value = decode(data, classes)
     if kind == "save":
         value = dict(value)
@@ -164,33 +171,3 @@ def _storable(data: Any) -> Any:
     if isinstance(data, NetworkChange):
         return str(data)
     return tuple(sorted(data.items())) if isinstance(data, dict) else data
-
-
-def _plainly(event: Event) -> str:
-    about = "" if event.data is None else f" {event.data}"
-    return f"{event.node or 'network'} {event.kind}{about}"
-
-
-_SENTENCES = {
-    "start": lambda e: f"{e.node} {'boots' if e.id == 1 else 'restarts'}",
-    "deliver": lambda e: f"{e.peer} → {e.node}  {e.data}",
-    "send": lambda e: f"    {e.node} sends {e.peer} {e.data}",
-    "drop": lambda e: f"{e.peer} ✗ {e.node}  {e.data} is lost",
-    "timer": lambda e: f"{e.node} timer {e.data}",
-    "save": lambda e: "    " + f"{e.node} saves " + ", ".join(f"{k}={words(v)}" for k, v in e.data.items()),
-    "set_timer": lambda e: f"    {e.node} sets timer {e.data[0]}",
-    "fact": lambda e: f"    {e.node} asserts {words(e.data[0])} = {words(e.data[1])}",
-    "crash": lambda e: f"{e.node} crashes" + f" after {counted(e.id, 'effect')}" * (e.data == "within"),
-    "invoke": lambda e: (
-        f"{e.node} invokes {e.data[0]}({', '.join(repr(v) for v in e.data[1:] if v is not None)})"
-    ),
-    "ok": lambda e: f"    {e.node} completes with {words(e.data)}",
-    "fail": lambda e: f"    {e.node} reports that its operation failed",
-    "info": lambda e: f"    {e.node} gives up: outcome unknown",
-    "cancel_timer": lambda e: f"    {e.node} cancels timer {e.data}",
-    "sync": lambda e: f"    {e.node} syncs its disk",
-    "print": lambda e: f"    {e.node} prints {e.data}",
-    "pause": lambda e: f"{e.node} is paused",
-    "resume": lambda e: f"{e.node} resumes",
-    "net": lambda e: f"network: {e.data}",
-}

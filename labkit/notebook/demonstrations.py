@@ -10,6 +10,7 @@ from types import ModuleType
 from typing import Any, ClassVar, NamedTuple
 
 from labkit.nodes import stops
+from labkit.nodes.events import Row
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.nodes.program import Unwritten
@@ -32,7 +33,7 @@ def reveal_from(key: str, demo: Callable[[], Outcome]) -> Any:
 
 def scripted(nodes: tuple[str, ...], messages: list[tuple[int, str, str, Any]]) -> Trace:
     """Build a trace from (send time in ms, sender, receiver, message) tuples, with a latency of 5 ms."""
-    rows = []
+    rows: list[Row] = []
     for number, (at_ms, sender, receiver, sent) in enumerate(messages, 1):
         rows.append((at_ms * 1000, "send", sender, receiver, sent, number))
         rows.append(((at_ms + 5) * 1000, "deliver", receiver, sender, sent, number))

@@ -121,14 +121,13 @@ class _Draft:
     def apply(self, effects: list[Effect], calls: int) -> None:
         """Apply `effects` in order. `calls` is the length of the client's workload."""
         for effect in effects:
-            kind = effect[0]
-            if kind == "save":
+            if effect[0] == "save":
                 self.storage = tuple(sorted((dict(self.storage) | effect[1]).items()))
-            elif kind == "set_timer" and effect[1] not in self.timers:
+            elif effect[0] == "set_timer" and effect[1] not in self.timers:
                 self.timers = tuple(sorted((*self.timers, effect[1]), key=str))
-            elif kind == "cancel_timer" and effect[1] in self.timers:
+            elif effect[0] == "cancel_timer" and effect[1] in self.timers:
                 self.remove_timer(effect[1])
-            elif kind in ENDS:
+            elif effect[0] in ENDS:
                 self.free = self.waiting < calls
 
     def remove_timer(self, name: Any) -> None:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from labkit.nodes.events import Send
 from labkit.nodes.handle import Handle
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
@@ -74,11 +75,11 @@ class _Liar:
         return changed
 
 
-def _silent(_: _Liar, _effect: Effect) -> list[Effect]:
+def _silent(_: _Liar, _effect: Send) -> list[Effect]:
     return [("fault", "byzantine: silent")]
 
 
-def _lying(liar: _Liar, effect: Effect) -> list[Effect]:
+def _lying(liar: _Liar, effect: Send) -> list[Effect]:
     """Possibly corrupt a message. All its recipients in one handler call get the same version."""
     _, peer, message = effect
     if message not in liar.versions:
@@ -87,16 +88,18 @@ def _lying(liar: _Liar, effect: Effect) -> list[Effect]:
     return _sending(peer, message, liar.versions[message], "lying")
 
 
-def _equivocating(liar: _Liar, effect: Effect) -> list[Effect]:
+def _equivocating(liar: _Liar, effect: Send) -> list[Effect]:
     _, peer, message = effect
     version = corrupted(message, liar.rng, liar.system) if liar.rng.chance(RATE) else message
     return _sending(peer, message, version, "equivocating")
 
 
-def _replaying(liar: _Liar, effect: Effect) -> list[Effect]:
+def _replaying(liar: _Liar, effect: Send) -> list[Effect]:
     again = [liar.rng.choice(liar.sent)] if liar.sent and liar.rng.chance(RATE) else []
     liar.sent.append(effect)
-    return [effect, *again, *([("fault", "byzantine: replaying")] if again else [])]
+    if not again:
+        return [effect]
+    return [effect, *again, ("fault", "byzantine: replaying")]
 
 
 def _sending(peer: NodeId, correct: Any, version: Any, name: str) -> list[Effect]:

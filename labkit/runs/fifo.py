@@ -40,7 +40,7 @@ class FifoSpace(Space):
     def start(self) -> tuple[Global, Violation | None]:
         """Boot all nodes. Return the initial state, with their first messages queued, and any violation."""
         (locals_, emitted), broken = super().start()
-        queues: Any = after((), Step("boot", ""), self._take_sent())
+        queues: Any = after((), Step("start", ""), self._take_sent())
         return ((*locals_, queues), emitted), broken
 
     def moves(self, place: int, local: Local, queues: Queues) -> Iterator[Move]:

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import NetworkChange
+from labkit.nodes.network_change import Action, NetworkChange
 from labkit.nodes.node import Effect
 from labkit.nodes.trace import DATA, ID, NODE, PEER
 from labkit.runs.runtime import Member, Runtime
@@ -57,7 +57,8 @@ class Rule:
         elif self in self._run._rules:
             self._run._rules.remove(self)
             if self._action != CRASH:
-                self._run._announce(NetworkChange(f"no longer {self.what}", "lift", rule=self.what))
+                action: Action = "end copy" if self._action == COPY else "lift"
+                self._run._announce(NetworkChange(f"no longer {self.what}", action, rule=self.what))
 
     def release(self) -> None:
         """Lift the rule, and deliver the held messages now. Cut links and other rules still apply to them."""
@@ -146,7 +147,7 @@ class Interception(Runtime):
         self._rules.append(rule)
         if rule._action != CRASH:
             self._is_intercepting = True
-            self._announce(rule.what)
+            self._announce(NetworkChange(rule.what, "copy" if rule._action == COPY else "other"))
         return rule
 
     def _intercepts(self, delivery: Delivery, send_row: Any) -> bool:
@@ -228,7 +229,9 @@ class Interception(Runtime):
                         rule.lift()
                         return count - 1
                 saved += 1
-            for rule in rules if effect[0] == "send" else ():
+            if effect[0] != "send":
+                continue
+            for rule in rules:
                 if not rule._saves and rule._selects(member.id, *effect[1:]):
                     rule.node = member.id
                     rule.messages.append((member.id, effect[1], effect[2]))

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from labkit.nodes import stops
+from labkit.nodes.events import Kind, row_of
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
 from labkit.nodes.garbage_collection import without_collection as without_collection  # a public re-export
 from labkit.nodes.handle import Handle
@@ -23,7 +24,7 @@ from labkit.nodes.node import Effect, Node
 from labkit.nodes.node_state import display_of
 from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import Call, Members, System
-from labkit.nodes.trace import ENDS, KIND, KINDS, NODE, Event, Trace, event_of
+from labkit.nodes.trace import KIND, KINDS, NODE, Event, Trace, event_of
 from labkit.runs.disk import Damage, Disk
 from labkit.runs.network import Stream
 
@@ -219,13 +220,12 @@ class Runtime:
             member.crash_after, effects = None, before_crash(effects, crash_after)
         id = member.id
         for effect in effects:
-            kind = effect[0]
-            if kind == "send":
+            if effect[0] == "send":
                 self._send(id, effect[1], effect[2])
-            elif kind == "set_timer":
+            elif effect[0] == "set_timer":
                 self._set_timer(member, effect[1], effect[2], effect[3])
             else:
-                self._effect(member, kind, effect)
+                self._effect(member, effect)
         if crash_after is not None:
             self._crash(member, count_effects(effects))
         if self._leading is not None:
@@ -235,32 +235,36 @@ class Runtime:
         if self.events >= self._events_max:
             self._break(STORM, f"still running after {self.events:,} events: probably a message storm")
 
-    def _effect(self, member: Member, kind: str, effect: Effect) -> None:
-        if kind == "save":
+    def _effect(self, member: Member, effect: Effect) -> None:
+        if effect[0] == "save":
             member.disk.save(effect[1])
             self._log("save", member.id, effect[1])
-        elif kind == "fact":
+        elif effect[0] == "fact":
             self._log("fact", member.id, effect[1:])
             self._state(effect[1], effect[2], member.id)
-        elif kind == "cancel_timer":
+        elif effect[0] == "cancel_timer":
             member.timers.pop(effect[1], None)
             self._log("cancel_timer", member.id, effect[1])
-        elif kind in ENDS:
-            self._respond(member, kind, *effect[1:])
+        elif effect[0] == "ok":
+            self._respond(member, "ok", effect[1], effect[2])
+        elif effect[0] == "fail" or effect[0] == "info":
+            self._respond(member, effect[0], effect[1])
         else:
-            self._rare_effect(member, kind, *effect[1:])
+            self._rare_effect(member, effect)
 
-    def _rare_effect(self, member: Member, kind: str, what: Any = None) -> None:
-        if kind == "fault":  # emitted by a Byzantine wrapper, never by a student's node
-            self.faults[what] += 1
+    def _rare_effect(self, member: Member, effect: Effect) -> None:
+        if effect[0] == "fault":
+            self.faults[effect[1]] += 1
             return
-        if kind == "sync":
+        self._rows.append(row_of(effect, member.id, self.now_us))
+        if effect[0] == "sync":
             member.disk.sync()
-        self._log("error" if kind == "unwritten" else kind, member.id, what)
-        if kind in ("error", "unwritten"):
-            self._break(RAISED if kind == "error" else UNWRITTEN, what)
+        elif effect[0] == "error":
+            self._break(RAISED, effect[1])
+        elif effect[0] == "unwritten":
+            self._break(UNWRITTEN, effect[1])
 
-    def _respond(self, member: Member, kind: str, operation: int, result: Any = None) -> None:
+    def _respond(self, member: Member, kind: Kind, operation: int, result: Any = None) -> None:
         self._log(kind, member.id, result, None, operation)
         given = (operation, result) if kind == "ok" else (operation,)
         try:
@@ -317,7 +321,7 @@ class Runtime:
         return None if self.now_us is None else member.clock_us(self.now_us)
 
     def _log(
-        self, kind: str, node: NodeId, data: Any = None, peer: NodeId | None = None, id: int = 0
+        self, kind: Kind, node: NodeId, data: Any = None, peer: NodeId | None = None, id: int = 0
     ) -> None:
         self._rows.append((self.now_us, kind, node, peer, data, id))
 

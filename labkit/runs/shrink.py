@@ -14,14 +14,18 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
+from typing import Any
 
 from labkit.nodes.counterexample import Counterexample, FormattedStep, Step
+from labkit.nodes.effect_lines import Describer, effect_lines
 from labkit.nodes.facts import Violation
-from labkit.nodes.formatting import REMOVED, changes, sendings
+from labkit.nodes.formatting import state_changes
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import origin
 from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.printing import bounded
+from labkit.nodes.steps import steps_in
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
 from labkit.runs.duplicates import duplicates_of
 from labkit.runs.explorer import Experiment
@@ -30,7 +34,9 @@ from labkit.runs.timing_feasibility import fits
 from labkit.runs.world import World
 from labkit.state.conflicts import Moment
 from labkit.state.declaration import Snapshot
+from labkit.state.diff import Change
 from labkit.state.tables import Comparison
+from labkit.state.values import MISSING
 
 REPLAYS_MAX = 3_000
 STEPS_MAX = 5_000
@@ -238,9 +244,10 @@ def _replayed(
         if world.violation:
             break
         before, leaders, mark = states[step.node], _leaders(states), len(world.trace)
+        storage = world.storage(step.node)
         if taken := world.perform(step):
             states[step.node] = after = _state(world, step.node, before)
-            described = _formatted_step(world, taken, before, after, mark)
+            described = _formatted_step(world, taken, mark, storage, before, after)
             formatted.append(replace(described, leaders_before=leaders, leaders_after=_leaders(states)))
             moments.append(Moment(len(formatted), mark, step.node, after))
             last = taken, before
@@ -288,15 +295,26 @@ def counterexample(
     )
 
 
-def _formatted_step(world: World, step: Step, before: Snapshot, after: Snapshot, mark: int) -> FormattedStep:
-    events = [world.trace[index] for index in range(mark, len(world.trace))]
-    sent = sendings((e.peer or "", e.data) for e in events if e.kind == "send")
-    notes = [str(e).strip() for e in events if e.kind in ("ok", "fail", "info", "fact", "error")]
-    news = changes(before, after)
-    if step.node in world.system.client_ids:  # hide a client's counters and cleared fields
-        news = tuple(one for one in news if not one[2].isdigit() and one[2] not in ("None", REMOVED))
-    printed = bounded(e.data for e in events if e.kind == "print")
-    return FormattedStep(step, news, sent, "; ".join(notes), printed=printed)
+def _formatted_step(
+    world: World, step: Step, mark: int, storage: Mapping[str, Any], before: Snapshot, after: Snapshot
+) -> FormattedStep:
+    """Describe the step that begins at row `mark`. After a crash in the handler, it includes the restart."""
+    calls = [call for call in steps_in(world.trace.last(len(world.trace) - mark)) if call.runs_handler]
+    events = chain.from_iterable(call.effects for call in calls)
+    effects = [event for event in events if event.kind != "drop"]
+    if step.node in world.system.client_ids:
+        state = state_changes(before, after, is_hidden=_is_bookkeeping)
+    else:
+        state = state_changes(before, after)
+    lines = effect_lines(effects, Describer(storage, after.attributes))
+    message_id = calls[0].event.id if step.kind == "deliver" else 0
+    printed = bounded(effect.data for effect in effects if effect.kind == "print")
+    return replace(FormattedStep.of(step, lines, state, message_id), printed=printed)
+
+
+def _is_bookkeeping(change: Change) -> bool:
+    """Whether a change to a client's state only updates a counter or clears a field."""
+    return type(change.new) is int or change.new is None or change.new is MISSING
 
 
 # Released names.

@@ -17,6 +17,7 @@ from heapq import heappop, heappush
 from typing import Any
 
 from labkit.nodes import network_change
+from labkit.nodes.events import Row
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import NetworkChange
@@ -278,7 +279,7 @@ class Simulation(Interception):
     def _send(self, source: NodeId, destination: NodeId, message: Any) -> None:
         self._sent = number = self._sent + 1
         now, rows = self.now_us, self._rows
-        send_row = now, "send", source, destination, message, number
+        send_row: Row = now, "send", source, destination, message, number
         rows.append(send_row)
         channel = self._channels.get((source, destination))
         if channel is None:

@@ -17,6 +17,7 @@ from typing import Any
 from labkit.mistakes import nondeterminism
 from labkit.nodes import stops
 from labkit.nodes.counterexample import Step
+from labkit.nodes.events import row_of
 from labkit.nodes.facts import RAISED, FactBook, Violation
 from labkit.nodes.message import NodeId
 from labkit.nodes.message_class import ignores_fields
@@ -228,13 +229,12 @@ class Space:
         if step.kind in derive:
             emitted = self._derived((None, step.kind, id, step.source, step.data, 0))
         for effect in effects:
-            kind = effect[0]
-            if kind == "send":
+            if effect[0] == "send":
                 emitted |= self._message(id, effect[1], effect[2])
-            elif kind == "fact":
+            elif effect[0] == "fact":
                 emitted |= self._fact(effect[1], effect[2], id)
-            if kind in derive and (row := _row(id, effect)):
-                emitted |= self._derived(row)
+            if effect[0] in derive and effect[0] in ("send", "save", *ENDS):
+                emitted |= self._derived(row_of(effect, id))
         return emitted
 
     def _derived(self, row: tuple[Any, ...]) -> int:
@@ -275,16 +275,6 @@ def _enabled(local: Local, heard: int) -> tuple[list[Edge], list[Edge]]:
             loops.append(edge)
             emitted |= edge.emitted
     return [edge for edge in local.edges if not edge.need & missing], loops
-
-
-def _row(id: NodeId, effect: Effect) -> tuple[Any, ...] | None:
-    """Convert a send, save or response to a trace row, for deriving facts. Return None for other effects."""
-    kind = effect[0]
-    if kind == "send":
-        return None, "send", id, effect[1], effect[2], 0
-    if kind in ENDS:
-        return None, kind, id, None, effect[2] if kind == "ok" else None, effect[1]
-    return (None, "save", id, None, effect[1], 0) if kind == "save" else None
 
 
 def _raised(last: Effect) -> Violation | None:

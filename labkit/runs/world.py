@@ -20,6 +20,7 @@ from operator import itemgetter
 from typing import Any, Final
 
 from labkit.nodes.counterexample import Step
+from labkit.nodes.events import HandlerKind
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.nodes.program import Program
@@ -27,7 +28,7 @@ from labkit.nodes.system import System
 from labkit.runs.duplicates import Duplicates
 from labkit.runs.runtime import Derive, Ends, Member, Runtime
 
-Option = tuple[str, NodeId, NodeId | None, Any]
+Option = tuple[HandlerKind, NodeId, NodeId | None, Any]
 """An enabled event, as the fields of a ``Step``."""
 
 _Item = tuple[NodeId, NodeId, int, int, Any]

@@ -95,7 +95,7 @@ def test_a_failed_election_is_shown_with_its_one_way_partition():
     faults = dict(example.summary)[FAULTS]
     assert "clock runs 6 times as fast" in faults
     assert "and all but pre-votes from it" in faults
-    assert "sets timer election" in " ".join(example.text().split())
+    assert "sets timer 'election'" in " ".join(example.text().split())
     assert "AppendEntries" not in example.text()
 
 

@@ -181,18 +181,17 @@ class Incarnation:
             strike(os.getpid(), "SIGKILL")
 
     def _effect(self, effect: Effect) -> None:
-        kind = effect[0]
-        if kind == "send":
+        if effect[0] == "send":
             self._send(effect[1], effect[2])
-        elif kind in ("ok", "fail", "info"):
+        elif effect[0] in ("ok", "fail", "info"):
             self._end(*effect)
         else:
-            if kind == "save" and self._busy:
+            if effect[0] == "save" and self._busy:
                 self._flush()  # earlier sends must leave before this save becomes durable
-            self._add(kind, effect[1] if len(effect) == 2 else effect[1:] or None)
-            if kind == "set_timer":
+            self._add(effect[0], effect[1] if len(effect) == 2 else effect[1:] or None)
+            if effect[0] == "set_timer":
                 self._set_timer(*effect[1:])
-            elif kind == "cancel_timer" and effect[1] in self._timers:
+            elif effect[0] == "cancel_timer" and effect[1] in self._timers:
                 self._timers.pop(effect[1]).cancel()
 
     def _set_timer(self, name: Any, least_us: int, most_us: int) -> None:

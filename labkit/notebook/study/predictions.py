@@ -104,7 +104,9 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
     if guess is not None and asked.options:
         guessed += " (correct)" if guess == outcome else " (the run disagrees)"
     lines = [asked.text, f"Your guess: {guessed}", f"Outcome:    {asked.label(outcome)}", detail]
-    return _Outcome("\n".join(filter(None, lines)))
+    shown = _Outcome("\n".join(filter(None, lines)))
+    shown.paragraph = f"{asked.text} Your guess: {guessed}. Outcome: {asked.label(outcome)} {detail}"
+    return shown
 
 
 def saved_guess(lab: str, key: str) -> Any:
@@ -151,6 +153,9 @@ class Text:
 
 class _Outcome(Text):
     """Text that wraps at word boundaries. By default, JupyterLab may break lines in the middle of a word."""
+
+    paragraph = ""
+    """The same content as running text, for a tour."""
 
     def _repr_html_(self) -> str:
         style = "white-space: pre-wrap; word-break: normal; overflow-wrap: anywhere; margin: 0"

@@ -52,8 +52,9 @@ class RecordedTour(Slides):
 
 def revealed(reveals: Iterable[Sequence[Any]]) -> list[str]:
     """Return a line for each (prediction key, outcome), with the question and the learner's guess."""
-    lines = [" ".join(repr(reveal(*one)).split()) for one in reveals]
-    return [line.replace(" Outcome: ", ". Outcome: ").removesuffix(".") + "." for line in lines]
+    outcomes = [reveal(*arguments) for arguments in reveals]
+    texts = [getattr(outcome, "paragraph", outcome.text) for outcome in outcomes]
+    return [" ".join(text.split()).removesuffix(".") + "." for text in texts]
 
 
 def load_tour(script: Script, path: Path, reason: str) -> RecordedTour:

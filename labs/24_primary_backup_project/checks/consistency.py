@@ -48,7 +48,8 @@ def _violation(wrong: Operation, states: Sequence[str | None], operations: list[
         f"not linearizable: key {wrong.key!r}: {described(wrong)} by {wrong.client}; expected {expected}. "
         f"{cause}\n\n{timeline([*related, wrong], wrong)}"
     )
-    return Violation(RULE, what, about=(wrong, *related), safety=True)
+    remarks = () if writes else (f". {cause.removesuffix('.')}",)  # without a write, the cause is a guess
+    return Violation(RULE, what, about=(wrong, *related), safety=True, remarks=remarks)
 
 
 def _cause(

@@ -98,7 +98,8 @@ class ElectionMonitor:
         return self.violation
 
     def fail(self, rule: str, what: str, *about: Any) -> NoReturn:
-        self.violation = Violation(rule, what, self.row, about=about, safety=True)
+        remarks = tuple(self.after_restart(node) for node in sorted(self._restarted))
+        self.violation = Violation(rule, what, self.row, about=about, safety=True, remarks=remarks)
         raise Violated
 
     def on_event(self, kind: str, node: NodeId, data: Any) -> None:

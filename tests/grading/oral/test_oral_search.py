@@ -108,8 +108,8 @@ def test_the_decisive_step_shows_both_versions_and_the_values_of_the_condition(j
     (finding,) = searched(judge, checks=checks).found
     cause = finding.cause
     assert (cause.place, cause.values, cause.is_decisive) == (2, ["request.id = 1, self.last = 1"], True)
-    assert cause.contrast["submitted"] == ["sends Sum(3) to c1", "ends with total = 3"]
-    assert cause.contrast["changed"][-2:] == ["sends Sum(6) to c1", "ends with total = 6"]
+    assert cause.contrast["submitted"] == ["sends c1 Sum(3)", "ends with total = 3"]
+    assert cause.contrast["changed"][-2:] == ["sends c1 Sum(6)", "ends with total = 6"]
     assert cause.run.harm is None
 
 

@@ -24,13 +24,13 @@ def call(*effects, cut=None, kind="timer"):
 def test_a_removed_save_does_not_seem_to_move_the_crash():
     found = contrast(call(SEND, cut=1), call(SAVE, SEND, cut=1))
     assert (found["submitted"], found["changed"]) == (["saves log = (1,)"], [])
-    assert found["both"] == ["sends Ack(1) to n2", "crashes"]
+    assert found["both"] == ["sends n2 Ack(1)", "crashes"]
 
 
 def test_a_crash_between_a_send_and_a_delayed_save_is_a_difference():
     found = contrast(call(SEND, SAVE, cut=1), call(SAVE, SEND, cut=1))
-    assert found["changed"] == ["sends Ack(1) to n2", "crashes before it saves log = (1,)"]
-    assert found["submitted"] == ["saves log = (1,)", "crashes before it sends Ack(1) to n2"]
+    assert found["changed"] == ["sends n2 Ack(1)", "crashes before it saves log = (1,)"]
+    assert found["submitted"] == ["saves log = (1,)", "crashes before it sends n2 Ack(1)"]
 
 
 def test_a_value_that_is_already_stored_does_not_seem_to_be_lost():

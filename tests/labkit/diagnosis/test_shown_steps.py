@@ -6,10 +6,11 @@ import pytest
 
 from labkit import Node, Simulation, System, checks, message, scenarios
 from labkit.judging.verdict import run_check
-from labkit.nodes.counterexample import FAULTS, Counterexample, FormattedStep, Step
+from labkit.nodes.counterexample import FAULTS, FormattedStep, Step
 from labkit.nodes.counterexample_summary import SHOWN
 from labkit.nodes.formatting import sendings
 from labkit.nodes.program import LocalProgram
+from labkit.nodes.step_listing import listing
 
 
 @message
@@ -89,9 +90,10 @@ def test_a_reply_is_shown_whole_after_many_changes(details):
     reply = AppendEntriesResponse(1, 2, 3, 4, 5, success=False)
     changes = tuple((f"attribute_{number}", "before", "after") for number in range(20))
     step = FormattedStep(Step("timer", "n1", None, "flush"), changes, sendings([("n2", reply)]))
-    text = " ".join(Counterexample("", "", "", (step,), 1, "", {}).steps_text(None, details).split())
+    text = " ".join(" ".join(listing([(1, step)], details, None)).split())
     assert "attribute_0 before→after" in text
-    assert text.endswith(f"more changes; sends n2 {reply!r}")
+    assert f"sends n2 {reply!r}" in text
+    assert text.endswith(f"({20 - text.count('→')} changes not shown)")
 
 
 @pytest.mark.parametrize(

@@ -89,7 +89,7 @@ def test_the_report_shows_the_one_fault_its_steps_and_the_final_state():
     assert summary["faults"] == "200 ms: crash of n1 while handling a timer, until 210 ms"
     assert "after 200 ms" in summary["last progress"]
     assert "n1: outbox = (701,)" in summary["final state"]
-    assert "NOT DONE: send n2 Transfer(701)" in text
+    assert "NOT DONE: sends n2 Transfer(701)" in text
     assert "n1 restarts, at 210 ms" in text
     assert "an excerpt of" in text
 

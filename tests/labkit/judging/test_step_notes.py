@@ -49,13 +49,13 @@ def report_of(node, count, peers=("n2",)):
 
 
 @pytest.mark.parametrize(
-    ("saves", "shown", "omitted"), [(8, 8, ""), (9, 7, "(2 more"), (200, 7, "(193 more")]
+    ("saves", "shown", "omitted"), [(8, 8, ""), (9, 7, "(2 saves not"), (200, 7, "(193 saves not")]
 )
 def test_a_step_lists_its_first_and_last_saves(saves, shown, omitted):
     text = " ".join(str(report_of(Saver, saves)).split())
     assert text.count("saves last") == shown
     assert f"saves last = {saves}" in text
-    assert omitted in text if omitted else "more saves" not in text
+    assert omitted in text if omitted else "not shown" not in text
 
 
 @pytest.mark.parametrize(("messages", "shown", "others"), [(8, 8, []), (9, 7, ["2"]), (200, 7, ["193"])])
@@ -65,7 +65,10 @@ def test_a_step_lists_its_first_messages_and_then_counts_the_others(messages, sh
     assert re.findall(r"sends n2 Entry\((\d+)\)", text) == [str(number + 1) for number in range(shown)]
     assert re.findall(r"sends (\d+) other messages", text.partition(f"Entry({shown})")[2]) == others
     last = scene_of(report.verdicts[0].counterexample).moments[-1]
-    assert (len(last.changes), last.effects) == (shown, [f"sends {count} other messages" for count in others])
+    assert (len(last.sent), last.effects[shown:]) == (
+        shown,
+        [f"sends {count} other messages" for count in others],
+    )
 
 
 def test_an_omitted_broadcast_counts_once_for_each_recipient():
@@ -79,5 +82,11 @@ def test_a_completed_operation_keeps_its_place_among_omitted_saves():
         node_harness(program, "Reader", "c1", peers=["n1"]).invoke("read", "k")
         expect(False, "it failed")
 
-    note = run_check(fails, LocalProgram.of(Reader)).counterexample.steps[-1].note
-    assert "last = 4; (1 more save); completes read('k') with a; (4 more saves); saves last = 10" in note
+    step = run_check(fails, LocalProgram.of(Reader)).counterexample.steps[-1]
+    assert step.effect_texts[4:] == [
+        "saves last = 4",
+        "(1 save not shown)",
+        "completes read('k') with 'a'",
+        "(5 saves not shown)",
+        "saves last = 11",
+    ]

@@ -55,11 +55,12 @@ def test_malformed_data_is_rejected_with_a_clear_error(raw):
         Counterexample.from_encoded(raw, {"Vote": Vote})
 
 
-def test_the_text_shows_one_step_per_line():
+def test_the_text_shows_each_step_with_its_effects_and_then_its_state():
     lines = EXAMPLE.text().splitlines()
     assert lines[0].strip() == "counterexample: 4 steps (shrunk from 90)"
     assert "n1's timer 'election' fires" in lines[1]
-    assert "term 0→1; sends n2, n3 Vote(1, 'n1')" in lines[1]
+    assert lines[1].endswith("sends n2, n3 Vote(1, 'n1')")
+    assert lines[2].strip() == "state: term 0→1"
     assert any("n1 → n2  Vote(1, 'n1'), crashes after 1 effect and restarts" in line for line in lines)
     assert any("n2 crashes and restarts" in line for line in lines)
     assert any("c1 put('x', 1)" in line for line in lines)
@@ -88,8 +89,8 @@ def test_only_the_changed_entries_of_a_long_log_are_shown():
     assert as_words(cut_off) == "log - Vote(7, 'n7'), Vote(8, 'n8')"
 
 
-def test_a_sent_message_is_not_repeated_as_a_state_change():
+def test_storing_a_sent_message_is_a_state_change():
     vote = Vote(1, "n1")
     new = changes(Snapshot(), Snapshot({"last": vote, "term": 1}))
     formatted = FormattedStep(Step("timer", "n1", None, "t"), new, sendings([("n2", vote)]))
-    assert formatted.details == ["term = 1", "sends n2 Vote(1, 'n1')"]
+    assert formatted.details == ["last = Vote(1, 'n1')", "term = 1", "sends n2 Vote(1, 'n1')"]

@@ -134,11 +134,11 @@ def exchange(sent, append):
     return Counterexample("1.1", "rule", "what", steps, 2, "1", {})
 
 
-def test_a_terminal_report_refers_to_the_delivery_of_a_long_message():
+def test_an_older_counterexample_does_not_guess_which_step_delivers_a_message():
     append = Append(4, 1, LOG[:2], 2)
     text = exchange(sendings([("n2", append)]), append).text()
-    assert "sends n2 Append (see 2)" in text
-    assert text.count("commit=2") == 1
+    assert "(see 2)" not in text
+    assert text.count("commit=2") == 2
 
 
 def test_an_older_counterexample_keeps_the_arrow_from_its_sender():

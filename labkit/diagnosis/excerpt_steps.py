@@ -1,0 +1,101 @@
+"""Describe a step of an ``Excerpt`` for the report: its effects, its state changes, and its faults."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+
+from labkit.diagnosis.excerpt import Excerpt
+from labkit.diagnosis.step_recorder import RunStep
+from labkit.nodes.counterexample import FormattedStep
+from labkit.nodes.effect_lines import Describer, EffectLine, effect_lines, shortened
+from labkit.nodes.formatting import Change, StateChanges, attribute_of, first_state, state_changes
+from labkit.nodes.plain import counted
+from labkit.nodes.printing import printed_by
+from labkit.nodes.trace import events_of
+from labkit.state import diff
+from labkit.state.text import brief, listed
+from labkit.state.values import Text
+
+EFFECTS_SHOWN = 4
+SKIPPED_SHOWN = 2
+LOSSES_SHOWN = 2
+
+
+def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
+    """Describe one of the excerpt's steps."""
+    describer = Describer(attributes=step.after)
+    lines = effect_lines(step.effects, describer, is_wanted=partial(_is_wanted, step, excerpt))
+    return replace(
+        FormattedStep.of(
+            step.call, shortened(lines, EFFECTS_SHOWN), _changes(step, excerpt), step.message_id
+        ),
+        note="; ".join(_notes(step, excerpt)),
+        at_ms=step.at_ms,
+        printed=printed_by(step.intended),
+        number=step.number,
+        leaders_before=step.leaders_before,
+        leaders_after=step.leaders_after,
+    )
+
+
+def _is_wanted(step: RunStep, excerpt: Excerpt, line: EffectLine) -> bool:
+    """Prefer a reply, a message that the excerpt delivers, and a timer that may explain a stall."""
+    if line.kind == "set_timer":
+        postpones_timeout = step.event.kind == "deliver" and not step.timeouts
+        return not excerpt.is_unsafe and (step.is_restart or postpones_timeout)
+    return step.event.peer in line.peers or any(shown.message_id in line.ids for shown in excerpt.steps)
+
+
+def _changes(step: RunStep, excerpt: Excerpt) -> StateChanges | None:
+    """List the changes that involve a subject value first, and those of tick counters last."""
+    if not step.has_state:
+        return None
+    if not step.previous:
+        return first_state(step.state)
+    subjects = excerpt.subjects
+    holders = subjects.held_in(step.before) | subjects.held_in(step.after)
+
+    def is_private_to_client(change: diff.Change) -> bool:
+        return step.node not in excerpt.servers and str(change.path[0]).startswith("_")
+
+    def relevance(change: Change) -> tuple[bool, bool]:
+        path, _, _ = change
+        return attribute_of(path) not in holders, path in excerpt.counters
+
+    state = state_changes(step.state_before, step.state, subjects.values, is_private_to_client)
+    gone = [(brief(value), "", f"is gone from {step.node}") for value in excerpt.dropped_by(step)]
+    return state._replace(listed=(*gone, *sorted(state.listed, key=relevance)))
+
+
+def _notes(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
+    if step in excerpt.cycle:
+        yield f"CYCLE {excerpt.cycle.index(step) + 1} of {len(excerpt.cycle)}"
+    if step.is_duplicate:
+        yield "DUPLICATE"
+    yield from _losses(step)
+    if skipped := _skipped(step):
+        yield f"NOT DONE: {'; '.join(line.text for line in skipped)}"
+    elif step.is_restart and all(effect.kind != "set_timer" for effect in step.effects):
+        yield "sets no timer"
+
+
+def _losses(step: RunStep) -> Iterator[str]:
+    receivers: dict[str, list[str]] = {}
+    for drop in {drop.id: drop for drop in step.lost}.values():  # a duplicated message may be lost twice
+        receivers.setdefault(type(drop.data).__name__, []).append(drop.node)
+    classes = list(receivers)
+    for name in classes[:LOSSES_SHOWN]:
+        yield f"LOST: its {name} to {listed(map(Text, sorted(set(receivers[name]))), 40)}"
+    if others := sum(len(receivers[name]) for name in classes[LOSSES_SHOWN:]):
+        yield f"LOST: {counted(others, 'other message')}"
+
+
+def _skipped(step: RunStep) -> list[EffectLine]:
+    """Return the effects that a crash inside the handler prevented."""
+    if step.cut is None:
+        return []
+    intended = [effect for effect in step.intended if effect[0] != "print"]
+    skipped = events_of(intended[step.cut :], step.node)
+    return shortened(effect_lines(skipped, Describer(attributes=step.after)), SKIPPED_SHOWN)

@@ -1,0 +1,197 @@
+"""A step's effects as lines of text, in the order in which they happened.
+
+A view that is short of room calls ``shortened``, which counts what it leaves out, at the place where it was.
+Nothing else may drop or reorder lines.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import groupby
+from typing import Any
+
+from labkit.nodes import wording
+from labkit.nodes.events import Kind
+from labkit.nodes.formatting import saved_fields
+from labkit.nodes.legacy_text import exception_type
+from labkit.nodes.message import NodeId
+from labkit.nodes.trace import ENDS, Event
+from labkit.nodes.wording import Wording
+from labkit.state.text import VALUE_MAX, brief, readable
+
+BRIEF = Wording(message=brief, value=lambda value: readable(value, VALUE_MAX))
+EFFECTS_MAX = 8
+"""A counterexample stores at most this many lines of one step, besides the counts of the others."""
+_IMPORTANCE: dict[Kind | None, int] = {
+    "error": 0, "crash": 0, "ok": 1, "fail": 1, "info": 1, "send": 2, "save": 2, "sync": 2, "fact": 4,
+}  # fmt: skip
+"""Lines with a lower number are kept first."""
+_WANTED = 1
+_OTHER = 3
+
+
+@dataclass(frozen=True, slots=True)
+class EffectLine:
+    """One effect, a broadcast, or a *gap*: the count of consecutive effects that are left out.
+
+    `count` is the number of effects. The line with the highest `rank` is left out first, and a gap has none.
+    """
+
+    kind: Kind | None
+    text: str
+    count: int = 1
+    rank: int | None = 0
+    # The remaining fields describe a sent message. It has an id for each peer, if it was sent in a run.
+    message: str = ""
+    message_class: str = ""
+    peers: tuple[NodeId, ...] = ()
+    ids: tuple[int, ...] = ()
+
+    @property
+    def is_gap(self) -> bool:
+        """Whether the line only counts effects."""
+        return self.rank is None
+
+    def encoded(self) -> list[Any]:
+        """Serialize the line to JSON values."""
+        raw: list[Any] = [self.kind, self.text, self.count, self.rank]
+        if self.peers:
+            raw += [self.message, self.message_class, list(self.peers), list(self.ids)]
+        return raw
+
+    @classmethod
+    def from_encoded(cls, raw: Any) -> EffectLine:
+        """Rebuild a line from the output of ``encoded``. Raises TypeError or ValueError if it is invalid."""
+        kind, text, count, rank, *sent = raw
+        line = cls(kind, str(text), int(count), None if rank is None else int(rank))
+        if not sent:
+            return line
+        message, name, peers, ids = sent
+        return replace(
+            line,
+            message=str(message),
+            message_class=str(name),
+            peers=tuple(map(str, peers)),
+            ids=tuple(map(int, ids)),
+        )
+
+
+class Describer:
+    """Describes a node's effects for a report. Call it for each effect in turn.
+
+    It is briefer if it knows the node's `storage` before the step, and its `attributes` afterwards.
+    `calls` has the (f, key, value) of a client's operations, by id.
+    """
+
+    def __init__(
+        self,
+        storage: Mapping[str, Any] | None = None,
+        attributes: Mapping[str, Any] | None = None,
+        calls: Mapping[int, Sequence[Any]] | None = None,
+    ) -> None:
+        self._storage = dict(storage or {})
+        self._attributes = attributes or {}
+        self._calls = calls or {}
+
+    def __call__(self, effect: Event) -> str:
+        if effect.kind == "save":
+            fields = saved_fields(effect.data, self._storage, self._attributes)
+            self._storage.update(effect.data)
+            return wording.saves(fields)
+        if effect.kind == "error":  # the failure's message has the traceback
+            return BRIEF.effect(effect._replace(data=exception_type(effect.data)))
+        if effect.kind == "crash":
+            return wording.CRASHES_AND_RESTARTS
+        if effect.kind in ENDS and effect.id in self._calls:
+            return BRIEF.ending(effect, self._calls[effect.id])
+        return BRIEF.effect(effect)
+
+
+def effect_lines(
+    effects: Iterable[Event],
+    describe: Callable[[Event], str],
+    *,
+    is_wanted: Callable[[EffectLine], bool] = lambda _: False,
+    format_message: Callable[[Any], str] = brief,
+) -> list[EffectLine]:
+    """Return a line for each effect, except prints. Consecutive sends of one message share a line.
+
+    The lines for which `is_wanted` is true are preferred if the others must be left out.
+    """
+    lines = []
+    for group in _grouped(effect for effect in effects if effect.kind != "print"):
+        first = group[0]
+        if first.kind == "send":
+            lines.append(_sending(group, format_message(first.data)))
+        else:
+            lines.append(EffectLine(first.kind, describe(first)))
+    return _ranked(lines, is_wanted)
+
+
+def shortened(lines: Sequence[EffectLine], limit: int) -> list[EffectLine]:
+    """Keep the `limit` most important lines, and replace each run of other lines by a gap."""
+
+    def is_kept(line: EffectLine) -> bool:
+        return line.rank is not None and line.rank < limit
+
+    shown: list[EffectLine] = []
+    for are_kept, group in groupby(lines, is_kept):
+        if are_kept:
+            shown += group
+        else:
+            shown.append(_gap(list(group)))
+    return shown
+
+
+def _gap(lines: Sequence[EffectLine]) -> EffectLine:
+    kinds = {line.kind for line in lines}
+    kind = kinds.pop() if len(kinds) == 1 else None
+    count = sum(line.count for line in lines)
+    return EffectLine(kind, wording.left_out(kind, count), count, rank=None)
+
+
+def _grouped(effects: Iterable[Event]) -> list[list[Event]]:
+    groups: list[list[Event]] = []
+    for effect in effects:
+        if groups and _sends_the_same(groups[-1][0], effect):
+            groups[-1].append(effect)
+        else:
+            groups.append([effect])
+    return groups
+
+
+def _sends_the_same(first: Event, second: Event) -> bool:
+    return first.kind == second.kind == "send" and bool(first.data == second.data)
+
+
+def _sending(sends: Sequence[Event], message: str) -> EffectLine:
+    peers = tuple(send.peer or "" for send in sends)
+    return EffectLine(
+        "send",
+        wording.sends(peers, message),
+        count=len(sends),
+        message=message,
+        message_class=type(sends[0].data).__name__,
+        peers=peers,
+        ids=tuple(send.id for send in sends if send.id),
+    )
+
+
+def _ranked(lines: Sequence[EffectLine], is_wanted: Callable[[EffectLine], bool]) -> list[EffectLine]:
+    """Rank the lines. The kinds take turns, so that ten saves do not crowd out a message."""
+    last_save = [place for place, line in enumerate(lines) if line.kind == "save"][-1:]
+
+    def within_kind(place: int) -> tuple[bool, bool]:
+        return not is_wanted(lines[place]), place not in last_save
+
+    turns: Counter[Kind | None] = Counter()
+    keys = {}
+    for place in sorted(range(len(lines)), key=within_kind):
+        line = lines[place]
+        importance = _WANTED if is_wanted(line) else _IMPORTANCE.get(line.kind, _OTHER)
+        keys[place] = importance + turns[line.kind], importance, line.kind != "send"
+        turns[line.kind] += 1
+    ranks = {place: rank for rank, place in enumerate(sorted(keys, key=keys.__getitem__))}
+    return [replace(line, rank=ranks[place]) for place, line in enumerate(lines)]

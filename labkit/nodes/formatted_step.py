@@ -1,0 +1,248 @@
+"""One step of a counterexample: the handler call that a replay repeats, and its results as text."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from labkit.nodes import wording
+from labkit.nodes.effect_lines import EFFECTS_MAX, EffectLine, shortened
+from labkit.nodes.events import Kind
+from labkit.nodes.fast_init import fast_init
+from labkit.nodes.formatting import Change, Sending, StateChanges, as_words
+from labkit.nodes.legacy_text import read_result
+from labkit.nodes.message import NodeId, decode, encode
+from labkit.nodes.wording import Wording
+from labkit.state.text import MESSAGE_MAX, brief, readable
+
+ARGUMENT_MAX = 100
+INPUT = Wording(message=brief, value=lambda value: readable(value, ARGUMENT_MAX))
+
+
+@fast_init
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One handler call at `node`.
+
+    If `cut` is set, the node crashes after the handler's first `cut` effects, such as sends and saves.
+    """
+
+    kind: Kind
+    node: NodeId
+    source: NodeId | None = None
+    data: Any = None
+    cut: int | None = None
+
+    def __str__(self) -> str:
+        return self.text()
+
+    def text(self, *, is_timed: bool = False, message: str = "") -> str:
+        """Describe the step. Unless the run has a clock (`is_timed`), a crashed node restarts at once.
+
+        `message` replaces the text of a delivered message.
+        """
+        if self.kind == "start":
+            text = self._start(is_timed)
+        elif self.kind == "deliver":
+            text = wording.delivery(self.source, self.node, message or brief(self.data))
+        elif self.kind == "invoke":
+            text = f"{self.node} {INPUT.call(self.data)}"
+        else:
+            text = self.sentence
+        if self.cut is None:
+            return text
+        text += f", {wording.crashes_after(self.cut)}"
+        return text if is_timed else f"{text} and restarts"
+
+    @property
+    def sentence(self) -> str:
+        """The description of a delivery, a timeout or an invocation in a whole sentence."""
+        return INPUT.sentence((None, self.kind, self.node, self.source, self.data, 0))
+
+    @property
+    def is_first_start(self) -> bool:
+        """Whether the step boots a node for the first time."""
+        return self.kind == "start" and self.data is not None
+
+    @property
+    def stored_values(self) -> list[str]:
+        """The values in a node's storage when a unit test starts it."""
+        if self.kind != "start" or not self.data:
+            return []
+        return [f"{name} = {brief(value, MESSAGE_MAX)}" for name, value in self.data]
+
+    def _start(self, is_timed: bool) -> str:
+        if self.is_first_start:
+            return wording.starts(self.node, self.stored_values)
+        return f"{self.node} restarts" if is_timed else f"{self.node} {wording.CRASHES_AND_RESTARTS}"
+
+
+@dataclass(frozen=True, slots=True)
+class Results:
+    """What a step records beyond the fields of a released counterexample."""
+
+    effects: tuple[EffectLine, ...]
+    hidden_changes: int | None
+    """The number of state changes that are not listed, or None if the state was not recorded."""
+    message_id: int = 0
+    """For a delivery in a run, the id under which the message was sent."""
+
+    def encoded(self) -> list[Any]:
+        """Serialize the results to JSON values."""
+        return [[line.encoded() for line in self.effects], self.hidden_changes, self.message_id]
+
+    @classmethod
+    def from_encoded(cls, raw: Any) -> Results:
+        """Rebuild the results from the output of ``encoded``."""
+        lines, hidden, message_id = raw
+        effects = tuple(map(EffectLine.from_encoded, lines))
+        return cls(effects, None if hidden is None else int(hidden), int(message_id))
+
+
+@dataclass(frozen=True, slots=True)
+class FormattedStep:
+    """A step annotated for a report: its state changes, its effects, a note and, if known, its time.
+
+    A step of a released counterexample has no `results`. It has some of its effects in `sent` and `note`,
+    but not their order.
+    """
+
+    step: Step
+    changes: tuple[Change, ...] = ()
+    sent: tuple[str, ...] = ()
+    note: str = ""
+    at_ms: float | None = None
+    printed: tuple[str, ...] = field(default=(), compare=False)
+    """The handler's output. It is not serialized, so a ``print`` cannot change a counterexample's hash."""
+    number: int | None = None
+    """In an excerpt of a timed run, the step's position in the whole run."""
+    leaders_before: tuple[NodeId, ...] = field(default=(), compare=False)
+    leaders_after: tuple[NodeId, ...] = field(default=(), compare=False)
+    """The nodes that declare that they lead. Like ``Counterexample.replicas``, these are not hashed."""
+    results: Results | None = None
+
+    @classmethod
+    def of(
+        cls, step: Step, effects: Sequence[EffectLine], state: StateChanges | None, message_id: int = 0
+    ) -> FormattedStep:
+        """Annotate a step with all its `effects`. `state` is None if the node's state was not recorded."""
+        has_room = len(effects) <= EFFECTS_MAX
+        lines = tuple(effects if has_room else shortened(effects, EFFECTS_MAX - 1))
+        return cls(
+            step,
+            changes=state.listed if state else (),
+            sent=tuple(line.text for line in lines if line.kind == "send"),
+            results=Results(lines, state.hidden if state else None, message_id),
+        )
+
+    def __str__(self) -> str:
+        return self.text()
+
+    def text(self, message: str = "") -> str:
+        """Describe the handler call and its time. `message` replaces the text of a delivered message."""
+        return self.step.text(is_timed=self.number is not None, message=message) + self.when
+
+    @property
+    def when(self) -> str:
+        """The step's time and position in the run, formatted as a suffix, or "" if the time is unknown."""
+        position = "" if self.number is None else f" (step {self.number})"
+        return "" if self.at_ms is None else f", at {self.at_ms:.12g} ms{position}"
+
+    @property
+    def message_id(self) -> int:
+        """The id of the delivered message, or 0 if it is unknown."""
+        return self.results.message_id if self.results else 0
+
+    @property
+    def effects(self) -> tuple[EffectLine, ...]:
+        """The step's effects, in order if it has `results`."""
+        if self.results:
+            return self.results.effects
+        return tuple(map(_released_line, self.sent))
+
+    @property
+    def sendings(self) -> list[EffectLine]:
+        """The effects that show a sent message."""
+        return [line for line in self.effects if line.peers]
+
+    @property
+    def preface(self) -> str:
+        """What to say before the effects, or in their place: that there are none, or what is unknown."""
+        if self.results is None:
+            return self._released_preface()
+        if self.results.effects:
+            return ""
+        if self.results.hidden_changes is None:
+            return wording.NO_EFFECTS_OR_STATE
+        is_idle = not (self.changes or self.results.hidden_changes) and self.step.cut is None
+        return wording.NOTHING if is_idle else ""
+
+    def _released_preface(self) -> str:
+        texts = [*self.sent, self.note] if self.note else self.sent
+        if len(texts) > 1:
+            return wording.ORDER_NOT_RECORDED
+        return "" if texts or self.changes else wording.NO_DETAILS
+
+    @property
+    def effect_texts(self) -> list[str]:
+        """The lines that describe the effects, followed by the note."""
+        texts = [self.preface, *(line.text for line in self.effects), self.note]
+        return [text for text in texts if text]
+
+    def change_texts(self, limit: int | None = None) -> list[str]:
+        """Return a line for each of the first `limit` state changes, and a count of the others."""
+        texts = [as_words(change) for change in self.changes[:limit]]
+        hidden = len(self.changes) - len(texts)
+        if self.results:
+            hidden += self.results.hidden_changes or 0
+        if hidden and self.step.is_first_start and not texts:
+            return [wording.initializes(hidden)]
+        if hidden:
+            texts.append(wording.changes_left_out(hidden))
+        return texts
+
+    @property
+    def details(self) -> list[str]:
+        """All lines about the step's results: its state changes, and then its effects."""
+        return self.change_texts() + self.effect_texts
+
+    @property
+    def news(self) -> list[Change]:
+        """The released name of `changes`."""
+        return list(self.changes)
+
+    @property
+    def only_counts(self) -> bool:
+        """Whether the step does no more than to change numbers and set timers."""
+        if self.note or self.printed or not self.changes:
+            return False
+        only_sets_timers = all(line.kind == "set_timer" for line in self.effects)
+        return only_sets_timers and all(old.isdigit() and new.isdigit() for _, old, new in self.changes)
+
+    def encoded(self) -> list[Any]:
+        """Serialize the released fields to JSON values. An unknown time or number is left out."""
+        step = self.step
+        call = [step.kind, step.node, step.source, encode(step.data), step.cut]
+        texts = [[list(change) for change in self.changes], list(map(str, self.sent)), self.note]
+        position = [value for value in (self.at_ms, self.number) if value is not None]
+        return call + texts + position
+
+    @classmethod
+    def from_encoded(cls, raw: Any, classes: Mapping[str, type]) -> FormattedStep:
+        """Rebuild a step from the output of ``encoded``."""
+        kind, node, source, data, effects, changes, sent, note, *position = raw
+        return cls(
+            Step(kind, node, source, decode(data, classes), effects),
+            changes=tuple((name, before, after) for name, before, after in changes),
+            sent=tuple(map(read_result, sent)),
+            note=note,
+            at_ms=position[0] if position else None,
+            number=position[1] if len(position) > 1 else None,
+        )
+
+
+def _released_line(text: str) -> EffectLine:
+    if isinstance(text, Sending):
+        return EffectLine("send", text, len(text.peers), message=text.message, peers=text.peers)
+    return EffectLine(None, text)

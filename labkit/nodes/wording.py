@@ -1,0 +1,197 @@
+"""The words for events and effects. Reports, diagrams, the debugger and oral sheets all get them here.
+
+Views differ in how much room they have, so each has a ``Wording`` that says how to format values.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from labkit.nodes.events import Kind, Row
+from labkit.nodes.message import NodeId, is_message
+from labkit.nodes.plain import counted, words
+
+NOTHING = "nothing"
+"""Describes a step that has no effect and changes no state."""
+NO_EFFECTS_OR_STATE = "no effects (its state was not recorded)"
+NO_DETAILS = "(no details were recorded)"
+ORDER_NOT_RECORDED = "in an order that was not recorded:"
+CRASHES_AND_RESTARTS = "crashes and restarts"
+CRASHES_IN_HANDLER = ", and crashes in the handler"
+
+_WITHOUT_DATA: dict[Kind, str] = {
+    "sync": "syncs its disk",
+    "fail": "reports that its operation failed",
+    "info": "gives up: outcome unknown",
+    "pause": "is paused",
+    "resume": "resumes",
+}
+
+
+@dataclass(frozen=True)
+class Wording:
+    """Describes events. `message` formats messages, and `value` formats all other values."""
+
+    message: Callable[[Any], str]
+    value: Callable[[Any], str]
+
+    def sentence(self, event: Row) -> str:
+        """Describe any event in a whole sentence.
+
+        >>> Wording(repr, repr).sentence((None, "deliver", "n1", "n2", "ping", 1))
+        "n1 receives 'ping' from n2"
+        """
+        _, kind, node, peer, data, id = event
+        match kind:
+            case "start":
+                return f"{node} restarts" if id > 1 else f"{node} boots"
+            case "deliver":
+                return f"{node} receives {self.message(data)} from {peer}"
+            case "timer":
+                return f"{node}'s {self.firing(data)}"
+            case "invoke":
+                return f"{node} invokes {self.call(data)}"
+            case "drop":
+                return f"{self.message(data)} from {peer} to {node} is lost"
+            case "net" | "note":
+                return f"{node or 'network'}: {data}"
+        return f"{node} {self.effect(event)}"
+
+    def effect(self, event: Row) -> str:
+        """Describe what a node does, without its name.
+
+        >>> Wording(repr, repr).effect((None, "save", "n1", None, {"term": 2}, 0))
+        'saves term = 2'
+        """
+        _, kind, _, peer, data, id = event
+        match kind:
+            case "send":
+                return sends([peer], self.message(data))
+            case "save":
+                return saves(f"{name} = {self.value(value)}" for name, value in data.items())
+            case "set_timer":
+                return self._timer_setting(*data)
+            case "cancel_timer":
+                return f"cancels timer {self.value(data)}"
+            case "ok":
+                return f"completes with {self.value(data)}"
+            case "fact":
+                return self._fact(*data)
+            case "print":
+                return f"prints {data}"
+            case "error":
+                return f"raises {data}"
+            case "crash":
+                return crashes_after(id) if data == "within" else "crashes"
+        return _WITHOUT_DATA.get(kind, str(data))
+
+    def firing(self, timer: Any) -> str:
+        """Describe a timeout, without the node's name."""
+        return f"timer {self.value(timer)} fires"
+
+    def call(self, call: Sequence[Any]) -> str:
+        """Format a client's (f, key, value) as ``put('x', 1)``."""
+        f, *given = call
+        arguments = [self.value(argument) for argument in given if argument is not None]
+        return f"{f}({', '.join(arguments)})"
+
+    def ending(self, event: Row, call: Sequence[Any]) -> str:
+        """Describe the end of the operation `call`, for a client that may have several in flight."""
+        _, kind, _, _, result, _ = event
+        if kind == "ok":
+            return f"completes {self.call(call)} with {self.value(result)}"
+        verb = "fails" if kind == "fail" else "gives up on"
+        return f"{verb} {self.call(call)}"
+
+    def numbered_effect(self, event: Row) -> str:
+        """Like ``effect``, for the debugger, which refers to messages by number and lists saved values."""
+        _, kind, node, peer, data, id = event
+        match kind:
+            case "send":
+                return f"sends #{id} to {peer}: {self.message(data)}"
+            case "drop":
+                return f"message #{id} from {peer} to {node} is lost"
+            case "save":
+                return saves(data)
+            case "crash":
+                return f"{crashes_after(id)}; the handler's other effects never happen"
+        return self.effect(event)
+
+    def _timer_setting(self, name: Any, least_us: int, most_us: int) -> str:
+        delay = f"{least_us / 1000:.12g}"
+        if most_us != least_us:
+            delay += f" to {most_us / 1000:.12g}"
+        return f"sets timer {self.value(name)} for {delay} ms"
+
+    def _fact(self, key: Any, value: Any) -> str:
+        if not is_report(key, value):
+            return f"asserts {self.value(key)} = {self.value(value)}"
+        if getattr(value, "entry", None) is not None:
+            return f"applies the log entry {self.message(value.entry)}"
+        return f"reports {self.message(value)}"
+
+
+def is_report(key: Any, value: Any) -> bool:
+    """Whether a fact comes from ``instrumentation.trace_report``, and not from the node's own ``facts``."""
+    match key:
+        case str(), str(), int(), int():
+            return is_message(value)
+    return False
+
+
+def sends(peers: Iterable[NodeId], message: str) -> str:
+    """Describe the sending of a formatted message."""
+    return f"sends {', '.join(peers)} {message}"
+
+
+def saves(fields: Iterable[str]) -> str:
+    """Describe one save of formatted fields."""
+    return f"saves {', '.join(fields) or 'no fields'}"
+
+
+def starts(node: NodeId, stored: Sequence[str], *, one_per_line: bool = False) -> str:
+    """Describe a node's first start, with the formatted values that are `stored` on its disk."""
+    if not stored:
+        return f"{node} starts"
+    values = "\n" + "\n".join(stored) if one_per_line else " " + ", ".join(stored)
+    return f"{node} starts with{values}"
+
+
+def delivery(source: NodeId | None, node: NodeId, message: str) -> str:
+    """Describe the delivery of a formatted message, in the short form that lists of steps use."""
+    return f"{source} → {node}  {message}"
+
+
+def crashes_after(effects: int) -> str:
+    """Describe a crash inside a handler."""
+    return f"crashes after {counted(effects, 'effect')}"
+
+
+def left_out(kind: Kind | None, count: int) -> str:
+    """Count consecutive effects that a view has no room for. `kind` is None if their kinds differ."""
+    if kind == "send":
+        return f"sends {counted(count, 'other message')}"
+    nouns: dict[Kind | None, str] = {"save": "save", "set_timer": "timer", "fact": "fact"}
+    return f"({counted(count, nouns.get(kind, 'effect'))} not shown)"
+
+
+def changes_left_out(count: int) -> str:
+    """Count the state changes that a view does not list."""
+    return f"({counted(count, 'change')} not shown)"
+
+
+def initializes(count: int) -> str:
+    """Describe the state changes of a node's first boot."""
+    return f"initializes {counted(count, 'attribute')}"
+
+
+def log_line(event: Row) -> str:
+    """Describe an event in full, for the text of a trace."""
+    _, kind, node, peer, data, _ = event
+    if kind == "deliver":
+        return delivery(peer, node, str(data))
+    if kind == "drop":
+        return f"{peer} ✗ {node}  {data} is lost"
+    return Wording(message=str, value=words).sentence(event)
