@@ -267,7 +267,7 @@ class Replica(Node):
 # | `labkit check 24 -k restart` | runs the checks whose name or title contains "restart" |
 # | `labkit check 24.2 --seeds 100` | tries 100 seeds on all cores, to find a rare bug |
 # | `labkit check 24.2 --seed 17` | repeats the runs of one seed |
-# | `labkit check 24.2 --replay` | replays the latest failure on your current code, and prints every step |
+# | `labkit check 24.2 --replay` | replays the latest failure on your current code; add `--all-steps` for every step of the run, or `--node n1` for one node's |
 #
 # *Testing and debugging*, after the milestones, shows how to read a failure, state invariants and write tests for `pytest`. For more on the terminal, see `docs/projects.md` in the repository.
 #
@@ -325,7 +325,7 @@ check("24.2")
 # %% hints=24.2
 # - Suppose that the primary crashes right after it sends a reply. What must the backup know by then, both to serve a read and to answer a retry?
 # - Two operations travel to the backup, and the network swaps them, duplicates one or loses one. Do both servers still execute the same operations in the same order? Who sends a lost message again, and when does that stop?
-# - If the store stalls, check two things in the final state. Is the view acknowledged? Is the primary still waiting for a backup that the current view no longer has?
+# - If the store stalls, check two things in the report or the debugger. Is the view acknowledged? Is the primary still waiting for a backup that the current view no longer has?
 
 # %% [markdown]
 # ### Milestone 3: new backups (25 points)
@@ -500,7 +500,7 @@ assert "Violation at step" in output
 # A failure shows a counterexample, and ends with a line that opens the run in the debugger.
 # `driver.wait_for_leader()` returns the primary, if your `__display__` calls `show.leads`.
 # `seen = driver.watch(to="c1")` only observes messages. Like the rules from `drop` and `hold`, it lists them in `seen.messages`, as `(source, destination, message)` tuples.
-# After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`, which delivers messages late.
+# After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`: `held = driver.hold(...)` keeps messages back until you call `held.release()`.
 #
 # **Write a test of your own.** After milestone 2, use `roles(2)`, and wait until `driver.run.observe("vs")` shows an acknowledged view with a backup. Then drop all messages between the two servers, and invoke an append. May it complete? What must happen if the backup then crashes?
 
@@ -535,7 +535,7 @@ except AssertionError as failure:
 
 # %% [markdown]
 # This test passes once you have finished milestone 2. A run that misses a goal of `reach` ends without a failure, so read the count of goals.
-# To change the schedule, copy the code into a new cell. `run.hold(...)` delivers messages late, `run.crash_after_sending(...)` crashes a server inside a handler, and `run.partition(...)` splits the network. For the details, try `help(broken.hold)`.
+# To change the schedule, copy the code into a new cell. `held = run.hold(...)` keeps messages back until `held.release()`, `run.crash_after_sending(...)` crashes a server inside a handler, and `run.partition(...)` splits the network. For the details, try `help(broken.hold)`.
 
 # %% claim solved
 assert "20 of 20 goals reached" in output

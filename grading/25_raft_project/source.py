@@ -251,7 +251,7 @@ class Raft(Node):
 # | `labkit check 25 -k snapshot` | runs the checks whose name or title contains "snapshot" |
 # | `labkit check 25.2 --seeds 100` | tries 100 seeds on all cores, to find a rare bug |
 # | `labkit check 25.2 --seed 17` | repeats the runs of one seed |
-# | `labkit check 25.2 --replay` | replays the latest failure on your current code, and prints every step |
+# | `labkit check 25.2 --replay` | replays the latest failure on your current code; add `--all-steps` for every step of the run, or `--node n1` for one node's |
 #
 # *Testing and debugging*, after the milestones, shows how to read a failure, state invariants and write tests for `pytest`. For more on the terminal, see `docs/projects.md` in the repository.
 #
@@ -582,7 +582,7 @@ assert "Violation at step" in output
 # A failure shows a counterexample, and ends with a line that opens the run in the debugger.
 # `driver.wait_for_leader()` returns the leader, if your `__display__` calls `show.leads`.
 # `seen = driver.watch(to="c1")` only observes messages. Like the rules from `drop` and `hold`, it lists them in `seen.messages`, as `(source, destination, message)` tuples.
-# After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`, which delivers messages late.
+# After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`: `held = driver.hold(...)` keeps messages back until you call `held.release()`.
 #
 # **Write a test of your own.** Keep copies of a client's requests with `copies = driver.hold("c1", copy=True)`, complete two appends, and then call `copies.release()`. What must a get return, and from which milestone on?
 
@@ -638,7 +638,7 @@ assert "10 of 10 goals reached" in output
 
 # %% [markdown]
 # This test passes once you have finished milestone 4. A run that misses a goal of `reach` ends without a failure, so read the count of goals.
-# To change the schedule, copy the code into a new cell. `run.hold(...)` delivers messages late, `run.crash_after_sending(...)` crashes a server inside a handler, and `run.partition(...)` splits the network. For the details, try `help(run.hold)`.
+# To change the schedule, copy the code into a new cell. `held = run.hold(...)` keeps messages back until `held.release()`, `run.crash_after_sending(...)` crashes a server inside a handler, and `run.partition(...)` splits the network. For the details, try `help(run.hold)`.
 #
 # Now we break the fault model on purpose: the follower comes back with an empty disk, as if it had been replaced by a new machine.
 

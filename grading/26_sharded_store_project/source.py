@@ -327,7 +327,7 @@ class ShardServer(Node):
 # | `labkit check 26 -k restart` | runs the checks whose name or title contains "restart" |
 # | `labkit check 26.2 --seeds 100` | tries 100 seeds on all cores, to find a rare bug |
 # | `labkit check 26.2 --seed 17` | repeats the runs of one seed |
-# | `labkit check 26.2 --replay` | replays the latest failure on your current code, and prints every step |
+# | `labkit check 26.2 --replay` | replays the latest failure on your current code; add `--all-steps` for every step of the run, or `--node g1a` for one node's |
 #
 # *Testing and debugging*, after the milestones, shows how to read a failure, state invariants and write tests for `pytest`. For more on the terminal, see `docs/projects.md` in the repository.
 #
@@ -653,9 +653,9 @@ assert "Violation at step" in output
 # A failure shows a counterexample, and ends with a line that opens the run in the debugger.
 # `driver.wait_for_leader(["g1a", "g1b", "g1c"])` returns that group's leader, if your `__display__` calls `show.leads`.
 # `seen = driver.watch(to="c1")` only observes messages. Like the rules from `drop` and `hold`, it lists them in `seen.messages`, as `(source, destination, message)` tuples.
-# After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`, which delivers messages late.
+# After `from labkit import Driver`, `help(Driver)` lists the other steps, such as `hold`: `held = driver.hold(...)` keeps messages back until you call `held.release()`.
 #
-# **Write a test of your own.** After milestone 3, add a group g2, and let it join while `driver.hold(...)` delays all messages from g1's servers to g2's. Release them much later. Does every key still have its value?
+# **Write a test of your own.** After milestone 3, add a group g2, and let it join while `held = driver.hold(...)` delays all messages from g1's servers to g2's. Call `held.release()` much later. Does every key still have its value?
 
 # %% [markdown]
 # ### A test in the notebook

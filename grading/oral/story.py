@@ -5,7 +5,6 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
 from itertools import groupby, islice, takewhile
 from typing import NotRequired, TypedDict
 
@@ -15,10 +14,10 @@ from grading.oral.harm import NO_PROGRESS, Harm
 from grading.oral.results import results_of
 from grading.oral.runs import Observation
 from grading.oral.wording import input_of, joined, lasting, updates_of
+from labkit.diagnosis.excerpt_steps import described
 from labkit.diagnosis.step_recorder import RunStep, Watched, steps_of
 from labkit.diagnosis.subjects import Subjects
 from labkit.nodes.counterexample import FormattedStep
-from labkit.nodes.effect_lines import Describer, effect_lines
 from labkit.nodes.facts import Violation
 from labkit.nodes.formatting import state_changes
 from labkit.nodes.history import Operation
@@ -379,6 +378,4 @@ def _time(time_us: int | None) -> str:
 
 def _formatted(step: RunStep) -> FormattedStep:
     state = state_changes(step.state_before, step.state) if step.before and step.after else None
-    lines = effect_lines(step.effects, Describer(attributes=step.after))
-    formatted = FormattedStep.of(step.call, lines, state, step.message_id)
-    return replace(formatted, at_ms=step.at_ms, number=step.number)
+    return described(step, state)

@@ -14,7 +14,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, islice
 
-from labkit.diagnosis.step_recorder import RunStep, interleaved
+from labkit.diagnosis.run_step import RunStep, interleaved
 from labkit.diagnosis.subjects import NOTHING, Subjects
 from labkit.diagnosis.suspicion import Suspicion
 from labkit.nodes.counterexample_summary import SHOWN
@@ -25,6 +25,8 @@ from labkit.state.diff import differences
 
 EXCERPT_MAX = 25
 """The maximum number of steps in an excerpt."""
+KEY_STEPS_MAX = 5
+"""The maximum number of steps that a report shows before anything else of the run."""
 BEFORE_CYCLE_MAX = 6
 """The maximum number of steps that an excerpt shows besides the cycle of a message storm."""
 NODES_MAX = 7
@@ -67,8 +69,12 @@ class Excerpt:
         self._symptom = self._find_symptom()
         after_boot = [step for step in self._decisive[:1] if step.previous]  # a first boot shows nothing
         self.focus = next(iter(self.cycle), self.violating or next(iter(after_boot), self._symptom))
+        self.has_stalled = self._has_stalled()
+        suspicion = Suspicion(self.all, self.servers, self._suspects(), self.subjects, self._horizon())
         self.ranked = list(self.cycle)
-        self._choose()
+        self._choose(suspicion)
+        self.key_steps = self.cycle or self._key_steps(suspicion)
+        self._include(self.key_steps)
         self.steps = sorted(self.ranked, key=lambda step: step.number)
 
     def step_at(self, row: int) -> RunStep:
@@ -108,9 +114,35 @@ class Excerpt:
             reached += (step.timeouts if is_silent else step.deliveries)[: PATH_MAX - len(reached)]
         return sorted(reached, key=lambda step: step.number)
 
-    def _choose(self) -> None:
+    def _key_steps(self, suspicion: Suspicion) -> list[RunStep]:
+        """Return the symptom and the likeliest causes. A stall has its symptom in the evidence instead."""
+        chosen = [] if self.has_stalled else [self.focus]
+        for step in chain(suspicion.ranked(chosen), self.ranked):
+            if len(chosen) == KEY_STEPS_MAX:
+                break
+            if not (step.only_counts or any(step.is_replica_of(other) for other in chosen)):
+                chosen.append(step)
+        return chosen or [self.focus]
+
+    def _include(self, steps: Sequence[RunStep]) -> None:
+        """Add `steps` to ``ranked``, if need be in place of the least relevant others."""
+        self.ranked += [step for step in steps if step not in self.ranked]
+        others = [step for step in self.ranked if step not in steps]
+        while len(self.ranked) > EXCERPT_MAX:
+            self.ranked.remove(others.pop())
+
+    def _has_stalled(self) -> bool:
+        """Whether the failure is about an operation without a result, or the servers stopped changing."""
+        if self.is_unsafe or self.cycle:
+            return False
+        if self.operations:
+            return any(operation.outcome != "ok" for operation in self.operations)
+        changes = (step for step in self.all if not (step.keeps_state or step.only_counts))
+        last_us = max((step.time_us for step in changes if step.node in self.servers), default=0)
+        return last_us < self._run.now_us * 3 // 4
+
+    def _choose(self, suspicion: Suspicion) -> None:
         """Fill ``ranked``. Each line takes a few steps from one source, in order of priority."""
-        suspicion = Suspicion(self.all, self.servers, self._suspects(), self.subjects, self._horizon())
         suspicious = suspicion.ranked(self.ranked)
         if self.cycle:
             self._add(interleaved(map(_changes_about_peer, self.cycle)), BEFORE_CYCLE_MAX - 2)
@@ -147,9 +179,11 @@ class Excerpt:
 
     def _fits(self, step: RunStep) -> bool:
         """Whether `step` is new and, if the diagram would show it, leaves the diagram readable."""
+        if step.is_background and step is not self.focus:
+            return False
         if step.only_counts and not self._needs_tick(step):
             return False
-        lanes = {node for one in (*self.ranked, step) for node in (one.node, one.event.peer) if node}
+        lanes = {node for one in (*self.ranked, step) for node in (one.node, one.input.peer) if node}
         return step not in self.ranked and (len(self.ranked) >= SHOWN or len(lanes) <= NODES_MAX)
 
     def _needs_tick(self, step: RunStep) -> bool:
@@ -163,7 +197,7 @@ class Excerpt:
 
         def form(step: RunStep) -> tuple[object, ...]:
             is_server = step.node in self.servers
-            return step.event.kind, type(step.event.data), is_server, bool(step.lost), step.cut
+            return step.trigger, is_server, bool(step.lost), step.cut
 
         return (step for step in steps if list(map(form, self.ranked)).count(form(step)) < limit)
 
@@ -308,7 +342,7 @@ class Excerpt:
         yield from (*drops[-1:], *on_servers[:1], *self._crashes_among(on_servers), *self._losses()[-1:])
         if self._decisive:
             yield from [step for step in on_servers if step.number > self._decisive[0].number][:1]
-        receipts = (step for step in self.all if step.changes_state and self._carried([step.event]))
+        receipts = (step for step in self.all if step.changes_state and self._carried([step.input]))
         yield from islice((s for s in receipts if s.node in self.servers and s not in on_servers), 1)
         if moves[-1].node not in self.servers and moves[-1].cause:
             yield moves[-1].cause  # the step that gave the value to a client
@@ -330,7 +364,7 @@ class Excerpt:
 
     def _is_relevant(self, step: RunStep) -> bool:
         """Whether `step` involves a subject value. If no value moves, every step is relevant."""
-        return not self.moves or step in self.moves or bool(self._carried([step.event, *step.effects]))
+        return not self.moves or step in self.moves or bool(self._carried([step.input, *step.effects]))
 
     def _carried(self, events: Iterable[Event]) -> frozenset[object]:
         return NOTHING.union(*(self.subjects.within(event.data) for event in events))

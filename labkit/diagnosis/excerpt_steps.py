@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 
 from labkit.diagnosis.excerpt import Excerpt
-from labkit.diagnosis.step_recorder import RunStep
+from labkit.diagnosis.run_step import Applied, RunStep
+from labkit.nodes.background import own_effects
 from labkit.nodes.counterexample import FormattedStep
-from labkit.nodes.effect_lines import Describer, EffectLine, effect_lines, shortened
+from labkit.nodes.effect_lines import BRIEF, Describer, EffectLine, effect_lines, shortened
 from labkit.nodes.formatting import Change, StateChanges, attribute_of, first_state, state_changes
 from labkit.nodes.plain import counted
 from labkit.nodes.printing import printed_by
@@ -21,29 +22,37 @@ from labkit.state.values import Text
 EFFECTS_SHOWN = 4
 SKIPPED_SHOWN = 2
 LOSSES_SHOWN = 2
+ENTRY_NOTES_SHOWN = 2
 
 
 def formatted_step(step: RunStep, excerpt: Excerpt) -> FormattedStep:
     """Describe one of the excerpt's steps."""
-    describer = Describer(attributes=step.after)
-    lines = effect_lines(step.effects, describer, is_wanted=partial(_is_wanted, step, excerpt))
     return replace(
-        FormattedStep.of(
-            step.call, shortened(lines, EFFECTS_SHOWN), _changes(step, excerpt), step.message_id
-        ),
+        described(step, _changes(step, excerpt), partial(_is_wanted, step, excerpt)),
         note="; ".join(_notes(step, excerpt)),
-        at_ms=step.at_ms,
         printed=printed_by(step.intended),
-        number=step.number,
         leaders_before=step.leaders_before,
         leaders_after=step.leaders_after,
     )
 
 
+def described(
+    step: RunStep, state: StateChanges | None, is_wanted: Callable[[EffectLine], bool] = lambda _: False
+) -> FormattedStep:
+    """Describe a step's input, effects and time, and add these changes of its `state`."""
+    effects = own_effects(step.input, step.effects)
+    lines = effect_lines(effects, Describer(attributes=step.after), is_wanted=is_wanted)
+    formatted = FormattedStep.of(step.call, shortened(lines, EFFECTS_SHOWN), state, step.message_id)
+    assert formatted.results
+    application = BRIEF.effect(step.input) if step.input.kind == "apply" else ""
+    results = replace(formatted.results, application=application, background=step.hidden_effects)
+    return replace(formatted, results=results, at_ms=step.at_ms, number=step.number)
+
+
 def _is_wanted(step: RunStep, excerpt: Excerpt, line: EffectLine) -> bool:
     """Prefer a reply, a message that the excerpt delivers, and a timer that may explain a stall."""
     if line.kind == "set_timer":
-        postpones_timeout = step.event.kind == "deliver" and not step.timeouts
+        postpones_timeout = step.input.kind == "deliver" and not step.timeouts
         return not excerpt.is_unsafe and (step.is_restart or postpones_timeout)
     return step.event.peer in line.peers or any(shown.message_id in line.ids for shown in excerpt.steps)
 
@@ -72,13 +81,43 @@ def _changes(step: RunStep, excerpt: Excerpt) -> StateChanges | None:
 def _notes(step: RunStep, excerpt: Excerpt) -> Iterator[str]:
     if step in excerpt.cycle:
         yield f"CYCLE {excerpt.cycle.index(step) + 1} of {len(excerpt.cycle)}"
-    if step.is_duplicate:
-        yield "DUPLICATE"
+    yield from timing_notes(step)
     yield from _losses(step)
     if skipped := _skipped(step):
         yield f"NOT DONE: {'; '.join(line.text for line in skipped)}"
     elif step.is_restart and all(effect.kind != "set_timer" for effect in step.effects):
-        yield "sets no timer"
+        yield "sets no timer of its own" if step.hidden_effects else "sets no timer"
+
+
+def timing_notes(step: RunStep) -> Iterator[str]:
+    """Say whether a step's message, or one that led to its entries, was a duplicate or late."""
+    if not step.applied:
+        yield from filter(None, [_timing(step)])
+    notes = [_entry_note(applied, is_alone=len(step.applied) == 1) for applied in step.applied]
+    notes = list(dict.fromkeys(filter(None, notes)))
+    yield from notes[:ENTRY_NOTES_SHOWN]
+    if others := len(notes[ENTRY_NOTES_SHOWN:]):
+        yield f"({counted(others, 'such note')} not shown)"
+
+
+def _timing(delivery: RunStep) -> str:
+    if delivery.is_late and delivery.cause:
+        fault = "LATE DUPLICATE" if delivery.is_duplicate else "LATE"
+        return f"{fault} (sent in step {delivery.cause.number})"
+    return "DUPLICATE" if delivery.is_duplicate else ""
+
+
+def _entry_note(applied: Applied, *, is_alone: bool) -> str:
+    parts = []
+    arrival = applied.submitted
+    if arrival and (timing := _timing(arrival)):
+        parts.append(f"submitted on a message from {arrival.event.peer}: {timing}")
+    if applied.earlier:
+        parts.append(
+            f"REPEATED: {applied.earlier.node} applied an equal entry in step {applied.earlier.number}"
+        )
+    text = ", ".join(parts)
+    return text if is_alone or not text else f"{brief(applied.entry, 40)} {text}"
 
 
 def _losses(step: RunStep) -> Iterator[str]:

@@ -12,11 +12,14 @@ from labkit.nodes.formatting import brief, cut
 from labkit.nodes.network_change import Ends, NetworkChange
 from labkit.nodes.trace import ID, KIND, NODE, TIME, Event
 from labkit.runs.fault_names import fault_counts
-from labkit.runs.interception import INTERCEPTION
+from labkit.runs.interception import INTERCEPTION, Rule
 from labkit.runs.scripted import FAULTS, MESSAGE_FAULTS, Injected, ScriptedSimulation
 from labkit.runs.simulation import LATE_COPY
+from labkit.state.text import listed
+from labkit.state.values import Text
 
 LINES_MAX = 6
+AFFECTED_MAX = 50
 DAMAGE = {"wiped": " with disk loss", "lost": " with loss of unsynced saves", "torn": " with a torn write"}
 NO_FAULTS = "no crash, partition or lost message"
 FATES = {"loss": "lost", "duplication": "duplicated", "late": "delayed", "corruption": "corrupted"}
@@ -49,7 +52,7 @@ def fault_lines(run: ScriptedSimulation, excerpt: Excerpt) -> list[str]:
     def line(group: list[Injected]) -> str:
         first = group[0]
         text = _described_direct(run, first, direct[first]) if first in direct else _described(run, group)
-        return f"{milliseconds(first.time_us)}: {cut(text, 140)}"
+        return f"{milliseconds(first.time_us)}: {cut(text, 170)}"
 
     ranked = sorted(groups.values(), key=distance)
     count = LINES_MAX - (len(ranked) > LINES_MAX)
@@ -88,7 +91,16 @@ def _described(run: ScriptedSimulation, group: Sequence[Injected]) -> str:
         return texts
     end_us = _lift_time(run, row) if kind == INTERCEPTION else _heal_time(run, group)
     until = "" if end_us is None else f", until {milliseconds(end_us)}"
-    return f"{'partition ' * (kind == 'partition')}{texts}{until}"
+    if kind == INTERCEPTION:
+        return f"{texts}{_affected(run.rules_at[row])}{until}"
+    return f"partition {texts}{until}" if kind == "partition" else f"{texts}{until}"
+
+
+def _affected(rule: Rule) -> str:
+    """Name the classes of the messages that a rule has selected."""
+    counts = Counter(type(message).__name__ for _, _, message in rule.messages)
+    named = [Text(f"{count} {name}") for name, count in counts.items()]
+    return f" ({listed(named, AFFECTED_MAX)})" if named else ""
 
 
 def _direct_cuts(run: ScriptedSimulation) -> Iterator[tuple[Injected, frozenset[Ends]]]:
@@ -157,8 +169,14 @@ def _outage(run: ScriptedSimulation, fault: Injected) -> str:
     if event.kind in ("crash", "pause"):
         how = DAMAGE.get(run.fault_details.get(fault.row, ""), "")
     else:
-        how = f" while handling {type(event.data).__name__ if event.kind == 'deliver' else 'a ' + event.kind}"
+        how = f" while handling {_input(event)}"
     if time_us is not None:
         return f"{how}, until {milliseconds(time_us)}"
     is_cut_short = run.violation and run.violation.rule == STORM  # the report omits the rest of a storm
     return how if is_cut_short else f"{how}, permanently"
+
+
+def _input(event: Event) -> str:
+    if event.kind == "deliver":
+        return type(event.data).__name__
+    return "an operation" if event.kind == "invoke" else f"a {event.kind}"

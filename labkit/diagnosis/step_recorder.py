@@ -5,12 +5,13 @@ Runs are deterministic, so states are recorded only when a failed run is repeate
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
-from itertools import zip_longest
+from collections.abc import Iterable, Mapping
+from statistics import median
 from typing import Any
 
-from labkit.nodes.counterexample import Step
+from labkit.diagnosis.given_log import hide_given_log
+from labkit.diagnosis.run_step import RunStep as RunStep
+from labkit.nodes.background import background_of
 from labkit.nodes.handle import Handle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -20,9 +21,10 @@ from labkit.nodes.program import Program
 from labkit.nodes.steps import steps_in
 from labkit.nodes.trace import EFFECTS, Event, Trace
 from labkit.state.declaration import Snapshot
-from labkit.state.diff import changed_keys, differences
+from labkit.state.diff import differences
 
-State = Mapping[str, Any]
+LATE_FACTOR = 5
+"""A message is late if it took this many times as long as the median message."""
 
 
 class Watched:
@@ -78,127 +80,6 @@ class _Recorder:
         return effects
 
 
-@dataclass(eq=False, slots=True)
-class RunStep:
-    """One handler call. `number` counts from 1, and `row` is its index in the trace.
-
-    `cause` is the step that sent the message or set the timer that triggered this step, and `previous` is the
-    same node's preceding step. `intended` lists all effects (sends, saves, ...) that the handler returned; if
-    the node crashed in this step, only the first `cut` effects were applied. `state` is the node's
-    state after the step, or is empty unless it `has_state`. `deliveries` and `timeouts` are the
-    steps that this step caused. `lost` lists the drop events of messages that were sent in this step and
-    never arrived. `only_counts` marks a periodic timer that does nothing but change numbers, as a tick does.
-    """
-
-    number: int
-    row: int
-    event: Event
-    intended: list[Effect]
-    state: Snapshot
-    cause: RunStep | None = None
-    previous: RunStep | None = None
-    effects: list[Event] = field(default_factory=list)
-    deliveries: list[RunStep] = field(default_factory=list)
-    timeouts: list[RunStep] = field(default_factory=list)
-    lost: list[Event] = field(default_factory=list)
-    is_duplicate: bool = False
-    only_counts: bool = False
-    cut: int | None = None
-    leaders_before: tuple[NodeId, ...] = ()
-    leaders_after: tuple[NodeId, ...] = ()
-    has_state: bool = False
-
-    @property
-    def call(self) -> Step:
-        """The handler call, as a step of a counterexample."""
-        event = self.event
-        is_first_boot = event.kind == "start" and not self.is_restart
-        return Step(event.kind, event.node, event.peer, () if is_first_boot else event.data, self.cut)
-
-    @property
-    def message_id(self) -> int:
-        """The id of the message that the step delivers, or 0."""
-        return self.event.id if self.event.kind == "deliver" else 0
-
-    @property
-    def at_ms(self) -> float:
-        """The step's time, to a tenth of a millisecond."""
-        return round((self.event.time_us or 0) / 1000, 1)
-
-    @property
-    def node(self) -> NodeId:
-        """The node that took this step."""
-        return self.event.node
-
-    @property
-    def state_before(self) -> Snapshot:
-        """The node's state before the step or, if the step is a restart, before the crash."""
-        return self.previous.state if self.previous else Snapshot()
-
-    @property
-    def before(self) -> State:
-        """The attributes in ``state_before``."""
-        return self.state_before.attributes
-
-    @property
-    def after(self) -> State:
-        """The attributes in ``state``."""
-        return self.state.attributes
-
-    @property
-    def keeps_state(self) -> bool:
-        """Whether the step leaves the node's attributes as they were."""
-        return not changed_keys(self.before, self.after)
-
-    @property
-    def is_restart(self) -> bool:
-        """Whether this step restarts the node after a crash."""
-        return self.event.kind == "start" and self.event.id > 1
-
-    @property
-    def changes_state(self) -> bool:
-        """Whether this step changed an attribute or wrote to stable storage. Counting ticks is no change."""
-        if self.only_counts:
-            return False
-        return not self.keeps_state or any(effect.kind == "save" for effect in self.effects)
-
-    @property
-    def changed(self) -> frozenset[str]:
-        """The names of the attributes that this step changed."""
-        before = self.before
-        return frozenset(name for name in changed_keys(before, self.after) if name in self.after)
-
-    def causes(self) -> Iterator[RunStep]:
-        """Yield this step, its cause, the cause of that step, and so on."""
-        step: RunStep | None = self
-        while step is not None:
-            yield step
-            step = step.cause
-
-    def causal_past(self) -> Iterator[RunStep]:
-        """Yield this step, then the steps that precede it in Lamport's happens-before order, breadth first.
-
-        An earlier step is included only if it changed state, sent a message that was lost, or was a restart.
-        """
-        reached, seen = [self], {self}
-        for step in reached:
-            if step is self or (step.previous and (step.changes_state or step.lost or step.is_restart)):
-                yield step
-            previous = step.previous
-            while previous and previous not in seen and not (previous.changes_state or previous.is_restart):
-                seen.add(previous)
-                previous = previous.previous
-            for earlier in (step.cause, previous):
-                if earlier and earlier not in seen:
-                    seen.add(earlier)
-                    reached.append(earlier)
-
-
-def interleaved(lists: Iterable[Iterable[RunStep]]) -> Iterator[RunStep]:
-    """Yield the first step of each list, then the second step of each list, and so on."""
-    return (step for row in zip_longest(*lists) for step in row if step is not None)
-
-
 def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
     """Build the steps of a run from its trace and the handler calls that `watched` recorded."""
     steps = linked_steps(trace, len(watched.calls))  # the last handler may not have returned
@@ -206,6 +87,10 @@ def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
         step.intended = intended
         step.state = state
         step.has_state = watched.with_states
+    _mark_late(steps)
+    if background := background_of(trace):
+        hide_given_log(steps, background)
+    for step in steps:
         step.only_counts = _only_counts(step)
     _add_leaders(steps, trace)
     return steps
@@ -258,6 +143,13 @@ class _Links:
         """Note a lost message, unless a copy of it arrived."""
         if drop.id in self._senders and drop.id not in self._delivered:
             self._senders[drop.id].lost.append(drop)
+
+
+def _mark_late(steps: list[RunStep]) -> None:
+    delays = {step: step.time_us - step.cause.time_us for step in steps if step.message_id and step.cause}
+    limit_us = LATE_FACTOR * median(delays.values() or [0])
+    for step, delay_us in delays.items():
+        step.is_late = delay_us > limit_us
 
 
 def _only_counts(step: RunStep) -> bool:

@@ -115,7 +115,7 @@ class Mentions:
 
     def __init__(self, subjects: Subjects) -> None:
         given = [(operation.key, operation.value) for operation in subjects.operations]
-        words = set(_strings((*given, *subjects.values, *_quoted(subjects.what)))) - {""}
+        words = set(strings_in((*given, *subjects.values, *_quoted(subjects.what)))) - {""}
         self._words = frozenset(words)
         any_word = "|".join(map(re.escape, sorted(words, key=lambda word: (-len(word), word)))) or "(?!)"
         self._pattern = re.compile(rf"(?<!\w)({any_word})(?:(?<=\W)|(?!\w))")
@@ -142,12 +142,13 @@ class Mentions:
         return NOTHING.union(*map(self.within, value))
 
 
-def _strings(value: Any) -> Iterator[str]:
+def strings_in(value: Any) -> Iterator[str]:
+    """Yield the strings in nested tuples."""
     if type(value) is str:
         yield value
     elif type(value) is tuple:
         for part in value:
-            yield from _strings(part)
+            yield from strings_in(part)
 
 
 def _quoted(what: str) -> list[Any]:

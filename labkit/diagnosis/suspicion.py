@@ -13,12 +13,10 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import accumulate
-from statistics import median
 from typing import NamedTuple
 
-from labkit.diagnosis.step_recorder import RunStep, interleaved
+from labkit.diagnosis.run_step import RunStep, interleaved, kind_of
 from labkit.diagnosis.subjects import Mentions, Subjects
-from labkit.nodes.trace import Event
 
 # A step's score is the sum of the weights that apply, minus the logarithm of its form's frequency.
 # ``python -m grading.authoring.excerpt_quality`` measures the effect of changing them.
@@ -38,8 +36,6 @@ RECENT = 3.0  # in full for the last step, and not at all for the first
 SAME_FORM, SAME_CHANGES, SAME_TRIGGER = 2.0, 0.7, 0.4
 INHERITED = 0.5
 """The share by which a step catches up with the score of its cause, or of a step that it caused."""
-LATE_FACTOR = 5
-"""A message is late if it took this many times as long as the median message."""
 GAIN_MIN = 0.0
 """A step with a lower score is routine, or repeats the steps already chosen."""
 CANDIDATES_MAX, CANDIDATES_PER_FORM = 400, 3
@@ -65,13 +61,15 @@ class Suspicion:
         subjects: Subjects,
         horizon: RunStep,
     ) -> None:
-        self._steps = [step for step in steps[: horizon.number] if step.previous and step.node in servers]
+        self._steps = [
+            step
+            for step in steps[: horizon.number]
+            if step.previous and step.node in servers and not (step.is_background or step.only_submits)
+        ]
         self._suspects, self._horizon = suspects or servers, horizon
         self._mentions, self._words = Mentions(subjects), frozenset(re.findall(r"\w+", subjects.what))
         self._forms = {step: _form(step) for step in self._steps}
         self._counts = Counter(self._forms.values())
-        delays = [_delay_us(step) for step in steps if step.event.kind == "deliver"]
-        self._late_us = LATE_FACTOR * median(delays or [0])
         self._last_changes, self._last_receipts = self._find_last_changes(), self._find_last_receipts()
         self._last_saves, self._recency = self._find_last_saves(), self._find_recency()
 
@@ -92,7 +90,7 @@ class Suspicion:
         """Yield the steps that repeat in the last quarter of the run, and the timers that stopped before."""
         start_us = (self._horizon.event.time_us or 0) * 3 // 4
         tail = [s for s in self._steps if (s.event.time_us or 0) >= start_us and self._closeness(s)]
-        timeouts = [step for step in tail if step.event.kind == "timer" and step.node in self._suspects]
+        timeouts = [step for step in tail if step.input.kind == "timer" and step.node in self._suspects]
         return interleaved([self._retries(tail), self._stopped_timers(start_us), self._repeated(timeouts)])
 
     def _retries(self, tail: Sequence[RunStep]) -> list[RunStep]:
@@ -104,7 +102,7 @@ class Suspicion:
 
     def _stopped_timers(self, before_us: int) -> list[RunStep]:
         """Return the steps in which a timer fired for the last time at its node, and had no effects."""
-        last = {self._source(step): step for step in self._steps if step.event.kind == "timer"}
+        last = {self._source(step): step for step in self._steps if step.input.kind == "timer"}
         idle = [step for step in last.values() if not step.effects and (step.event.time_us or 0) < before_us]
         return list({self._forms[step].trigger: step for step in sorted(idle, key=self._closeness)}.values())
 
@@ -130,13 +128,13 @@ class Suspicion:
         return (
             self._closeness(step)
             + CHANGES_SUBJECT * self._changes_subject(step)
-            + CARRIES_SUBJECT * bool(self._mentions.within(step.event.data))
+            + CARRIES_SUBJECT * bool(self._mentions.within(step.input.data))
             + NAMED_MESSAGE * bool(self._words & {form.trigger, *form.effects})
             + LAST_CHANGE * (step in self._last_changes)
             + LAST_SAVE * (step in self._last_saves)
             + LAST_RECEIPT * (step in self._last_receipts)
             + UNTIMELY * (self._is_untimely(step) and bool(form.changed or form.effects))
-            + NOT_IDEMPOTENT * (step.is_duplicate and bool(form.changed))
+            + NOT_IDEMPOTENT * (_is_repeated(step) and bool(form.changed))
             + INTERRUPTED * (step.cut is not None or step.is_restart)
             + RECENT * self._recency[step]
             - math.log(self._counts[form])
@@ -145,7 +143,7 @@ class Suspicion:
     def _closeness(self, step: RunStep) -> float:
         if step.node in self._suspects:
             return ON_SUSPECT
-        return WITH_SUSPECT * (step.event.peer in self._suspects)
+        return WITH_SUSPECT * any(arrival.event.peer in self._suspects for arrival in step.arrivals)
 
     def _changes_subject(self, step: RunStep) -> bool:
         """Whether the step changed what its node stores about the failing keys and values."""
@@ -154,7 +152,7 @@ class Suspicion:
 
     def _is_untimely(self, step: RunStep) -> bool:
         """Whether the step handles a message that was duplicated, delayed or held back."""
-        return step.event.kind == "deliver" and (step.is_duplicate or _delay_us(step) > self._late_us)
+        return any(arrival.is_duplicate or arrival.is_late for arrival in step.arrivals)
 
     def _find_recency(self) -> dict[RunStep, float]:
         """Place each step between 0 and 1, on a scale on which routine steps take up almost no room."""
@@ -175,7 +173,9 @@ class Suspicion:
     def _find_last_receipts(self) -> set[RunStep]:
         """Return the steps in which each server last received each class of message."""
         return set(
-            {self._source(step): step for step in self._steps if step.event.kind == "deliver"}.values()
+            {
+                self._source(step): step for step in self._steps if step.input.kind in ("deliver", "apply")
+            }.values()
         )
 
 
@@ -190,27 +190,23 @@ def _spread(scores: dict[RunStep, float]) -> dict[RunStep, float]:
 
 
 def _form(step: RunStep) -> Form:
-    return Form(_kind(step.event), step.changed, frozenset(map(_kind, step.effects)), bool(step.lost))
+    return Form(
+        step.trigger,
+        step.changed,
+        frozenset(kind_of(effect) for effect in step.effects if effect.kind != "apply"),
+        bool(step.lost),
+    )
 
 
-def _kind(event: Event) -> str:
-    """Return a message's class name, a timer's name without its arguments, or else the event's kind."""
-    if event.kind in ("deliver", "send"):
-        return type(event.data).__name__
-    if event.kind != "timer":
-        return f"({event.kind})"
-    name = event.data[0] if type(event.data) is tuple and event.data else event.data
-    return f"(timer {re.sub(r'[0-9]+', '', name) if type(name) is str else type(name).__name__})"
+def _is_repeated(step: RunStep) -> bool:
+    is_duplicate = any(arrival.is_duplicate for arrival in step.arrivals)
+    return is_duplicate or any(applied.earlier for applied in step.applied)
 
 
 def _redundancy(form: Form, chosen: Sequence[Form]) -> float:
     same_changes = sum(other.changed == form.changed for other in chosen)
     same_trigger = sum(other.trigger == form.trigger for other in chosen)
     return SAME_FORM * chosen.count(form) + SAME_CHANGES * same_changes + SAME_TRIGGER * same_trigger
-
-
-def _delay_us(step: RunStep) -> int:
-    return (step.event.time_us or 0) - (step.cause.event.time_us or 0) if step.cause else 0
 
 
 def _saved_by(step: RunStep) -> list[str]:

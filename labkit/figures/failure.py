@@ -13,10 +13,12 @@ from labkit.figures.replicas import tables_html
 from labkit.figures.spacetime import counterexample_picture
 from labkit.nodes.counterexample import FINAL_STATE, MINIMIZED, Counterexample
 from labkit.nodes.plain import counted
+from labkit.nodes.step_listing import Numbered, heads
 from labkit.state.tables import Comparison, Origin
 
 HEADINGS = "Step", "Input", "What the node did", "How its state changed"
 CHANGES_SHOWN = 8
+KEY_STEPS_SHOWN = 3
 INPUTS_SHOWN = 3
 """A test of one node shows this many of its last inputs. The earlier ones are folded."""
 
@@ -34,7 +36,7 @@ def folded(summary: str, html: str, *, is_open: bool = False) -> str:
 
 
 def _of_one_node(example: Counterexample, show_steps: bool) -> Iterator[str]:
-    rows = _step_rows(example)
+    rows = _step_rows(example.numbered())
     shown = len(rows) if show_steps else INPUTS_SHOWN
     if omitted := max(0, example.events - len(rows)):
         yield f'<div class="lk-caption">Not shown: {omitted:,} of the {example.events:,} inputs</div>'
@@ -53,6 +55,10 @@ def _of_run(example: Counterexample, last: int | None, show_steps: bool) -> Iter
     diagram = (
         picture and f'<div class="lk-scrolls" tabindex="0" role="group" aria-label="Diagram">{picture}</div>'
     )
+    yield from (_fact(label, text) for label, text in example.evidence)
+    if key_steps := example.key_steps(KEY_STEPS_SHOWN):
+        yield f'<div class="lk-caption">{escape(example.key_heading.capitalize())}</div>'
+        yield _table(_step_rows(key_steps))
     is_state_first = essentials is not None and (_has_conflict(essentials) or not diagram)
     yield state if is_state_first else diagram
     yield from (
@@ -63,7 +69,7 @@ def _of_run(example: Counterexample, last: int | None, show_steps: bool) -> Iter
     elif state and diagram:
         yield folded(f"State of the nodes: {', '.join(essentials.field_names if essentials else ())}", state)
     minimized = "".join(_fact(label, text) for label, text in example.summary if label == MINIMIZED)
-    steps = minimized + _table(_step_rows(example))
+    steps = minimized + _table(_step_rows(example.numbered()))
     yield folded(example.heading().capitalize(), steps, is_open=show_steps)
 
 
@@ -80,7 +86,7 @@ def _origin(example: Counterexample, origin: Origin) -> str:
     text, position = f"{origin.when.capitalize()}: {origin.text}", example.position_of(origin.step)
     if not position:
         return f"<div>{escape(text)}</div>"
-    return folded(text, _table([_step_rows(example)[position - 1]]))
+    return folded(text, _table([_step_rows(example.numbered())[position - 1]]))
 
 
 def _other_state(example: Counterexample) -> str:
@@ -95,9 +101,9 @@ def _fact(label: str, text: str) -> str:
     return f'<div class="lk-field lk-lines"><b>{label.capitalize()} </b><div>{escape(text)}</div></div>'
 
 
-def _step_rows(example: Counterexample) -> list[str]:
+def _step_rows(steps: Numbered) -> list[str]:
     rows = []
-    for (number, step), head in zip(example.numbered(), example.heads(), strict=True):
+    for (number, step), head in zip(steps, heads(steps), strict=True):
         effects = [*step.effect_texts, *(f"printed: {line}" for line in step.printed)]
         cells = _cell(head.split("\n")) + _cell(effects) + _cell(step.change_texts(CHANGES_SHOWN))
         rows.append(f'<tr><th scope="row">{number}</th>{cells}</tr>')

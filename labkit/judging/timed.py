@@ -16,23 +16,26 @@ from pathlib import PurePath
 from types import FrameType
 from typing import Any, NamedTuple, NoReturn
 
+from labkit.diagnosis.conditions import Traced
 from labkit.diagnosis.excerpt import Excerpt
 from labkit.diagnosis.excerpt_steps import formatted_step
 from labkit.diagnosis.fault_list import fault_lines
+from labkit.diagnosis.stall import Stall
 from labkit.diagnosis.step_recorder import Watched, steps_of
 from labkit.diagnosis.storm import storm_in
 from labkit.diagnosis.subjects import Subjects
-from labkit.diagnosis.summary import progress_line, state_lines, storm_state_lines
+from labkit.diagnosis.summary import storm_state_lines, whereabouts
 from labkit.judging.goals import GoalMissed
 from labkit.judging.minimize import EVENTS, Minimizer, Outcome
 from labkit.judging.replayed import Replayed
 from labkit.judging.verdict import CheckViolation, NotExercised, Trial, failure_of
 from labkit.nodes import printing, stops
-from labkit.nodes.counterexample import STATE_THEN, Counterexample, Step
+from labkit.nodes.counterexample import AT_THE_END, STATE_THEN, Counterexample, Step
 from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.handle import explain, origin
 from labkit.nodes.legacy_text import read_exception
+from labkit.nodes.node_state import is_given_class
 from labkit.nodes.plain import NotPlainData, counted
 from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.runs.duplicates import duplicates_of
@@ -296,8 +299,8 @@ def _described(
     setup["summary"] = {
         "minimized": _reduction(setup.get("original", {}), run),
         "faults": fault_lines(run, excerpt),
-        "progress": progress_line(run, excerpt),
-        "state": [] if cycle else state_lines(run, excerpt, watched.final),
+        AT_THE_END: "" if cycle else whereabouts(run, excerpt, watched.final),
+        "key steps": [step.number for step in excerpt.key_steps],
         "focus": excerpt.focus.number,
         "ranking": [step.number for step in excerpt.ranked],
     }
@@ -322,7 +325,23 @@ def _described(
     replicas = final_comparison(run, scenario.experiment.judge, violation, watched.final, moments, last)
     if replicas and cycle:
         replicas = replicas._replace(title="Replicas after the first round of the cycle")
-    return replace(found, replicas=replicas)
+    return replace(found, replicas=replicas, evidence=_evidence(scenario, outcome, excerpt))
+
+
+def _evidence(scenario: _Scenario, outcome: Outcome, excerpt: Excerpt) -> tuple[tuple[str, str], ...]:
+    """Describe a stall. If the nodes run in this process, repeat the run to see their conditions."""
+    if not excerpt.has_stalled:
+        return ()
+    program = scenario.experiment.program
+    if not isinstance(program, LocalProgram):
+        return tuple(Stall(outcome.run, excerpt).rows({}))
+    given = [id for id, role in outcome.run.system.members if is_given_class(program.role(role))]
+    stall = Stall(outcome.run, excerpt, given)
+    traced = Traced(program, [ignored.last.number for ignored in stall.ignored])
+    is_repeated = (
+        bool(stall.ignored) and scenario.attempt(outcome.omitted, traced).run.events == outcome.run.events
+    )
+    return tuple(stall.rows(traced.conditions if is_repeated else {}))
 
 
 def _reduction(original: dict[str, int], run: ScriptedSimulation) -> str:

@@ -29,9 +29,14 @@ from labkit.state.tables import Comparison
 from labkit.state.text import brief as brief
 
 MINIMIZED, FAULTS, LAST_PROGRESS, FINAL_STATE = "minimized", "faults", "last progress", "final state"
-"""The labels of the rows in a counterexample's summary."""
+AT_THE_END = "at the end"
+"""The labels of the rows in a summary. Only released counterexamples have LAST_PROGRESS and FINAL_STATE."""
+LEFT_OVER = "left over"
+IGNORED = "ignored"
+NO_TIMER = "no timer"
+"""The labels of a stall's evidence."""
 STATE_THEN = "state then"
-"""The label of the row that replaces FINAL_STATE for a message storm: the state when its cycle began."""
+"""The label of the row with the state when a message storm's cycle began."""
 NODE_HARNESS = "by hand"
 """The ``kind`` in the setup of a counterexample that comes from a single-node unit test."""
 
@@ -56,6 +61,8 @@ class Counterexample:
     setup: Mapping[str, Any]
     replicas: Comparison | None = field(default=None, compare=False)
     is_unsafe: bool = field(default=False, compare=False)
+    evidence: tuple[tuple[str, str], ...] = field(default=(), compare=False)
+    """The (label, text) rows about a stall. They have line numbers, so they are not hashed either."""
 
     @property
     def schedule(self) -> tuple[Step, ...]:
@@ -77,6 +84,8 @@ class Counterexample:
         raw = self._hashed_part()
         if self.replicas:
             raw["replicas"] = self.replicas.encoded()
+        if self.evidence:
+            raw["evidence"] = [list(row) for row in self.evidence]
         if self.is_unsafe:
             raw["unsafe"] = True
         if any(step.leaders_before or step.leaders_after for step in self.steps):
@@ -103,9 +112,10 @@ class Counterexample:
                 steps = tuple(map(_with_leaders, steps, raw["leaders"]))
             rest = {name: raw[name] for name in ("check", "rule", "what", "events", "seed", "setup")}
             replicas = Comparison.from_encoded(raw["replicas"]) if "replicas" in raw else None
+            evidence = tuple((str(label), str(text)) for label, text in raw.get("evidence", ()))
         except (KeyError, TypeError, ValueError) as error:
             raise ValueError(f"this is not a counterexample for this lab: {error}") from error
-        return cls(steps=steps, replicas=replicas, is_unsafe="unsafe" in raw, **rest)
+        return cls(steps=steps, replicas=replicas, is_unsafe="unsafe" in raw, evidence=evidence, **rest)
 
     def save(self, folder: Path) -> Path:
         """Atomically write the counterexample to ``<name>.json`` in `folder`."""
@@ -119,7 +129,10 @@ class Counterexample:
 
         If `last` is given, only the final `last` steps are included.
         """
-        rows = (f"  {label:<16}" + text.replace("\n", "\n" + " " * 18) for label, text in self.summary)
+        rows = (
+            f"  {label:<16}" + text.replace("\n", "\n" + " " * 18)
+            for label, text in (*self.evidence, *self.summary)
+        )
         return "\n".join([self.steps_text(last), *rows])
 
     def steps_text(self, last: int | None = None, details: int = DETAILS_MAX) -> str:
@@ -137,7 +150,7 @@ class Counterexample:
 
     @property
     def summary(self) -> list[tuple[str, str]]:
-        """The (label, text) rows of a timed run: minimization, faults, last progress and final state."""
+        """The (label, text) rows of a timed run: its minimization, faults and state."""
         known = self.setup.get("summary")
         if not isinstance(known, dict):
             return []
@@ -146,6 +159,7 @@ class Counterexample:
             (FAULTS, "\n".join(map(str, known.get("faults", ()))) or "none"),
             (LAST_PROGRESS, known.get("progress")),
             (FINAL_STATE, "\n".join(map(str, known.get("state", ())))),
+            (AT_THE_END, known.get(AT_THE_END)),
             (STATE_THEN, "\n".join(map(str, known.get(STATE_THEN, ())))),
         ]
         return [(label, str(text)) for label, text in rows if text]
@@ -161,6 +175,21 @@ class Counterexample:
             return [(number, step) for number, step in numbered if step.number in relevant]
         ticks = self._counting_ticks(last)
         return [(number, step) for number, step in numbered if number not in ticks][-(last or 0) :]
+
+    def key_steps(self, count: int) -> list[tuple[int, FormattedStep]]:
+        """Like ``numbered``, for the `count` steps of an excerpt that a report shows first."""
+        summary = self.setup.get("summary")
+        numbers = summary.get("key steps") if isinstance(summary, dict) else None
+        wanted = numbers[:count] if isinstance(numbers, list) else []
+        return [(number, step) for number, step in self.numbered() if step.number in wanted]
+
+    @property
+    def key_heading(self) -> str:
+        """The heading of the key steps."""
+        heading = f"key steps, of {self.events:,}"
+        if hidden := sum(step.results.background for step in self.steps if step.results):
+            return f"{heading} (the excerpt omits the given log's state, and {hidden:,} of its effects)"
+        return heading
 
     def _counting_ticks(self, last: int | None) -> set[int]:
         """If only `last` steps fit, return the numbers of the steps in which a periodic timer only counts."""

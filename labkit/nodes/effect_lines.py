@@ -16,17 +16,30 @@ from labkit.nodes import wording
 from labkit.nodes.events import Kind
 from labkit.nodes.formatting import saved_fields
 from labkit.nodes.legacy_text import exception_type
-from labkit.nodes.message import NodeId
+from labkit.nodes.message import NodeId, is_message
 from labkit.nodes.trace import ENDS, Event
 from labkit.nodes.wording import Wording
-from labkit.state.text import VALUE_MAX, brief, readable
+from labkit.state.text import MESSAGE_MAX, VALUE_MAX, brief, readable
 
-BRIEF = Wording(message=brief, value=lambda value: readable(value, VALUE_MAX))
+BRIEF = Wording(
+    message=lambda value: brief(value) if is_message(value) else readable(value, MESSAGE_MAX),
+    value=lambda value: readable(value, VALUE_MAX),
+)
 EFFECTS_MAX = 8
 """A counterexample stores at most this many lines of one step, besides the counts of the others."""
 _IMPORTANCE: dict[Kind | None, int] = {
-    "error": 0, "crash": 0, "ok": 1, "fail": 1, "info": 1, "send": 2, "save": 2, "sync": 2, "fact": 4,
-}  # fmt: skip
+    "error": 0,
+    "crash": 0,
+    "ok": 1,
+    "fail": 1,
+    "info": 1,
+    "send": 2,
+    "save": 2,
+    "sync": 2,
+    "apply": 1,
+    "submit": 2,
+    "fact": 4,
+}
 """Lines with a lower number are kept first."""
 _WANTED = 1
 _OTHER = 3

@@ -16,7 +16,9 @@ EndKind = Literal["ok", "fail", "info"]
 """The kinds of event that end a client's operation."""
 EffectKind = Literal["send", "save", "sync", "set_timer", "cancel_timer", EndKind, "fact", "print", "error"]
 FaultKind = Literal["crash", "pause", "resume", "net"]
-Kind = Literal[HandlerKind, EffectKind, "drop", FaultKind, "note"]
+LogKind = Literal["submit", "apply"]
+"""The kinds of event that ``background.py`` derives for a view. No trace has them."""
+Kind = Literal[HandlerKind, EffectKind, "drop", FaultKind, "note", LogKind]
 
 Row = tuple[int | None, Kind, NodeId, Any, Any, int]
 """An event as (time_us, kind, node, peer, data, id). ``trace.Event`` gives these fields names."""

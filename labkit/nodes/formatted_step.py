@@ -87,17 +87,28 @@ class Results:
     """The number of state changes that are not listed, or None if the state was not recorded."""
     message_id: int = 0
     """For a delivery in a run, the id under which the message was sent."""
+    application: str = ""
+    """If a given log applies entries in this step, the words for that. They replace the log's own input."""
+    background: int = 0
+    """The number of a given log's own effects, which are not among `effects`."""
 
     def encoded(self) -> list[Any]:
         """Serialize the results to JSON values."""
-        return [[line.encoded() for line in self.effects], self.hidden_changes, self.message_id]
+        lines = [line.encoded() for line in self.effects]
+        return [lines, self.hidden_changes, self.message_id, self.application, self.background]
 
     @classmethod
     def from_encoded(cls, raw: Any) -> Results:
         """Rebuild the results from the output of ``encoded``."""
-        lines, hidden, message_id = raw
+        lines, hidden, message_id, application, background = raw
         effects = tuple(map(EffectLine.from_encoded, lines))
-        return cls(effects, None if hidden is None else int(hidden), int(message_id))
+        return cls(
+            effects,
+            None if hidden is None else int(hidden),
+            int(message_id),
+            str(application),
+            int(background),
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,6 +152,9 @@ class FormattedStep:
 
     def text(self, message: str = "") -> str:
         """Describe the handler call and its time. `message` replaces the text of a delivered message."""
+        if self.application:
+            crash = "" if self.step.cut is None else wording.CRASHES_IN_HANDLER
+            return f"{self.step.node} {self.application}{crash}{self.when}"
         return self.step.text(is_timed=self.number is not None, message=message) + self.when
 
     @property
@@ -148,6 +162,11 @@ class FormattedStep:
         """The step's time and position in the run, formatted as a suffix, or "" if the time is unknown."""
         position = "" if self.number is None else f" (step {self.number})"
         return "" if self.at_ms is None else f", at {self.at_ms:.12g} ms{position}"
+
+    @property
+    def application(self) -> str:
+        """The words for the entries that a given log applies in this step, or ""."""
+        return self.results.application if self.results else ""
 
     @property
     def message_id(self) -> int:
@@ -176,7 +195,11 @@ class FormattedStep:
         if self.results.hidden_changes is None:
             return wording.NO_EFFECTS_OR_STATE
         is_idle = not (self.changes or self.results.hidden_changes) and self.step.cut is None
-        return wording.NOTHING if is_idle else ""
+        if not is_idle:
+            return ""
+        if self.application:
+            return wording.NO_EFFECT
+        return wording.ONLY_BACKGROUND if self.results.background else wording.NOTHING
 
     def _released_preface(self) -> str:
         texts = [*self.sent, self.note] if self.note else self.sent

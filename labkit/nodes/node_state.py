@@ -8,6 +8,7 @@ from contextlib import redirect_stdout, suppress
 from copy import deepcopy
 from functools import cached_property, lru_cache
 from inspect import getattr_static
+from itertools import chain
 from traceback import format_exception_only
 from types import CodeType, FunctionType
 from typing import Any
@@ -134,6 +135,13 @@ def private_names(cls: type) -> frozenset[str]:
     codes = [member.__code__ for member in members if isinstance(member, FunctionType)]
     used = {name for code in codes if _is_given(code) for name in code.co_names if name[0] == "_"}
     return frozenset(used.difference(*(code.co_names for code in codes if code.co_name == "__repr__")))
+
+
+def is_given_class(cls: type[Node]) -> bool:
+    """Whether a lab provides all methods of a node's class, beyond those of the kit."""
+    bases = [base for base in cls.__mro__ if not base.__module__.startswith("labkit.")]
+    members = chain.from_iterable(vars(base).values() for base in bases)
+    return all(_is_given(member.__code__) for member in members if isinstance(member, FunctionType))
 
 
 def _is_given(code: CodeType) -> bool:

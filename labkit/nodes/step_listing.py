@@ -35,7 +35,7 @@ def heads(steps: Numbered) -> list[str]:
         step = formatted.step
         if len(step.stored_values) > 1 and len(str(formatted)) > VALUE_MAX:
             texts.append(wording.starts(step.node, step.stored_values, one_per_line=True))
-        elif step.kind == "deliver" and is_long(step.data):
+        elif step.kind == "deliver" and is_long(step.data) and not formatted.application:
             earlier = latest.get(type(step.data))
             texts.append(formatted.text(_compared(step.data, *earlier) if earlier else ""))
             latest[type(step.data)] = number, step.data

@@ -15,13 +15,18 @@ from labkit.nodes.plain import counted, words
 
 NOTHING = "nothing"
 """Describes a step that has no effect and changes no state."""
+NO_EFFECT = "no effect"
+"""The same for the application of a log entry."""
 NO_EFFECTS_OR_STATE = "no effects (its state was not recorded)"
+ONLY_BACKGROUND = "no effect outside the given log"
 NO_DETAILS = "(no details were recorded)"
 ORDER_NOT_RECORDED = "in an order that was not recorded:"
 CRASHES_AND_RESTARTS = "crashes and restarts"
 CRASHES_IN_HANDLER = ", and crashes in the handler"
 
-_WITHOUT_DATA: dict[Kind, str] = {
+_TEMPLATES: dict[Kind, str] = {
+    "print": "prints {}",
+    "error": "raises {}",
     "sync": "syncs its disk",
     "fail": "reports that its operation failed",
     "info": "gives up: outcome unknown",
@@ -79,13 +84,13 @@ class Wording:
                 return f"completes with {self.value(data)}"
             case "fact":
                 return self._fact(*data)
-            case "print":
-                return f"prints {data}"
-            case "error":
-                return f"raises {data}"
+            case "submit":
+                return f"submits {self.message(data)} to the log"
+            case "apply":
+                return self._application(data)
             case "crash":
                 return crashes_after(id) if data == "within" else "crashes"
-        return _WITHOUT_DATA.get(kind, str(data))
+        return _TEMPLATES.get(kind, "{}").format(data)
 
     def firing(self, timer: Any) -> str:
         """Describe a timeout, without the node's name."""
@@ -118,6 +123,11 @@ class Wording:
             case "crash":
                 return f"{crashes_after(id)}; the handler's other effects never happen"
         return self.effect(event)
+
+    def _application(self, entries: Sequence[Any]) -> str:
+        if len(entries) == 1:
+            return f"applies {self.message(entries[0])}"
+        return f"applies {len(entries)} log entries"
 
     def _timer_setting(self, name: Any, least_us: int, most_us: int) -> str:
         delay = f"{least_us / 1000:.12g}"

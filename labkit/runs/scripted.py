@@ -93,6 +93,8 @@ class ScriptedSimulation(Simulation):
         for kind, first_us, last_us in omitted:
             self._omitted.setdefault(kind, []).append((first_us, last_us))
         self._instant_us, self._played, self._is_nested = 0, 0, False
+        self.rules_at: dict[int, Rule] = {}
+        """The message rules, by the row that announces them."""
         self._fates: dict[Delivery, str] = {}
         self._crashes: dict[tuple[NodeId, int], int] = {}
         self._methods: dict[str, Callable[..., None]] = {}
@@ -203,7 +205,11 @@ class ScriptedSimulation(Simulation):
         is_kept = rule._action == CRASH or (
             not self.violation and self._injects(INTERCEPTION, len(self._rows))
         )
-        return super()._add(rule) if is_kept else rule
+        if not is_kept:
+            return rule
+        if rule._action != CRASH:
+            self.rules_at[len(self._rows)] = rule
+        return super()._add(rule)
 
     def _action_for(self, delivery: Delivery, message: Any) -> str | None:
         if action := super()._action_for(delivery, message):

@@ -12,11 +12,13 @@ The log has no client table. Detecting duplicates is up to the state machine.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Protocol
 
 from given_api import group_of, replicas_of
 
 from labkit import Node, NodeId, message
+from labkit.nodes.background import Background
 from labkit.nodes.instrumentation import effect_count, trace_report
 from labkit.nodes.message import plain
 
@@ -132,12 +134,12 @@ class ApplyReport:
         return f"entry {self.index}"
 
 
+VR_MESSAGES = VRPrepare, VRPrepareOk, VRCommit, VRStartViewChange, VRDoViewChange, VRGetState, VRStartView
+
+
 def is_log_message(message: Any) -> bool:
     """Whether this is one of the messages that the logs of a group send each other."""
-    return isinstance(
-        message,
-        (VRPrepare, VRPrepareOk, VRCommit, VRStartViewChange, VRDoViewChange, VRGetState, VRStartView),
-    )
+    return isinstance(message, VR_MESSAGES)
 
 
 class ReplicatedLog:
@@ -423,3 +425,19 @@ class ReplicatedLog:
                 "returned something else. restore() must replace all replicated state, and snapshot() must "
                 "return equal values for equal states."
             )
+
+
+def _last_position(node: NodeId, storage: Mapping[str, Any]) -> tuple[str, int]:
+    snapshot = storage.get("vr_snapshot", LogSnapshot())
+    return group_of(node), snapshot.index + len(storage.get("vr_entries", ()))
+
+
+# Reports and the debugger show which entries a server submits and applies, and not the log's own work.
+Background(
+    log=ReplicatedLog,
+    messages=VR_MESSAGES,
+    report=ApplyReport,
+    prefix="vr_",
+    entries="vr_entries",
+    position=_last_position,
+).declare()

@@ -20,7 +20,7 @@ from labkit import expect, node_harness
 from labkit.judging.explanation import is_storm
 from labkit.judging.verdict import Check, run_check
 from labkit.loading.bundle import Bundle, Section
-from labkit.nodes.counterexample import FAULTS, LAST_PROGRESS, STATE_THEN, Counterexample
+from labkit.nodes.counterexample import FAULTS, STATE_THEN, Counterexample
 from labkit.notebook.checking.runner import in_process, in_workers, run_job
 from labkit.notebook.checking.suite import Job
 from tests.project_folders import program_of
@@ -83,7 +83,7 @@ def test_a_stalled_transaction_is_shown_with_its_steps():
     lab, misconception = open_project("26"), "a participant acknowledges a decision before it is committed"
     bug = next(one for one in read_bugs(lab) if (one.misconception, one.design) == (misconception, "pull"))
     example = bug.runner(lab).run(bug.rejected_by, shrink=True).verdict.counterexample
-    assert " txn((('" in dict(example.summary)[LAST_PROGRESS]
+    assert " txn((('" in example.what
     assert "txn()" not in example.text()
 
 

@@ -15,7 +15,7 @@ import labkit
 from checks.consistency import judge_history
 from checks.monitor import Monitor, described
 from checks.stability import Stability
-from labkit import NodeId, Simulation, System, expect, scenarios
+from labkit import NodeId, Requirement, Simulation, System, expect, scenarios
 from labkit.judging.goals import GoalMissed
 from labkit.judging.verdict import NotExercised
 from labkit.nodes.program import Program
@@ -28,6 +28,7 @@ REPAIRS_MAX = 3
 WRITERS = ("c1", "c2", "c3", "c4")
 AUDITOR = "c5"
 """The client that reads the keys back. It takes no part in the random load."""
+PROGRESS = Requirement("progress: while the system is stable, every operation completes")
 
 
 class Driver(labkit.Driver):
@@ -250,6 +251,7 @@ class Driver(labkit.Driver):
             f"{described(state.view)}, {'' if state.is_acknowledged else 'not '}acknowledged; expected "
             "an acknowledged view, with a backup if two servers are running",
             "whether every server pings, and what the primary waits for before it acknowledges a view",
+            rule=Requirement("progress: while the system is stable, the primary acknowledges its view"),
             about=[self.primary],
         )
 
@@ -270,6 +272,7 @@ class Driver(labkit.Driver):
                     f"property 1.2 (progress): {operation.client}'s {operation.f} of {operation.key!r} has "
                     f"no reply after {RECOVERY_MS:,} ms without faults, in {described(state.view)}",
                     "which message or timer the request is waiting for, and who sends it again if it is lost",
+                    rule=PROGRESS,
                     about=[operation, self.primary],
                 )
                 return
@@ -292,6 +295,7 @@ class Driver(labkit.Driver):
                 f"property 1.2 (progress): {operation.client} gave up on its {operation.f} of "
                 f"{operation.key!r} although nothing had failed; expected a reply",
                 "what happens to a request whose client has abandoned its previous one",
+                rule=PROGRESS,
                 about=[operation],
             )
 

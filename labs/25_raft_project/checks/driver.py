@@ -19,7 +19,7 @@ from checks.limits import PROGRESS_MS, KeyValueModel
 from checks.log_view import known_logs
 from checks.service_invariants import MachineMonitor, SessionMonitor
 from checks.uptime import MajorityUptime
-from labkit import Link, NodeId, Operation, Simulation, System, expect, linearizable, reach
+from labkit import Link, NodeId, Operation, Requirement, Simulation, System, expect, linearizable, reach
 from labkit.judging.driver import Condition
 from labkit.judging.series import Series
 from labkit.judging.verdict import NotExercised
@@ -179,6 +179,7 @@ class Driver(labkit.Driver):
             f"{', '.join(group)} are a connected majority, but have no leader whose AppendEntries reach "
             f"the others {PROGRESS_MS:,} ms after {after}. They last sent messages as follows: {terms}",
             "the election timer: is it random, and always running on followers and candidates?",
+            rule=Requirement("progress: a connected majority elects a leader"),
             about=group,
         )
         return str(leader)
@@ -246,6 +247,7 @@ class Driver(labkit.Driver):
             f"{client}'s {stuck[0].f if stuck else 'command'} did not complete within {limit_ms:,.0f} ms, "
             f"although a majority was connected{when and ' ' + when}",
             "whether a leader exists, replicates the command, commits it and replies, also to a retry",
+            rule=Requirement("progress: with a connected majority, a client's command completes"),
             about=stuck,
         )
 
@@ -295,6 +297,7 @@ class Driver(labkit.Driver):
                 f"{id} is connected but has only applied "
                 f"up to index {applied[id]}{when and ', ' + when}",
                 "how a leader brings a follower up to date, and how the follower learns the commit index",
+                rule=Requirement("progress: every connected server applies the committed entries"),
                 about=[id],
             )
         return True

@@ -32,13 +32,14 @@ from checks.histories import judge_store
 from checks.limits import ADMIN_OPERATIONS, HEALTHY, PROGRESS_MS, SETTLING_MS_PER_CONFIG, kind_of, text_of
 from checks.monitor import Monitor, mentions
 from checks.shard_view import shard_table
-from labkit import Link, NodeId, Simulation, System, expect, reach
+from labkit import Link, NodeId, Requirement, Simulation, System, expect, reach
 from labkit.judging.driver import Condition, Parties
 from labkit.judging.series import Series
 from labkit.judging.verdict import NotExercised, trial
 from labkit.nodes.program import Program
 from labkit.runs.interception import Predicate, Rule
 
+PROGRESS = Requirement("progress: an operation completes if the groups that it needs are available")
 ADMIN = "a1"
 """The client that `Driver.admin` uses. Every system has it."""
 EVENTS_PER_SERVER_MS = 0.4
@@ -238,6 +239,7 @@ class Driver(labkit.Driver):
             False,
             f"progress: {names} {what} {when or 'in a healthy system'}",
             "what the servers are waiting for, and who sends it again after a loss, a crash or a new leader",
+            rule=PROGRESS,
             about=stuck[:3],
         )
 

@@ -9,9 +9,9 @@ from typing import Any
 
 from given import CONTROLLER, SHARDS, GroupId, group_of
 
-from checks.driver import ADMIN, Driver
+from checks.driver import ADMIN, PROGRESS, Driver
 from checks.guarantees import Guarantees
-from labkit import NodeId, expect
+from labkit import NodeId, Requirement, expect
 from labkit.runs.interception import Rule
 
 OLD, NEW = "g1", "g2"
@@ -65,6 +65,7 @@ def expect_arrived(driver: Driver, when: str, start_ms: float | None = None) -> 
             f"its owner in configuration {driver.config.number}. "
             f"It is stored at {' and '.join(holders) or 'no group'}",
             "what the groups are waiting for, who sends it again, and when the old owner deletes its copy",
+            rule=Requirement("progress: in a healthy system, every shard reaches its owner"),
             about=[driver.leader(group) for group in (str(owner), *holders)],
         )
 
@@ -89,6 +90,7 @@ def lose_reply(driver: Driver, client: NodeId, f: str, key: str) -> None:
         driver.until(is_answered, driver.settling_ms) or not driver.is_stuck(is_answered, [client], start_ms),
         f"progress: {f}({key!r}) got no reply within {driver.settling_ms:,} ms in a healthy system",
         "whether the owner is stuck in an earlier migration",
+        rule=PROGRESS,
         about=driver.operations(client)[-1:],
     )
     driver.run.pause(client)

@@ -52,6 +52,14 @@ def _await(handover: Handover, rule: Rule) -> None:
     driver.until(lambda: rule.messages, DISTURBANCE_MS)
 
 
+def _named(rule: Rule, what: str) -> str:
+    """Name the message that a rule has selected. `what` describes it until there is one."""
+    if not rule.messages:
+        return what
+    source, to, message = rule.messages[0]
+    return f"{group_of(source)}'s {type(message).__name__} to {group_of(to)}"
+
+
 def lost(handover: Handover, selects: Predicate, what: str) -> None:
     """The message and its first few retransmissions are lost."""
     rule = handover.driver.run.drop(selects, what)
@@ -59,7 +67,7 @@ def lost(handover: Handover, selects: Predicate, what: str) -> None:
     handover.driver.wait(DISTURBANCE_MS)
     handover.probe()
     rule.lift()
-    handover.complete_and_return(f"after {what} was lost")
+    handover.complete_and_return(f"after {_named(rule, what)} was lost")
 
 
 def overtaken(handover: Handover, selects: Predicate, what: str) -> None:
@@ -73,7 +81,7 @@ def overtaken(handover: Handover, selects: Predicate, what: str) -> None:
     handover.probe()
     rule.release()
     driver.wait(DISTURBANCE_MS)
-    handover.complete(f"after {what} was delayed until the next configuration")
+    handover.complete(f"after {_named(rule, what)} was delayed until the next configuration")
 
 
 def late(handover: Handover, selects: Predicate, what: str) -> None:
@@ -82,10 +90,10 @@ def late(handover: Handover, selects: Predicate, what: str) -> None:
     rule = driver.run.hold(selects, what)
     _await(handover, rule)
     rule.lift()
-    handover.complete(f"while {what} was delayed")
+    handover.complete(f"while {_named(rule, what)} was delayed")
     rule.release()
     driver.wait(COMMIT_MS)
-    handover.complete_and_return(f"after {what} arrived late")
+    handover.complete_and_return(f"after {_named(rule, what)} arrived late")
 
 
 def sweep_messages(handover: Handover, fate: Fate) -> None:
@@ -109,7 +117,7 @@ def sweep_messages(handover: Handover, fate: Fate) -> None:
         for number in range(1, min(count, limit) + 1):
             handover.start()
             selects = DistinctMessages(driver, source, to).selects(number)
-            fate(handover, selects, f"{source}'s message number {number} to {to} in a migration")
+            fate(handover, selects, f"one message from {source} to {to} in a migration")
 
 
 def message_sweep(driver: Driver, fate: Fate, by_leave: bool = False) -> None:

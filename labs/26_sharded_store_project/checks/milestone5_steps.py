@@ -204,7 +204,7 @@ def sweep_messages(
     for k in range(1, most + 1):
         driver.wait(QUIET_MS)
         selects = _kth(driver, between_groups(driver, groups), k, stops, spared)
-        what = f"message {k} between groups"
+        what = "one message between groups"
         if stops == "message":
             rule = driver.track(driver.run.hold(selects, what))
         else:
@@ -266,7 +266,7 @@ def record_attempt(driver: Driver, client: NodeId, steps: Steps) -> list[Rule]:
 
     driver.invoke(client, "txn", None, steps)
     while len(copies) < STEPS_MAX:
-        copy = driver.run.hold(is_next, f"message {len(copies) + 1}", copy=True)
+        copy = driver.run.hold(is_next, "one message of the transaction", copy=True)
         is_copied = driver.until(lambda: copy.messages, QUIET_MS)  # noqa: B023
         copy.lift()
         if not is_copied:

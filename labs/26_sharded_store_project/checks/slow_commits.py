@@ -129,7 +129,7 @@ def hold_from(driver: Driver, group: GroupId, number: int) -> Rule:
         [other for other in driver.groups if other != group],
         group,
         where=lambda _a, _b, message: numbers.setdefault(message, len(numbers) + 1) >= number,
-        what=f"messages to {group}, from number {number} on",
+        what=f"the later messages to {group}",
     )
     driver.until(lambda: held.messages, 2 * STEP_MS)
     return held

@@ -83,12 +83,12 @@ def stored(verdict):
     return Counterexample.from_encoded(raw, WRONG.classes)
 
 
-def test_the_report_shows_the_one_fault_its_steps_and_the_final_state():
+def test_the_report_shows_the_one_fault_its_steps_and_what_was_left_over():
     verdict = run_check(transfers, WRONG)
     summary, text = dict(verdict.counterexample.summary), " ".join(str(Report("1.1", (verdict,))).split())
     assert summary["faults"] == "200 ms: crash of n1 while handling a timer, until 210 ms"
-    assert "after 200 ms" in summary["last progress"]
-    assert "n1: outbox = (701,)" in summary["final state"]
+    assert summary["at the end"] == "701: in the memory of n1, in the storage of n1"
+    assert "n1: outbox = (701,), since step" in dict(verdict.counterexample.evidence)["left over"]
     assert "NOT DONE: sends n2 Transfer(701)" in text
     assert "n1 restarts, at 210 ms" in text
     assert "an excerpt of" in text

@@ -153,9 +153,9 @@ def test_repeated_steps_are_collapsed():
 
     found = counterexample_of(add_up)
     assert (len(found.steps), found.events) == (2, 1_000)
-    first, last = found.text().splitlines()[1:]
-    assert "total 0→1; sends c1 Total(1); 998 more steps like this one" in first
-    assert "total 999→1000" in last
+    first, last = found.steps
+    assert first.details == ["total 0→1", "sends c1 Total(1)", "998 more steps like this one"]
+    assert last.details == ["total 999→1000", "sends c1 Total(1000)"]
 
 
 def test_only_the_failing_case_is_shown():

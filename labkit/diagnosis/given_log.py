@@ -1,0 +1,81 @@
+"""Rewrite a run's steps in terms of the student's protocol, if it runs on a given log."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Any
+
+from labkit.diagnosis.run_step import Applied, RunStep
+from labkit.nodes.background import Background
+from labkit.nodes.message import NodeId
+from labkit.nodes.trace import Event
+from labkit.state.values import Instance
+
+DEPTH_MAX = 3
+"""How deep in a node's objects the log is looked for."""
+
+
+def hide_given_log(steps: Sequence[RunStep], background: Background) -> None:
+    """Remove the log's own effects and state, and link each application of an entry to its submission."""
+    entries = _Entries(background)
+    for step in steps:
+        entries.add_saves(step)
+        step.input, step.effects, step.hidden_effects = background.foreground(step.event, step.effects)
+        step.lost = [drop for drop in step.lost if not background.owns(drop)]
+        step.deliveries = [later for later in step.deliveries if not background.owns(later.event)]
+        step.timeouts = [later for later in step.timeouts if not background.owns(later.event)]
+        attributes = _without(step.after, background.log.__name__, DEPTH_MAX)
+        step.state = step.state._replace(attributes=attributes)
+        if background.owns(step.event):
+            step.is_duplicate = step.is_late = False
+            step.is_background = not step.effects and step.keeps_state
+        entries.link(step)
+
+
+class _Entries:
+    """Follows each entry from the step that submits it to the steps that apply it."""
+
+    def __init__(self, background: Background) -> None:
+        self._background = background
+        self._storage: dict[NodeId, dict[str, Any]] = defaultdict(dict)
+        self._submitters: dict[tuple[str, int, Any], RunStep] = {}
+        self._first_applied: dict[tuple[str, Any], tuple[int, RunStep]] = {}
+
+    def add_saves(self, step: RunStep) -> None:
+        for effect in step.effects:
+            if effect.kind == "save":
+                self._storage[step.node].update(effect.data)
+
+    def link(self, step: RunStep) -> None:
+        group, last_index = self._background.position(step.node, self._storage[step.node])
+        submitted = [effect.data for effect in step.effects if effect.kind == "submit"]
+        for index, entry in enumerate(submitted, last_index - len(submitted) + 1):
+            self._submitters[group, index, entry] = step
+        for effect in step.effects:
+            if effect.kind == "apply":
+                self._link_application(step, group, effect)
+
+    def _link_application(self, step: RunStep, group: str, application: Event) -> None:
+        (entry,) = application.data
+        index, first = self._first_applied.setdefault((group, entry), (application.id, step))
+        submitter = self._submitters.get((group, application.id, entry))
+        step.applied.append(Applied(entry, submitter, first if index != application.id else None))
+        if submitter is None:
+            return
+        step.cause = submitter
+        if submitter.node == step.node and step not in submitter.deliveries:
+            submitter.deliveries.append(step)
+
+
+def _without(value: Any, class_name: str, depth: int) -> Any:
+    """Return a snapshot of an object, without the fields that hold an instance of this class."""
+    if not (depth and isinstance(value, Instance)):
+        return value
+    fields = {
+        name: _without(part, class_name, depth - 1)
+        for name, part in value.items()
+        if not (isinstance(part, Instance) and part.class_name == class_name)
+    }
+    is_unchanged = len(fields) == len(value) and all(fields[name] is value[name] for name in fields)
+    return value if is_unchanged else Instance(fields, value.class_name, value.private)

@@ -1,0 +1,219 @@
+"""``RunStep``: a handler call in a timed run, with its causal links and the node's state."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from itertools import zip_longest
+from typing import Any, NamedTuple
+
+from labkit.nodes.counterexample import Step
+from labkit.nodes.message import NodeId, is_message
+from labkit.nodes.node import Effect
+from labkit.nodes.trace import Event
+from labkit.state.declaration import Snapshot
+from labkit.state.diff import changed_keys
+from labkit.state.values import fields_of
+
+State = Mapping[str, Any]
+
+
+class Applied(NamedTuple):
+    """An `entry` that a given log applies. Its group applied an equal one at another index in `earlier`."""
+
+    entry: Any
+    submitted: RunStep | None
+    earlier: RunStep | None
+
+
+@dataclass(eq=False, slots=True)
+class RunStep:
+    """One handler call. `number` counts from 1, and `row` is its index in the trace.
+
+    `cause` is the step that sent the message or set the timer that triggered this step, and `previous` is the
+    same node's preceding step. `intended` lists all effects (sends, saves, ...) that the handler returned; if
+    the node crashed in this step, only the first `cut` effects were applied. `state` is the node's
+    state after the step, or is empty unless it `has_state`. `deliveries` and `timeouts` are the
+    steps that this step caused. `lost` lists the drop events of messages that were sent in this step and
+    never arrived. `only_counts` marks a periodic timer that does nothing but change numbers, as a tick does.
+    """
+
+    number: int
+    row: int
+    event: Event
+    intended: list[Effect]
+    state: Snapshot
+    cause: RunStep | None = None
+    previous: RunStep | None = None
+    effects: list[Event] = field(default_factory=list)
+    deliveries: list[RunStep] = field(default_factory=list)
+    timeouts: list[RunStep] = field(default_factory=list)
+    lost: list[Event] = field(default_factory=list)
+    is_duplicate: bool = False
+    only_counts: bool = False
+    cut: int | None = None
+    leaders_before: tuple[NodeId, ...] = ()
+    leaders_after: tuple[NodeId, ...] = ()
+    has_state: bool = False
+    is_late: bool = False
+    # On a given log, the fields above leave out its background, and an entry's submission is the cause of its
+    # application.
+    input: Event = field(init=False)
+    """The `event` or, if the step applies entries, an "apply" event."""
+    applied: list[Applied] = field(default_factory=list)
+    hidden_effects: int = 0
+    is_background: bool = False
+
+    def __post_init__(self) -> None:
+        self.input = self.event
+
+    @property
+    def trigger(self) -> str:
+        """The kind of the step's input, without its values."""
+        return kind_of(self.input)
+
+    @property
+    def arrivals(self) -> list[RunStep]:
+        """The steps in which the input reached its group: this one, or those that submitted its entries."""
+        if not self.applied:
+            return [self]
+        return [applied.submitted for applied in self.applied if applied.submitted]
+
+    @property
+    def only_submits(self) -> bool:
+        """Whether the step does no more than to pass entries to a given log."""
+        return {effect.kind for effect in self.effects} == {"submit"} and self.keeps_state
+
+    @property
+    def time_us(self) -> int:
+        """The step's time."""
+        return self.event.time_us or 0
+
+    @property
+    def call(self) -> Step:
+        """The handler call, as a step of a counterexample."""
+        event = self.event
+        is_first_boot = event.kind == "start" and not self.is_restart
+        return Step(event.kind, event.node, event.peer, () if is_first_boot else event.data, self.cut)
+
+    @property
+    def message_id(self) -> int:
+        """The id of the message that the step delivers, or 0."""
+        return self.event.id if self.event.kind == "deliver" else 0
+
+    @property
+    def at_ms(self) -> float:
+        """The step's time, to a tenth of a millisecond."""
+        return round(self.time_us / 1000, 1)
+
+    @property
+    def node(self) -> NodeId:
+        """The node that took this step."""
+        return self.event.node
+
+    @property
+    def state_before(self) -> Snapshot:
+        """The node's state before the step or, if the step is a restart, before the crash."""
+        return self.previous.state if self.previous else Snapshot()
+
+    @property
+    def before(self) -> State:
+        """The attributes in ``state_before``."""
+        return self.state_before.attributes
+
+    @property
+    def after(self) -> State:
+        """The attributes in ``state``."""
+        return self.state.attributes
+
+    @property
+    def keeps_state(self) -> bool:
+        """Whether the step leaves the node's attributes as they were."""
+        return not changed_keys(self.before, self.after)
+
+    @property
+    def is_restart(self) -> bool:
+        """Whether this step restarts the node after a crash."""
+        return self.event.kind == "start" and self.event.id > 1
+
+    @property
+    def changes_state(self) -> bool:
+        """Whether this step changed an attribute or wrote to stable storage. Counting ticks is no change."""
+        if self.only_counts:
+            return False
+        return not self.keeps_state or any(effect.kind == "save" for effect in self.effects)
+
+    @property
+    def changed(self) -> frozenset[str]:
+        """The names of the attributes that this step changed."""
+        before = self.before
+        return frozenset(name for name in changed_keys(before, self.after) if name in self.after)
+
+    def is_replica_of(self, other: RunStep) -> bool:
+        """Whether this is the `other` step, or applies the same submitted entries with the same changes."""
+        is_same_entry = bool(self.applied) and self.arrivals == other.arrivals and bool(other.applied)
+        return self is other or (is_same_entry and self.changed == other.changed)
+
+    def causes(self) -> Iterator[RunStep]:
+        """Yield this step, its cause, the cause of that step, and so on."""
+        step: RunStep | None = self
+        while step is not None:
+            yield step
+            step = step.cause
+
+    def causal_past(self) -> Iterator[RunStep]:
+        """Yield this step, then the steps that precede it in Lamport's happens-before order, breadth first.
+
+        An earlier step is included only if it changed state, sent a message that was lost, or was a restart.
+        """
+        reached, seen = [self], {self}
+        for step in reached:
+            if step is self or (step.previous and (step.changes_state or step.lost or step.is_restart)):
+                yield step
+            previous = step.previous
+            while previous and previous not in seen and not (previous.changes_state or previous.is_restart):
+                seen.add(previous)
+                previous = previous.previous
+            for earlier in (step.cause, previous):
+                if earlier and earlier not in seen:
+                    seen.add(earlier)
+                    reached.append(earlier)
+
+
+def interleaved(lists: Iterable[Iterable[RunStep]]) -> Iterator[RunStep]:
+    """Yield the first step of each list, then the second step of each list, and so on."""
+    return (step for row in zip_longest(*lists) for step in row if step is not None)
+
+
+def shape_of(value: Any) -> str:
+    """Name the kind of a message or a log entry. An envelope is named together with its content.
+
+    >>> shape_of(("commit", 7))
+    'commit'
+    """
+    if is_message(value):
+        name = type(value).__name__
+        parts = list(fields_of(value).values())
+    else:
+        parts = list(value) if isinstance(value, tuple) else [value]
+        name = _tag(value)
+    return " ".join([name, *(type(part).__name__ for part in parts[:4] if is_message(part))])
+
+
+def _tag(value: Any) -> str:
+    """Return a timer's name or a tuple's first item, without numbers."""
+    first = value[0] if type(value) is tuple and value else value
+    return re.sub(r"[0-9]+", "", first) if type(first) is str else type(first).__name__
+
+
+def kind_of(event: Event) -> str:
+    """Return the kind of a message or an entry, a timer's name without arguments, or the event's kind."""
+    match event.kind:
+        case "deliver" | "send":
+            return type(event.data).__name__
+        case "apply":
+            return f"(apply {shape_of(event.data[-1])})"
+        case "timer":
+            return f"(timer {_tag(event.data)})"
+    return f"({event.kind})"

@@ -1,0 +1,145 @@
+"""Choose the evidence on a run that stopped making progress: what was left over, and what is ignored.
+
+These are observations, not causes. A correct program also keeps some entries, and ignores some inputs.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any
+
+from labkit.diagnosis.conditions import Condition
+from labkit.diagnosis.excerpt import Excerpt
+from labkit.diagnosis.ignored import Ignored, changes_nothing, ignored_in
+from labkit.diagnosis.leftovers import Leftover, leftovers_in
+from labkit.diagnosis.run_step import RunStep
+from labkit.diagnosis.subjects import strings_in
+from labkit.nodes.counterexample import IGNORED, LEFT_OVER, NO_TIMER
+from labkit.nodes.history import Operation
+from labkit.nodes.wording import NO_EFFECT
+from labkit.runs.scripted import ScriptedSimulation
+from labkit.state.text import readable
+
+IGNORED_SHOWN = 3
+LEFTOVERS_SHOWN = 3
+SEARCHED_MAX = 400
+"""How much of a value's text is searched for the keys and clients of the stuck operations."""
+
+
+class Stall:
+    """The end of a run, from the invocation of the operations that got stuck.
+
+    Evidence must hold throughout the second half of that time. `given_nodes` run no code of the student.
+    """
+
+    def __init__(self, run: ScriptedSimulation, excerpt: Excerpt, given_nodes: Collection[str] = ()) -> None:
+        stuck = [operation for operation in excerpt.operations if operation.outcome != "ok"]
+        began_us = max((operation.invoked_us or 0 for operation in stuck), default=0)
+        middle_us = (began_us + run.now_us) // 2
+        servers = excerpt.servers.difference(given_nodes)
+        steps = [step for step in excerpt.all if step.node in servers and step.has_state]
+
+        self._run = run
+        self._clients = {operation.client for operation in stuck}
+        self._keys = _keys_of(stuck) | set(map(str, excerpt.subjects.values))
+        self._routine = _ignored_before(steps, began_us)
+        # A given log's backups hold the same entries as their leader, and rightly ignore most inputs.
+        self._watched = set(filter(run.is_up, servers)) - _backups(steps, middle_us)
+        self._leftovers = self._lasting(leftovers_in(steps, run.now_us), middle_us)
+        holders = {leftover.node for leftover in self._leftovers if leftover.is_unusual}
+        self._involved = holders | self._watched.intersection(excerpt.subjects.nodes)
+        self.ignored = self._best_ignored(ignored_in(steps, middle_us))
+
+    def rows(self, conditions: Mapping[int, Sequence[Condition]]) -> Iterator[tuple[str, str]]:
+        """Yield the report's (label, text) rows. `conditions` has those of the ignored steps, if known."""
+        ignored_lines: list[str] = []
+        tested: set[str] = set()
+        for ignored in self.ignored:
+            evaluated = conditions.get(ignored.last.number, ())
+            ignored_lines += ignored.lines(evaluated)
+            for condition in ignored.last_conditions(evaluated):
+                tested.update(re.findall(r"\w+", condition.text))
+        if leftovers := self._best_leftovers(tested):
+            yield LEFT_OVER, "\n".join(map(str, leftovers))
+        if ignored_lines:
+            yield IGNORED, "\n".join(ignored_lines)
+        if idle := sorted(node for node in self._involved if not self._run.timers(node)):
+            yield NO_TIMER, f"is set at {', '.join(idle)}"
+
+    def _lasting(self, every: Sequence[Leftover], since_us: int) -> list[Leftover]:
+        return [held for held in every if held.node in self._watched and held.added.time_us < since_us]
+
+    def _best_ignored(self, every: Sequence[Ignored]) -> list[Ignored]:
+        """Return one input of each kind. Each server's timer counts as a kind of its own."""
+        best: dict[tuple[str, str], Ignored] = {}
+        for ignored in sorted(filter(self._may_matter, every), key=self._interest, reverse=True):
+            step = ignored.last
+            owner = step.node if step.input.kind == "timer" else ""
+            best.setdefault((owner, step.trigger), ignored)
+        return list(best.values())[:IGNORED_SHOWN]
+
+    def _may_matter(self, ignored: Ignored) -> bool:
+        step = ignored.last
+        if step.node not in self._watched:
+            return False
+        is_new = step.input.kind != "timer" and step.trigger not in self._routine
+        return is_new or step.node in self._involved or self._is_about_stuck(ignored)
+
+    def _interest(self, ignored: Ignored) -> int:
+        step = ignored.last
+        weights = [
+            (3, self._is_about_stuck(ignored)),
+            (2, step.trigger not in self._routine),
+            (3, step.node in self._involved),
+            (1, ignored.result == NO_EFFECT),
+        ]
+        return sum(weight for weight, applies in weights if applies)
+
+    def _is_about_stuck(self, ignored: Ignored) -> bool:
+        input = ignored.last.input
+        return _mentions((input.peer, input.data), self._clients | self._keys)
+
+    def _best_leftovers(self, tested: Collection[str]) -> list[Leftover]:
+        """Return one entry of each of the most telling tables. `tested` has the names in the conditions."""
+
+        def has_stuck_key(leftover: Leftover) -> bool:
+            return _mentions((leftover.entry.key, leftover.entry.value), self._keys)
+
+        def interest(leftover: Leftover) -> int:
+            entry = leftover.entry
+            weights = [(3, leftover.is_unusual), (2, entry.attribute in tested), (1, has_stuck_key(leftover))]
+            return sum(weight for weight, applies in weights if applies) - len(entry.table)
+
+        best: dict[str, Leftover] = {}
+        for leftover in sorted(self._leftovers, key=interest, reverse=True):
+            is_telling = leftover.is_unusual or has_stuck_key(leftover)
+            is_shown = any(leftover.entry.overlaps(shown.entry) for shown in best.values())
+            if is_telling and not is_shown:
+                best.setdefault(leftover.entry.attribute, leftover)
+        return list(best.values())[:LEFTOVERS_SHOWN]
+
+
+def _keys_of(operations: Sequence[Operation]) -> set[str]:
+    """Return the operations' keys. A transaction has a key in the second place of each of its steps."""
+    keys = set(strings_in(tuple(operation.key for operation in operations)))
+    for operation in operations:
+        parts = operation.value if isinstance(operation.value, tuple) else ()
+        keys.update(strings_in(tuple(part[1:2] for part in parts if isinstance(part, tuple))))
+    return keys
+
+
+def _mentions(value: Any, words: set[str]) -> bool:
+    return not words.isdisjoint(re.findall(r"\w+", readable(value, SEARCHED_MAX)))
+
+
+def _ignored_before(steps: Sequence[RunStep], time_us: int) -> set[str]:
+    return {step.trigger for step in steps if step.time_us < time_us and changes_nothing(step)}
+
+
+def _backups(steps: Sequence[RunStep], since_us: int) -> set[str]:
+    """Return the servers whose given log receives messages after `since_us`, but sends no heartbeats."""
+    background = [step for step in steps if step.is_background and step.time_us >= since_us]
+    receivers = {step.node for step in background if step.event.kind == "deliver"}
+    senders = {step.node for step in background if step.event.kind == "timer" and step.hidden_effects > 1}
+    return receivers - senders
