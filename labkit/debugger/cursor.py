@@ -78,6 +78,15 @@ class Cursor:
         """All lines that handlers printed, as (step number, node, text) tuples."""
         return [(step.number, step.node, line) for step in self.timeline.steps for line in step.printed]
 
+    def print_steps(self, node: NodeId | None = None) -> None:
+        """Print every step with its changes and effects, or only the steps of `node`."""
+        timeline = self.timeline
+        if node is not None and node not in timeline.nodes:
+            raise DebuggerError(f"this run has no node {node!r}; it has {', '.join(timeline.nodes)}")
+        for step in timeline.steps:
+            if node in (None, step.node):
+                print(repr(step), *timeline.notes_on(step), *step.details(), sep="\n    ")
+
     def search(self, query: object) -> Lines[Step]:
         """The steps whose message, changes, effects or output contain `query`, ignoring case.
 
@@ -205,7 +214,11 @@ class Cursor:
 
     def name_of(self, to: str) -> str:
         """Describe the target of ``forward(to)`` for an error message, as in "lost message"."""
-        return f"step of {to}" if to in self.timeline.nodes else {"loss": "lost message"}.get(to, to)
+        return (
+            f"step of {to}"
+            if to in self.timeline.nodes
+            else {"loss": "lost message", "protocol": "step of your protocol"}.get(to, to)
+        )
 
     def stops(self, to: str) -> Sequence[int]:
         """The indexes of the steps that ``forward(to)`` stops at."""
@@ -214,7 +227,9 @@ class Cursor:
             return self.timeline.of_node(to)
         if to == "step":
             return range(len(steps))
-        wanted = {"fault": "is_fault", "loss": "is_loss", "print": "printed"}.get(to)
+        wanted = {"fault": "is_fault", "loss": "is_loss", "print": "printed", "protocol": "is_protocol"}.get(
+            to
+        )
         if wanted is None:
             nodes = ", ".join(self.timeline.nodes)
             raise DebuggerError(

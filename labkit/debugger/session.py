@@ -207,7 +207,7 @@ class Session(Cursor):
         step = self.step
         when = "" if step.time_ms is None else f", at {step.time_ms:,.1f} ms"
         yield f"Step {step.number} of {self.timeline.steps[-1].number}{when}: {step.title(200)}"
-        yield from (f"    {line}" for line in step.details())
+        yield from (f"    {line}" for line in (*self.timeline.notes_on(step), *step.details()))
         for id in filter(self.timeline.of_node, self.timeline.nodes):
             state = self.timeline.state(id, self.position)
             yield f"{id} ({state.status})"

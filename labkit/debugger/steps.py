@@ -7,18 +7,19 @@ steps 120 and 121 are numbered 120a, 120b and so on.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from typing import Any, NamedTuple
 
+from labkit.nodes.background import Background, Foreground, own_effects
 from labkit.nodes.formatting import brief
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import Ends, NetworkChange
 from labkit.nodes.steps import steps_in
 from labkit.nodes.system import Call
 from labkit.nodes.trace import FAULTS, HANDLERS, Event, Trace
-from labkit.nodes.wording import CRASHES_IN_HANDLER, Wording
+from labkit.nodes.wording import CRASHES_IN_HANDLER, Wording, background_left_out
 from labkit.state.declaration import Display, Snapshot
 from labkit.state.diff import Change, differences
 from labkit.state.text import UNLIMITED, text
@@ -53,6 +54,15 @@ class NodeState(NamedTuple):
         return self.status != "down" and self.display.leads
 
 
+class StepResults(NamedTuple):
+    """The results of a step. `background` counts a given log's changes and effects that are left out."""
+
+    changes: Sequence[Change]
+    storage_changes: Sequence[Change]
+    effects: Sequence[Event]
+    background: int
+
+
 @dataclass(repr=False)
 class Step:
     """An `event` with its `effects`, and the state of its node `before` and `after` it."""
@@ -68,6 +78,8 @@ class Step:
     after: NodeState = NodeState()  # noqa: RUF009
     cuts: frozenset[Ends] | None = None
     """The links that are cut after this step, if it or a preceding ``network.heal`` may have changed them."""
+    background: Background | None = field(default=None, compare=False)
+    """The declaration of the given log that the run uses, if any."""
 
     @property
     def node(self) -> NodeId:
@@ -120,13 +132,39 @@ class Step:
         """Whether a message was lost in this step."""
         return any(event.kind == "drop" for event in self.events)
 
+    @property
+    def foreground(self) -> Foreground:
+        """The step without a given log's own events."""
+        if self.background is None:
+            return Foreground(self.event, self.effects, 0)
+        return self.background.foreground(self.event, self.effects)
+
+    @property
+    def is_protocol(self) -> bool:
+        """Whether the step is more than a given log's own work."""
+        return not (self.background and self.background.owns(self.event)) or bool(self.foreground.effects)
+
+    def results(self, *, with_background: bool = False) -> StepResults:
+        """Return the step's changes and effects, by default without those of a given log."""
+        changes = self.changes
+        saved = self.storage_changes
+        background = self.background
+        if background is None or with_background:
+            return StepResults(changes, saved, self.effects, 0)
+        attributes = self.after.snapshot.attributes
+        own_changes = [change for change in changes if not background.owns_path(attributes, change.path)]
+        own_saved = [change for change in saved if not background.owns_name(change.path[0])]
+        input, effects, hidden = self.foreground
+        hidden += len(changes) - len(own_changes)
+        return StepResults(own_changes, own_saved, own_effects(input, effects), hidden)
+
     def title(self, limit: int | None = None) -> str:
         """Describe the event in one line.
 
         The event's message is truncated to `limit` characters, or summarized if `limit` is None.
         """
         wording = Wording(message=brief, value=text) if limit is None else _wording(limit)
-        title = wording.sentence(self.event)
+        title = wording.sentence(self.foreground.input)
         if self.crash:
             title += CRASHES_IN_HANDLER
         lost = dict.fromkeys(f"{type(e.data).__name__} to {e.node}" for e in self.effects if e.kind == "drop")
@@ -136,16 +174,22 @@ class Step:
         """Describe one of the step's effects in a single line."""
         return _wording(limit).numbered_effect(event)
 
-    def details(self, limit: int = 200) -> Iterator[str]:
-        """Yield one line of text for each of the step's changes and effects."""
-        yield from (change.describe(limit) for change in self.changes)
-        yield from (f"storage {change.describe(limit)}" for change in self.storage_changes)
-        yield from (self.describe_effect(event, limit) for event in self.effects)
+    def details(self, limit: int = 200, *, with_background: bool = False) -> Iterator[str]:
+        """Yield one line of text for each of the step's ``results``."""
+        results = self.results(with_background=with_background)
+        yield from (change.describe(limit) for change in results.changes)
+        yield from (f"storage {change.describe(limit)}" for change in results.storage_changes)
+        yield from (self.describe_effect(event, limit) for event in results.effects)
+        if results.background:
+            yield background_left_out(results.background)
 
     @cached_property
     def full_text(self) -> str:
         """The text that ``search`` matches against: the title and all details, unabridged."""
-        return "\n".join([self.title(UNLIMITED), *self.details(UNLIMITED)])
+        lines = [self.title(UNLIMITED), *self.details(UNLIMITED, with_background=True)]
+        if self.foreground.input is not self.event:
+            lines.insert(1, _wording(UNLIMITED).sentence(self.event))
+        return "\n".join(lines)
 
     def __repr__(self) -> str:
         when = "" if self.time_ms is None else f" at {self.time_ms:,.1f} ms"

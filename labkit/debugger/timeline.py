@@ -6,10 +6,14 @@ from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from dataclasses import InitVar, dataclass, field
 from functools import cached_property
+from itertools import chain
 from typing import Any
 
 from labkit.debugger.stepper import Setup
 from labkit.debugger.steps import DebuggerError, NodeState, Step
+from labkit.diagnosis.excerpt_steps import timing_notes
+from labkit.diagnosis.step_recorder import annotate, linked_steps
+from labkit.nodes.background import Background, background_of
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
@@ -57,7 +61,10 @@ class Timeline:
             self._by_node = {id: list(indexes) for id, indexes in prefix._by_node.items()}
             self._by_number = dict(prefix._by_number)
             self.sends, self.arrivals = dict(prefix.sends), dict(prefix.arrivals)
+        events = chain.from_iterable(step.events for step in self.steps[first:])
+        self.background: Background | None = (prefix.background if prefix else None) or background_of(events)
         for index, step in enumerate(self.steps[first:], first):
+            step.background = self.background
             self._by_number[str(step.number)] = index
             self._by_node.setdefault(step.node, []).append(index)
             if step.cuts is not None:
@@ -119,6 +126,18 @@ class Timeline:
         wanted = {id for step in steps for event in step.events for id in (event.node, event.peer)}
         wanted.update(servers if len(servers) <= limit else ())
         return [id for id in self.nodes if id in wanted or len(self.nodes) <= limit]
+
+    def notes_on(self, step: Step) -> list[str]:
+        """Say whether the entries that a step applies came late, or came twice."""
+        return self._entry_notes.get(step.number, [])
+
+    @cached_property
+    def _entry_notes(self) -> dict[int | str, list[str]]:
+        if not (self.background and self.setup and self.setup.is_timed):
+            return {}
+        steps = linked_steps(self.trace)
+        annotate(steps, self.trace)
+        return {step.number: list(timing_notes(step)) for step in steps if step.applied}
 
     def of_node(self, node: NodeId) -> list[int]:
         """Return the indexes of the steps that happened at `node`."""

@@ -15,13 +15,15 @@ from typing import Any
 from labkit.debugger.branching import Action
 from labkit.debugger.diagram import Diagram
 from labkit.debugger.session import Session
-from labkit.debugger.steps import Step
+from labkit.debugger.steps import Step, StepResults
 from labkit.figures.assets import image, themed
 from labkit.figures.replicas import Element, elements
 from labkit.figures.theme import clean
 from labkit.nodes.formatting import cut
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
+from labkit.nodes.trace import Event
+from labkit.nodes.wording import background_left_out
 from labkit.runs.replica_state import protocol_tables
 from labkit.state.conflicts import Evidence
 from labkit.state.declaration import LOG
@@ -123,6 +125,8 @@ class View:
         debugger, timeline = self.debugger, self.debugger.timeline
         diagram = Diagram(timeline, debugger.position)
         filters = FILTERS | {id: f"steps of {id}" for id in timeline.nodes}
+        if timeline.background:
+            filters["protocol"] = "steps of your protocol"
         return common | {
             "verdict": cut(debugger.verdict, DETAIL_LENGTH),
             "hasFailed": timeline.violation is not None and not timeline.violation.is_unwritten,
@@ -186,31 +190,38 @@ class View:
         return {"rows": rows, "caption": "" if self._filter == "step" else caption}
 
     def _step(self, step: Step) -> dict[str, Any]:
-        debugger, event = self.debugger, step.event
-        shown = [one for one in step.changes if not self._is_hidden(step.node, one.path)]
-        changes = [change.describe(DETAIL_LENGTH) for change in shown[:MAX_LINES]]
-        if hidden := len(step.changes) - len(shown):
-            changes.append(f"({counted(hidden, 'change')} to private fields)")
-        changes += [f"storage {c.describe(DETAIL_LENGTH)}" for c in step.storage_changes[:MAX_LINES]]
-        effects = [
-            (
-                cut(step.describe_effect(effect, DETAIL_LENGTH), 4 * DETAIL_LENGTH),
-                self._link(debugger.to_delivery, effect.id) if effect.kind == "send" else None,
-            )
-            for effect in step.effects[:MAX_LINES]
+        timeline = self.debugger.timeline
+        event = step.event
+        results = step.results(with_background=self._shows_private)
+        changes = self._change_lines(step.node, results)
+        is_message = step.foreground.input.kind in ("deliver", "drop")
+        sent = timeline.sends.get((event.peer, event.id)) if is_message else None
+        more = [
+            *timeline.notes_on(step),
+            _left_out(len(changes) - MAX_LINES, len(results.effects) - MAX_LINES),
         ]
-        sent = (
-            debugger.timeline.sends.get((event.peer, event.id)) if event.kind in ("deliver", "drop") else None
-        )
-        change_count = len(shown) + bool(hidden) + len(step.storage_changes)
+        if results.background:
+            more.append(background_left_out(results.background))
         return {
             "heading": f"Step {step.number}" + (f" at {_time(step)}" if step.time_ms is not None else ""),
             "title": step.title(4 * DETAIL_LENGTH),
-            "sentAt": sent and str(debugger.timeline.steps[sent[0]].number),
+            "sentAt": sent and str(timeline.steps[sent[0]].number),
             "changes": changes[:MAX_LINES],
-            "effects": effects,
-            "more": _left_out(change_count - MAX_LINES, len(step.effects) - MAX_LINES),
+            "effects": [self._effect(step, effect) for effect in results.effects[:MAX_LINES]],
+            "more": " ".join(filter(None, more)),
         }
+
+    def _change_lines(self, node: NodeId, results: StepResults) -> list[str]:
+        shown = [change for change in results.changes if not self._is_hidden(node, change.path)]
+        lines = [change.describe(DETAIL_LENGTH) for change in shown]
+        if hidden := len(results.changes) - len(shown):
+            lines.append(f"({counted(hidden, 'change')} to private fields)")
+        return lines + [f"storage {change.describe(DETAIL_LENGTH)}" for change in results.storage_changes]
+
+    def _effect(self, step: Step, effect: Event) -> tuple[str, Any]:
+        """Return an effect's line and, for a message, the link to its delivery."""
+        line = cut(step.describe_effect(effect, DETAIL_LENGTH), 4 * DETAIL_LENGTH)
+        return line, self._link(self.debugger.to_delivery, effect.id) if effect.kind == "send" else None
 
     def _is_hidden(self, node: NodeId, path: Path) -> bool:
         """Whether an attribute's path is private to the given code, and the user has not asked for those."""

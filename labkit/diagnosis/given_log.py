@@ -25,7 +25,7 @@ def hide_given_log(steps: Sequence[RunStep], background: Background) -> None:
         step.lost = [drop for drop in step.lost if not background.owns(drop)]
         step.deliveries = [later for later in step.deliveries if not background.owns(later.event)]
         step.timeouts = [later for later in step.timeouts if not background.owns(later.event)]
-        attributes = _without(step.after, background.log.__name__, DEPTH_MAX)
+        attributes = _without_log(step.after, background, DEPTH_MAX)
         step.state = step.state._replace(attributes=attributes)
         if background.owns(step.event):
             step.is_duplicate = step.is_late = False
@@ -68,14 +68,14 @@ class _Entries:
             submitter.deliveries.append(step)
 
 
-def _without(value: Any, class_name: str, depth: int) -> Any:
-    """Return a snapshot of an object, without the fields that hold an instance of this class."""
+def _without_log(value: Any, background: Background, depth: int) -> Any:
+    """Return a snapshot of an object, without the fields that hold the log."""
     if not (depth and isinstance(value, Instance)):
         return value
     fields = {
-        name: _without(part, class_name, depth - 1)
+        name: _without_log(part, background, depth - 1)
         for name, part in value.items()
-        if not (isinstance(part, Instance) and part.class_name == class_name)
+        if not background.is_log(part)
     }
     is_unchanged = len(fields) == len(value) and all(fields[name] is value[name] for name in fields)
     return value if is_unchanged else Instance(fields, value.class_name, value.private)

@@ -87,9 +87,7 @@ def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
         step.intended = intended
         step.state = state
         step.has_state = watched.with_states
-    _mark_late(steps)
-    if background := background_of(trace):
-        hide_given_log(steps, background)
+    annotate(steps, trace)
     for step in steps:
         step.only_counts = _only_counts(step)
     _add_leaders(steps, trace)
@@ -143,6 +141,13 @@ class _Links:
         """Note a lost message, unless a copy of it arrived."""
         if drop.id in self._senders and drop.id not in self._delivered:
             self._senders[drop.id].lost.append(drop)
+
+
+def annotate(steps: list[RunStep], trace: Trace) -> None:
+    """Mark the late messages among the ``linked_steps`` of `trace`, and hide a given log's own work."""
+    _mark_late(steps)
+    if background := background_of(trace):
+        hide_given_log(steps, background)
 
 
 def _mark_late(steps: list[RunStep]) -> None:

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
+from labkit.state.values import Instance, Path, lookup
 
 ATTRIBUTE = "__background__"
 
@@ -52,6 +53,14 @@ class Background:
             case "save":
                 return all(map(self.owns_name, event.data))
         return False
+
+    def owns_path(self, attributes: Mapping[str, Any], path: Path) -> bool:
+        """Whether a path in a snapshot of a node's `attributes` leads into the log."""
+        return any(self.is_log(lookup(attributes, path[:end])) for end in range(1, len(path) + 1))
+
+    def is_log(self, value: Any) -> bool:
+        """Whether a value in a snapshot is the log."""
+        return isinstance(value, Instance) and value.class_name == self.log.__name__
 
     def owns_name(self, name: Any) -> bool:
         """Whether a timer or a saved value is the log's."""

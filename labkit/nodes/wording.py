@@ -192,6 +192,11 @@ def changes_left_out(count: int) -> str:
     return f"({counted(count, 'change')} not shown)"
 
 
+def background_left_out(count: int) -> str:
+    """Count a given log's own changes and effects."""
+    return f"({count:,} of the given log's changes and effects not shown)"
+
+
 def initializes(count: int) -> str:
     """Describe the state changes of a node's first boot."""
     return f"initializes {counted(count, 'attribute')}"

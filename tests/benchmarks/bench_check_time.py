@@ -1,10 +1,13 @@
-"""Elapsed time from running ``check`` to its report, for every exercise, with the reference solutions.
+"""Elapsed time from running ``check`` to its report, for every exercise, passing and failing.
 
     python tests/benchmarks/bench_check_time.py [LAB ...]
 
 Each notebook runs in a real kernel, with a student's budget and without its experiments. A check's time is
 from the start of its cell until the kernel is idle, so it includes loading the program and writing the
 report. The checks run in one process; in JupyterLab, those of a protocol or a milestone can use several.
+
+A *failing* check is timed with the first stored wrong answer to each exercise, in this process: from loading
+the program, through shrinking and saving its counterexample, to the report's text and HTML.
 """
 
 from __future__ import annotations
@@ -12,6 +15,7 @@ from __future__ import annotations
 import re
 import statistics
 import sys
+import time
 from datetime import datetime
 from pathlib import Path
 
@@ -21,7 +25,10 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT))
 
 from grading.authoring.execute import execute, executed_path  # noqa: E402
+from grading.authoring.stored import wrong_answers  # noqa: E402
 from grading.content.course import all_labs, open_lab  # noqa: E402
+from labkit.notebook.checking.runner import in_process, run_job  # noqa: E402
+from labkit.notebook.checking.suite import Job  # noqa: E402
 from labkit.notebook.course.cells import PROGRAM_KINDS, kind_of  # noqa: E402
 
 
@@ -41,6 +48,21 @@ def check_seconds(lab, name, text):
     return seconds
 
 
+def failing_seconds(lab):
+    """Return the seconds until the report on a wrong answer, for each exercise that has one."""
+    seconds = {}
+    for answer in wrong_answers(lab):
+        exercise = answer.exercises[0]
+        if exercise in seconds:
+            continue
+        began = time.perf_counter()
+        report = run_job(Job(lab.lab, answer.bundle(lab), exercise, "public"), in_process)
+        report._repr_mimebundle_()
+        if report.has_failed:  # otherwise only a hidden check or a part rejects it
+            seconds[exercise] = time.perf_counter() - began
+    return seconds
+
+
 def summarize(label, seconds):
     if seconds:
         slowest, median = max(seconds, key=seconds.get), statistics.median(seconds.values())
@@ -48,7 +70,7 @@ def summarize(label, seconds):
 
 
 def main(ids):
-    groups = {"exercises": {}, "whole protocols": {}, "milestones": {}}
+    groups = {"exercises": {}, "whole protocols": {}, "milestones": {}, "failing exercises": {}}
     for lab in map(open_lab, ids):
         seconds = {}
         for name, text in lab.notebooks(solved=True).items():
@@ -57,6 +79,8 @@ def main(ids):
         for id, took in seconds.items():
             group = "milestones" if lab.project else "exercises" if id in lab.exercises else "whole protocols"
             groups[group][id] = took
+        if not lab.project:
+            groups["failing exercises"] |= failing_seconds(lab)
     for label, seconds in groups.items():
         summarize(label, seconds)
 

@@ -34,7 +34,7 @@ PACKAGES = {
     "figures": ("nodes", "state"),
     "cluster": ("runs", "loading", "nodes"),
     "judging": ("cluster", "consistency", "diagnosis", "runs", "loading", "mistakes", "nodes", "state"),
-    "debugger": ("figures", "runs", "loading", "nodes", "state"),
+    "debugger": ("diagnosis", "figures", "runs", "loading", "nodes", "state"),
     "notebook": (
         "debugger",
         "judging",
