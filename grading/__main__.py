@@ -17,7 +17,9 @@ if __name__ == "__main__":  # ``command`` imports this module again, once it han
 from grading.authoring import project_command
 from grading.authoring.answers import AnswersError
 from grading.authoring.attempt import as_json, as_line, try_answers
-from grading.authoring.build import both_ways, build, record, stale
+from grading.authoring.build import both_ways, build, record, require_valid_sources, stale
+from grading.authoring.conflicts import require_no_conflicts
+from grading.authoring.counts import write_counts
 from grading.authoring.course_map import write_map
 from grading.authoring.mutants import survivors
 from grading.authoring.new import write_skeleton
@@ -80,34 +82,50 @@ def _default_roster(given: argparse.Namespace) -> None:
 
 
 def _build(given: argparse.Namespace) -> int:
+    ids = given.labs or all_labs(given.root)
+    labs = [open_lab(id[:2] if given.check and _is_notebook(id) else id, given.root) for id in ids]
+    require_no_conflicts(labs)
+    require_valid_sources(labs)
+    declared = _declared(given, labs)
     problems: list[str] = []
-    declared = _declared(given)
-    for id in given.labs or all_labs(given.root):
-        is_notebook = given.check and re.fullmatch(r"\d\d[a-z]", id)
-        lab = open_lab(id[:2] if is_notebook else id, given.root)
-        only = _notebook(lab, id) if is_notebook else ""
-        if given.record:
-            problems += record(lab)
-        if given.check:
-            problems += [*stale(lab), *both_ways(lab, only)]
-        else:
-            print(*(path.relative_to(given.root) for path in build(lab, declared)), sep="\n")
+    for id, lab in zip(ids, labs, strict=True):
+        problems += _build_lab(given, lab, id, declared)
     if not given.check:
-        write_map(given.root)
-    if given.root == ROOT and not given.check:
-        (ROOT / "docs" / "kit.md").write_text(reference(), encoding="utf-8")
-    print(*problems, sep="\n", end="\n" if problems else "")
+        _write_pages(given.root)
+    for problem in problems:
+        print(problem)
     return int(bool(problems))
 
 
-def _declared(given: argparse.Namespace) -> dict[str, Change]:
+def _build_lab(given: argparse.Namespace, lab: CourseLab, id: str, declared: dict[str, Change]) -> list[str]:
+    """Build or verify the lab or notebook `id`, and return the problems."""
+    only = _notebook(lab, id) if _is_notebook(id) else ""
+    problems = list(record(lab)) if given.record else []
+    if given.check:
+        return [*problems, *stale(lab), *both_ways(lab, only)]
+    for path in build(lab, declared):
+        print(path.relative_to(given.root))
+    return problems
+
+
+def _write_pages(root: Path) -> None:
+    write_map(root)
+    write_counts(root)
+    if root == ROOT:
+        (ROOT / "docs" / "kit.md").write_text(reference(), encoding="utf-8")
+
+
+def _declared(given: argparse.Namespace, labs: Sequence[CourseLab]) -> dict[str, Change]:
     """Return the kind of edit declared for each exercise with --reworded, --relaxed or --changed."""
     stated = [(id, Change(kind)) for kind in (REWORDED, RELAXED) for id in getattr(given, kind, ())]
     stated += [(id, Change(CHANGED, (note,))) for id, note in getattr(given, CHANGED, ())]
     if stated and given.check:
         raise CourseError("--check writes nothing. Build with --reworded, --relaxed or --changed first.")
-    ids = (given.labs or all_labs(given.root)) if stated else []
-    return declarations([open_lab(id, given.root) for id in ids], stated)
+    return declarations(labs, stated)
+
+
+def _is_notebook(id: str) -> bool:
+    return bool(re.fullmatch(r"\d\d[a-z]", id))
 
 
 def _notebook(lab: CourseLab, prefix: str) -> str:

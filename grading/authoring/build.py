@@ -9,6 +9,7 @@ cell outputs.
 
 from __future__ import annotations
 
+import inspect
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict
@@ -19,9 +20,11 @@ from grading.authoring.misleading import misleading
 from grading.authoring.revisions import revisions_text
 from grading.content.cell_ids import extended_history
 from grading.content.course import ROOT, CourseLab, open_lab
+from grading.content.lint import SourceError, read_checked
 from grading.content.titles import ORDER_FILE, TITLES_FILE, titles_text
 from labkit.command.update.history import HISTORY_FILE, history_text
 from labkit.command.update.revisions import REVISIONS_FILE
+from labkit.judging.verdict import Check
 from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.notebook.course.changes import Change
 from labkit.notebook.course.lab import CourseError
@@ -45,6 +48,15 @@ def build(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> list[
         if not path.exists() or path.read_text(encoding="utf-8") != text:
             path.write_text(text, encoding="utf-8")
     return list(wanted)
+
+
+def require_valid_sources(labs: Iterable[CourseLab]) -> None:
+    """Raise SourceError if a source fails linting. Name its folder, because every lab has a source.py."""
+    for lab in labs:
+        try:
+            read_checked(lab.files("source"))
+        except SourceError as error:
+            raise SourceError(f"In {lab.own}:\n{error}") from None
 
 
 def outputs(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> dict[Path, str]:
@@ -160,8 +172,21 @@ def _premature_verdicts(name: str, run: Iterable[Executed], lab: CourseLab) -> I
 
 def _require_matching_checks(lab: CourseLab) -> None:
     """Raise CourseError unless every check cell has checks, and every check has a cell."""
-    cells = {name for part in lab.parts for name in part.of_kind("check")}
-    for name in sorted(cells - lab.points.keys()):
-        raise CourseError(f"lab {lab.id} has a cell check={name}, but no @checks({name!r}, ...); add a check")
-    for name in sorted(lab.points.keys() - cells):
-        raise CourseError(f"lab {lab.id} has @checks({name!r}, ...), but no cell check={name}; add the cell")
+    cells = {name: cell for part in lab.parts for name, cell in part.of_kind("check").items()}
+    for name in sorted(cells.keys() - lab.points.keys()):
+        file, line = cells[name].place
+        raise CourseError(
+            f"{lab.own / file}:{line}: lab {lab.id} has a cell check={name}, but no @checks({name!r}, ...). "
+            f"Add one to the checks in {lab.lab.folder}, or delete the cell."
+        )
+    for name in sorted(lab.points.keys() - cells.keys()):
+        places = "\n".join(f"  {_definition(check)}" for check in lab.checks if check.exercise == name)
+        raise CourseError(
+            f"lab {lab.id} has @checks({name!r}, ...), but no cell check={name}. "
+            f"Add the cell to the source in {lab.own}, or delete these checks:\n{places}"
+        )
+
+
+def _definition(check: Check) -> str:
+    code = inspect.unwrap(check.function).__code__
+    return f"{code.co_filename}:{code.co_firstlineno}: {check.name}"

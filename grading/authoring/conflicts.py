@@ -1,0 +1,75 @@
+"""Stop a build while a lab has unresolved Git conflicts, and say how to resolve each one.
+
+Otherwise the build would copy the markers from a source into a notebook. It would also treat a conflicted
+notebook as missing, and give its edited cells new ids.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+from grading.content.course import CourseLab
+from grading.content.titles import ORDER_FILE, TITLES_FILE
+from labkit.command.update.history import HISTORY_FILE
+from labkit.command.update.revisions import REVISIONS_FILE
+from labkit.notebook.course.lab import HINTS_FILE, CourseError
+from labkit.notebook.course.merge_conflicts import first_marker
+from labkit.notebook.program.project import PROJECT_FILE
+
+TEXT_SUFFIXES = (".py", ".ipynb", ".json", ".toml", ".md")
+OVERWRITTEN = (HINTS_FILE, PROJECT_FILE)
+"""Generated files that the build does not read, so that it resolves their conflicts by itself."""
+
+
+def require_no_conflicts(labs: Iterable[CourseLab]) -> None:
+    """Raise CourseError if a file that the build reads has conflict markers."""
+    places = []
+    commands = []
+    for lab in labs:
+        for path, line in _conflicts(lab):
+            if command := _resolving_command(lab, path):
+                commands.append(command)
+            else:
+                places.append(f"{_relative(lab, path)}:{line}")
+    advice = [
+        *_listed("Resolve the conflicts in these files with an editor:", places),
+        *_listed("For the generated files, run in the clone's top folder:", commands),
+    ]
+    if advice:
+        raise CourseError("\n".join(["Nothing was built, because a Git merge is unfinished.", *advice]))
+
+
+def _conflicts(lab: CourseLab) -> Iterator[tuple[Path, int]]:
+    """Yield each conflicted file, and the line of its first conflict."""
+    for path in sorted([*lab.own.rglob("*"), *lab.lab.folder.rglob("*")]):
+        is_ignored = path.name in OVERWRITTEN or path.parent.name.startswith(".")
+        if is_ignored or path.suffix not in TEXT_SUFFIXES or not path.is_file():
+            continue
+        if line := first_marker(path.read_text(encoding="utf-8", errors="replace")):
+            yield path, line
+
+
+def _resolving_command(lab: CourseLab, path: Path) -> str:
+    """Return the command that resolves a generated file, or "" if the file is not generated.
+
+    A class keeps the cell ids and gradebook columns of its own branch. The revisions come from the other
+    branch, so that the author has to classify only their own edits again.
+    """
+    if path.suffix == ".ipynb" or path.name == HISTORY_FILE:
+        folder = _relative(lab, lab.lab.folder)
+        return f'git checkout HEAD -- "{folder}/*.ipynb" {folder}/{HISTORY_FILE}'
+    if path.name in (TITLES_FILE, ORDER_FILE):
+        return f"git checkout HEAD -- {_relative(lab, path)}"
+    if path.name == REVISIONS_FILE or path.parent.name == "recorded":
+        return f"git checkout --theirs -- {_relative(lab, path)}"
+    return ""
+
+
+def _relative(lab: CourseLab, path: Path) -> str:
+    return path.relative_to(lab.lab.root).as_posix()
+
+
+def _listed(heading: str, items: Iterable[str]) -> list[str]:
+    lines = [f"  {item}" for item in dict.fromkeys(items)]
+    return [heading, *lines] if lines else []
