@@ -34,7 +34,7 @@ from types import MappingProxyType
 from typing import Any
 from urllib.parse import quote, urlsplit
 
-from playwright.sync_api import Browser, ConsoleMessage, Page, Request, sync_playwright
+from playwright.sync_api import Browser, ConsoleMessage, Page, Playwright, Request, sync_playwright
 
 from tests.direct_http import fetch
 
@@ -273,11 +273,35 @@ def jupyterlab(root: Path, settings: Settings = MappingProxyType({})) -> Iterato
             _end(server)
 
 
+class _SharedPlaywright:
+    """One Playwright for all open browsers, because a thread cannot start a second one.
+
+    It stops when the last browser closes, because ``asyncio.run`` fails while its event loop runs.
+    """
+
+    def __init__(self) -> None:
+        self._users = 0
+
+    def __enter__(self) -> Playwright:
+        if not self._users:
+            self._playwright = sync_playwright().start()
+        self._users += 1
+        return self._playwright
+
+    def __exit__(self, *_: object) -> None:
+        self._users -= 1
+        if not self._users:
+            self._playwright.stop()
+
+
+_PLAYWRIGHT = _SharedPlaywright()
+
+
 @contextmanager
-def chromium() -> Iterator[Browser]:
-    """Run a headless Chromium that can resolve no host except this machine."""
-    with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
+def chromium(executable: str | Path | None = CHROMIUM) -> Iterator[Browser]:
+    """Run a headless Chromium that can resolve no host except this machine. Several may be open at once."""
+    with _PLAYWRIGHT as playwright:
+        browser = playwright.chromium.launch(executable_path=executable, args=CHROMIUM_ARGS)
         try:
             yield browser
         finally:

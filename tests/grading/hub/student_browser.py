@@ -61,20 +61,14 @@ FETCH = """async ([method, path]) => {
 @contextmanager
 def chromium_on(machine: Machine, folder: Path) -> Iterator[object]:
     """Launch Chromium in the machine's network namespace, where it can reach only the hub."""
-    from playwright.sync_api import sync_playwright
-
-    from tests.browser.harness import CHROMIUM, CHROMIUM_ARGS
+    from tests.browser.harness import CHROMIUM, chromium
 
     script = folder / "chromium"
     command = ["nsenter", f"--target={machine.init}", "--net", CHROMIUM]
     script.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n')
     script.chmod(0o700)
-    with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=script, args=CHROMIUM_ARGS)
-        try:
-            yield browser
-        finally:
-            browser.close()
+    with chromium(script) as browser:
+        yield browser
 
 
 class Student:

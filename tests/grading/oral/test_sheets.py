@@ -35,11 +35,11 @@ def change(words):
 @pytest.mark.slow
 @pytest.mark.browser
 def test_a_sheet_prints_on_two_pages_even_with_long_lines_and_names(tmp_path):
-    from playwright.sync_api import sync_playwright
+    from tests.browser.harness import chromium
 
     questions = [Question("1", "Why is this so? " * 12, "Because of that. " * 25)] * 2
-    with sync_playwright() as playwright:
-        page = playwright.chromium.launch(executable_path=shutil.which("chromium")).new_page()
+    with chromium(shutil.which("chromium")) as browser:
+        page = browser.new_page()
         for words in 1, 3, 40:
             prepared = {
                 "changes": [change(words)] * 3,
