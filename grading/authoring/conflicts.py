@@ -6,12 +6,13 @@ notebook as missing, and give its edited cells new ids.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from grading.content.course import CourseLab
 from grading.content.titles import ORDER_FILE, TITLES_FILE
-from labkit.command.update.history import HISTORY_FILE
+from labkit.command.update.history import HISTORY_FILE, read_history
 from labkit.command.update.revisions import REVISIONS_FILE
 from labkit.notebook.course.lab import HINTS_FILE, CourseError
 from labkit.notebook.course.merge_conflicts import first_marker
@@ -23,7 +24,7 @@ OVERWRITTEN = (HINTS_FILE, PROJECT_FILE)
 
 
 def require_no_conflicts(labs: Iterable[CourseLab]) -> None:
-    """Raise CourseError if a file that the build reads has conflict markers."""
+    """Raise CourseError if a file that the build reads has conflict markers or duplicate cell ids."""
     places = []
     commands = []
     for lab in labs:
@@ -32,12 +33,14 @@ def require_no_conflicts(labs: Iterable[CourseLab]) -> None:
                 commands.append(command)
             else:
                 places.append(f"{_relative(lab, path)}:{line}")
+        if _has_duplicate_ids(lab):
+            commands.append(_restoring_notebooks(lab, "ORIG_HEAD"))
     advice = [
         *_listed("Resolve the conflicts in these files with an editor:", places),
         *_listed("For the generated files, run in the clone's top folder:", commands),
     ]
     if advice:
-        raise CourseError("\n".join(["Nothing was built, because a Git merge is unfinished.", *advice]))
+        raise CourseError("\n".join(["Nothing was built, because a Git merge left conflicts.", *advice]))
 
 
 def _conflicts(lab: CourseLab) -> Iterator[tuple[Path, int]]:
@@ -57,13 +60,33 @@ def _resolving_command(lab: CourseLab, path: Path) -> str:
     branch, so that the author has to classify only their own edits again.
     """
     if path.suffix == ".ipynb" or path.name == HISTORY_FILE:
-        folder = _relative(lab, lab.lab.folder)
-        return f'git checkout HEAD -- "{folder}/*.ipynb" {folder}/{HISTORY_FILE}'
+        return _restoring_notebooks(lab, "HEAD")
     if path.name in (TITLES_FILE, ORDER_FILE):
         return f"git checkout HEAD -- {_relative(lab, path)}"
     if path.name == REVISIONS_FILE or path.parent.name == "recorded":
         return f"git checkout --theirs -- {_relative(lab, path)}"
     return ""
+
+
+def _restoring_notebooks(lab: CourseLab, commit: str) -> str:
+    folder = _relative(lab, lab.lab.folder)
+    return f'git checkout {commit} -- "{folder}/*.ipynb" {folder}/{HISTORY_FILE}'
+
+
+def _has_duplicate_ids(lab: CourseLab) -> bool:
+    """Whether two branches gave the same id to different new cells.
+
+    Git sees no conflict in that, so the merge may be committed already. ORIG_HEAD is the commit before it.
+    """
+    ids = []
+    try:
+        for name in read_history(lab.lab.folder):
+            path = lab.lab.folder / name
+            if path.exists():
+                ids += [cell["id"] for cell in json.loads(path.read_bytes())["cells"]]
+    except (CourseError, ValueError, KeyError, TypeError):  # a conflicted or damaged file
+        return False
+    return len(set(ids)) < len(ids)
 
 
 def _relative(lab: CourseLab, path: Path) -> str:
