@@ -39,6 +39,7 @@ from grading.hub import command as hub
 from grading.lms import command as lms
 from grading.oral import command as oral
 from grading.teaching import command as teaching
+from grading.teaching import usage
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import HOSTS
 from labkit.judging.verdict import BUDGETS
@@ -156,8 +157,9 @@ def _try(given: argparse.Namespace) -> int:
 
 def _matrix(given: argparse.Namespace) -> int:
     lab = open_lab(given.lab, given.root)
-    rejected = kills(lab, given.budget)
-    print("\n".join([matrix(lab, rejected), *late(lab, rejected)]))
+    _require_exercises(lab, given.exercises)
+    rejected = kills(lab, given.budget, given.exercises)
+    print("\n".join([matrix(lab, rejected, given.exercises), *late(lab, rejected)]))
     return 0
 
 
@@ -168,13 +170,17 @@ def _mutants(given: argparse.Namespace) -> int:
             f"lab {lab.id} is a project, and running its checks on every mutant of a whole program would "
             f"take hours. Plant bugs in its wrong.py, and run: python -m grading project bugs {lab.id}"
         )
-    unknown = [exercise for exercise in given.exercises if exercise not in lab.exercises]
-    if unknown:
-        raise CourseError(f"lab {lab.id} has no exercise {unknown[0]!r}; it has {', '.join(lab.exercises)}")
+    _require_exercises(lab, given.exercises)
     for exercise in given.exercises or lab.exercises:
         for one in survivors(lab, exercise, given.host, given.budget):
             print(f"{exercise}, line {one.line}: {one.before!r} -> {one.after!r} survives", flush=True)
     return 0
+
+
+def _require_exercises(lab: CourseLab, exercises: Sequence[str]) -> None:
+    for exercise in exercises:
+        if exercise not in lab.exercises:
+            raise CourseError(f"lab {lab.id} has no exercise {exercise!r}; it has {', '.join(lab.exercises)}")
 
 
 def _soak(given: argparse.Namespace) -> int:
@@ -189,31 +195,46 @@ def _soak(given: argparse.Namespace) -> int:
 
 
 def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="python -m grading")
+    parser = argparse.ArgumentParser(
+        prog=usage.program_name(),
+        usage="%(prog)s [-h] [--version] [--root ROOT] COMMAND ...",
+        epilog="For a command's options, run: %(prog)s COMMAND --help",
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    parser.add_argument("--version", action="version", version=usage.version())
     parser.add_argument("--root", type=Path, default=ROOT, help="the folder that contains labs/ and grading/")
-    commands = parser.add_subparsers(required=True, metavar="COMMAND")
+    commands = parser.add_subparsers(
+        prog=parser.prog, required=True, metavar="COMMAND", help=argparse.SUPPRESS
+    )
     for group in (teaching, exams, oral, lms, classroom, hub, project_command):
         group.add_to(commands)
     _add_build_commands(commands)
     _add_test_commands(commands)
     _add_soak_command(commands)
+    # argparse cannot group subcommands, and has no public way to read their summaries.
+    summaries = {action.dest: str(action.help) for action in commands._choices_actions}
+    parser.description = usage.description(summaries)
     return parser
 
 
 def _add_build_commands(commands: Any) -> None:
-    one = commands.add_parser("build", help="generate the notebooks from their sources")
-    one.add_argument("labs", nargs="*", metavar="LAB", help="two digits; all labs if none is given")
-    one.add_argument(
+    parser = commands.add_parser("build", help="generate the notebooks from their sources")
+    parser.add_argument("labs", nargs="*", metavar="LAB", help="two digits; all labs if none is given")
+    parser.add_argument(
         "--check",
         action="store_true",
         help="verify instead of building: run each notebook with and without the solutions, and test the "
         "assertions about its output; LAB may name one notebook, such as 09b",
     )
-    one.add_argument("--record", action="store_true", help="run the cluster cells and save their recordings")
+    parser.add_argument(
+        "--record", action="store_true", help="run the cluster cells and save their recordings"
+    )
     for kind, meaning in ((REWORDED, "have the same requirements"), (RELAXED, "only allow more answers")):
         text = f"edited exercises that {meaning}"
-        one.add_argument(f"--{kind}", nargs="+", action="extend", default=[], metavar="EXERCISE", help=text)
-    one.add_argument(
+        parser.add_argument(
+            f"--{kind}", nargs="+", action="extend", default=[], metavar="EXERCISE", help=text
+        )
+    parser.add_argument(
         "--changed",
         nargs=2,
         action="append",
@@ -221,65 +242,66 @@ def _add_build_commands(commands: Any) -> None:
         metavar=("EXERCISE", "NOTE"),
         help="an edited exercise whose old answers may now be wrong, and a sentence that tells students why",
     )
-    one.set_defaults(run=_build)
+    parser.set_defaults(run=_build)
 
-    one = commands.add_parser("new", help="create a small working lab to start from")
-    one.add_argument("name", metavar="NN_NAME", help="two digits and words, such as 24_my_lab")
-    one.set_defaults(run=_new)
+    parser = commands.add_parser("new", help="create a small working lab to start from")
+    parser.add_argument("name", metavar="NN_NAME", help="two digits and words, such as 24_my_lab")
+    parser.set_defaults(run=_new)
 
 
 def _add_test_commands(commands: Any) -> None:
-    one = commands.add_parser("try", help="run the checks on a file of right or wrong answers")
-    one.add_argument("lab", metavar="LAB", help=LAB_HELP)
-    one.add_argument(
+    parser = commands.add_parser("try", help="run the checks on a file of right or wrong answers")
+    parser.add_argument("lab", metavar="LAB", help=LAB_HELP)
+    parser.add_argument(
         "--answers",
         type=Path,
         required=True,
         metavar="FILE",
         help="a file in the format of wrong.py or right.py",
     )
-    one.add_argument("--host", choices=HOSTS, default="process", help=HOST_HELP)
-    one.add_argument("--seed", default="public", help="the base seed (default: public, as in notebooks)")
-    one.add_argument(
+    parser.add_argument("--host", choices=HOSTS, default="process", help=HOST_HELP)
+    parser.add_argument("--seed", default="public", help="the base seed (default: public, as in notebooks)")
+    parser.add_argument(
         "--budget", choices=tuple(BUDGETS), default="public", help=f"{BUDGET_HELP} (default: public)"
     )
-    one.add_argument("--json", action="store_true", help="print the verdicts as JSON")
-    one.set_defaults(run=_try)
+    parser.add_argument("--json", action="store_true", help="print the verdicts as JSON")
+    parser.set_defaults(run=_try)
 
-    one = commands.add_parser("matrix", help="show which check rejects which wrong answer")
-    one.add_argument("lab", metavar="LAB", help=LAB_HELP)
-    one.add_argument(
+    parser = commands.add_parser("matrix", help="show which check rejects which wrong answer")
+    parser.add_argument("lab", metavar="LAB", help=LAB_HELP)
+    parser.add_argument("exercises", metavar="EXERCISE", nargs="*", help="all exercises if none is given")
+    parser.add_argument(
         "--budget", choices=tuple(BUDGETS), default="small", help=f"{BUDGET_HELP} (default: small)"
     )
-    one.set_defaults(run=_matrix)
+    parser.set_defaults(run=_matrix)
 
-    one = commands.add_parser("mutants", help="list mutations of the solutions that no check rejects")
-    one.add_argument("lab", metavar="LAB", help=LAB_HELP)
-    one.add_argument("exercises", metavar="EXERCISE", nargs="*", help="all exercises if none is given")
-    one.add_argument("--host", choices=HOSTS, default="process", help=HOST_HELP)
-    one.add_argument(
+    parser = commands.add_parser("mutants", help="list mutations of the solutions that no check rejects")
+    parser.add_argument("lab", metavar="LAB", help=LAB_HELP)
+    parser.add_argument("exercises", metavar="EXERCISE", nargs="*", help="all exercises if none is given")
+    parser.add_argument("--host", choices=HOSTS, default="process", help=HOST_HELP)
+    parser.add_argument(
         "--budget", choices=tuple(BUDGETS), default="soak", help=f"{BUDGET_HELP} (default: soak)"
     )
-    one.set_defaults(run=_mutants)
+    parser.set_defaults(run=_mutants)
 
 
 def _add_soak_command(commands: Any) -> None:
-    one = commands.add_parser("soak", help="run the right answers under many seeds; resumable")
-    one.add_argument("lab", metavar="LAB", help=LAB_HELP)
-    one.add_argument(
+    parser = commands.add_parser("soak", help="run the right answers under many seeds; resumable")
+    parser.add_argument("lab", metavar="LAB", help=LAB_HELP)
+    parser.add_argument(
         "--seeds",
         type=int,
         help=f"the number of base seeds (default: 200, or {SEEDS} for a project); "
         "a project's alternative solutions run under a fifth of them",
     )
-    one.add_argument(
+    parser.add_argument(
         "--budget", choices=tuple(BUDGETS), help=f"{BUDGET_HELP} (default: soak, or public for a project)"
     )
-    one.add_argument(
+    parser.add_argument(
         "--jobs",
         type=project_command.positive,
         default=1,
         metavar="N",
         help="the number of worker processes (projects only)",
     )
-    one.set_defaults(run=_soak)
+    parser.set_defaults(run=_soak)

@@ -1,7 +1,14 @@
 """The course library: write a node class, then simulate it, model-check it or run it on real processes.
 
 A notebook starts with ``from labkit import Node, message, simulate, check``. Names are imported on
-first use, so importing the package is cheap.
+first use, so importing the package is cheap. For the details of one name, run ``help(labkit.simulate)``.
+
+The names that you will use most::
+
+    Node, Client, message               write a protocol
+    simulate, start_cluster             run it in the simulator, or on real processes
+    check, hint, progress, hand_in      work through a lab
+    debug, replay, spacetime            find out why a run failed
 
 There are twelve subpackages, and each imports only from those below it::
 
@@ -178,6 +185,11 @@ class _Package(ModuleType):
 
 
 sys.modules[__name__].__class__ = _Package
+
+
+def __dir__() -> list[str]:
+    """List the public names even before they are imported, for tab completion and ``help``."""
+    return [*__all__, *(name for name in globals() if name.startswith("__"))]
 
 
 def __getattr__(name: str) -> Any:

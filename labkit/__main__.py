@@ -65,7 +65,11 @@ def _run(arguments: argparse.Namespace) -> int:
 
 
 def _parser() -> argparse.ArgumentParser:
+    from labkit.command.update.folder import installed_version
+
     parser = argparse.ArgumentParser(prog="labkit", description="Distributed systems by building them.")
+    version = installed_version() or "(not installed)"
+    parser.add_argument("--version", action="version", version=f"labkit {version}")
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("lab", help="copy the course to a folder, or update it there, and open it")
     commands.add_parser("check", help="run the public checks of a lab, an exercise or a milestone")

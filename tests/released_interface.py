@@ -184,7 +184,7 @@ def _calls(parser: argparse.ArgumentParser) -> Iterator[list[str]]:
 
 
 def _uses(action: argparse.Action) -> Iterator[list[str]]:
-    if action.dest == "help":
+    if action.dest in ("help", "version"):
         return
     if isinstance(action.metavar, tuple):  # a flag that takes a fixed number of values
         yield from ([flag, *action.metavar] for flag in action.option_strings)

@@ -12,7 +12,7 @@ import time
 from collections.abc import Collection, Container, Iterator, Mapping
 from functools import lru_cache
 from hashlib import sha256
-from itertools import islice
+from itertools import chain, islice
 from pathlib import Path
 
 from grading.authoring.answers import Answer
@@ -25,12 +25,17 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram
 
 
-def kills(lab: CourseLab, budget: str = "small") -> dict[str, dict[str, int]]:
+def kills(
+    lab: CourseLab, budget: str = "small", exercises: Collection[str] = ()
+) -> dict[str, dict[str, int]]:
     """Return the kill matrix: {wrong answer: {rejecting check: number of the run that failed}}.
 
     Only the checks that ``_relevant_checks`` selects for an answer are run, including hidden ones.
+    If `exercises` is not empty, only the answers to those exercises are run.
     """
     answers = _answers(lab, "wrong")
+    if exercises:
+        answers = [answer for answer in answers if set(answer.exercises) & set(exercises)]
     return {
         _row(answer): {
             verdict.check.name: _failing_run(verdict)
@@ -102,16 +107,26 @@ def late(lab: CourseLab, rejected: Mapping[str, Mapping[str, int]]) -> Iterator[
             yield f"needs {needed} runs: {check.title}"
 
 
-def matrix(lab: CourseLab, rejected: Mapping[str, Collection[str]]) -> str:
-    """Format the kill matrix: a row per wrong answer, a column per check, and X for a rejection."""
+def matrix(lab: CourseLab, rejected: Mapping[str, Collection[str]], exercises: Collection[str] = ()) -> str:
+    """Format the kill matrix: a row per wrong answer, a column per check, and X for a rejection.
+
+    If `exercises` is not empty, any other check is shown only if it rejected an answer.
+    """
+    rejecting = set(chain.from_iterable(rejected.values()))
     checks = lab.checks
+    if exercises:
+        checks = [check for check in checks if check.exercise in exercises or check.name in rejecting]
+    idle = [f"rejects nothing: {check.title}" for check in checks if check.name not in rejecting]
+    return "\n".join([*_matrix_lines(checks, rejected), *idle])
+
+
+def _matrix_lines(checks: list[Check], rejected: Mapping[str, Collection[str]]) -> list[str]:
     lines = [f"{number:>3}  {check.exercise} {check.title}" for number, check in enumerate(checks, 1)]
     lines += ["", " " * 52 + "".join(str(number % 10) for number in range(1, len(checks) + 1))]
     for answer, names in rejected.items():
         row = "".join("X" if check.name in names else "." for check in checks)
         lines.append(f"{answer[:50]:<50}  {row}")
-    idle = [check.title for check in checks if not any(check.name in names for names in rejected.values())]
-    return "\n".join([*lines, *(f"rejects nothing: {title}" for title in idle)])
+    return lines
 
 
 def soak(lab: CourseLab, seeds: int, budget: str = "soak") -> Iterator[str]:

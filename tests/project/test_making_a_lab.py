@@ -42,9 +42,7 @@ def test_the_pages_agree_with_the_course_after_the_first_steps(tmp_path):
     steps = re.sub(rf"\b{example}(?!\d)", str(int(last) + 1), STEPS)
     python(*re.search(r"^python (-m grading new \w+)", steps, re.MULTILINE)[1].split())
 
-    (term_row,) = re.findall(r"^ +(\|.*\|)$", steps, re.MULTILINE)
-    counts = r"\d+ labs, \d+ notebooks, \d+ exercises"
-    replace(clone / "README.md", counts, lambda old: re.sub(r"\d+", lambda n: str(int(n[0]) + 1), old[0]))
+    (term_row,) = re.findall(r"^(\|.*\|)$", steps, re.MULTILINE)
     following = next(term for term, _, _ in TERMS if words(term) > words(term_row.split("|")[1]))
     replace(clone / "labs" / "GLOSSARY.md", rf"^\| {re.escape(following)} \|", rf"{term_row}\n\g<0>")
     python("-m", "pytest", "-q", *TESTS)

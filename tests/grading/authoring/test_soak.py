@@ -93,6 +93,20 @@ def test_the_soak_command_lists_and_counts_failures(
     assert count.startswith(f"lab 90: base seeds 1 to 3, {status} not passed, ")
 
 
+def test_the_matrix_of_one_exercise_leaves_out_the_others(
+    lab: CourseLab, capsys: pytest.CaptureFixture[str]
+) -> None:
+    command = ["--root", str(lab.lab.root), "matrix", "90"]
+    assert main([*command, "90.2"]) == 0
+    output = capsys.readouterr().out
+    assert "double is square" in output
+    assert "90.E sums survive a crash" in output
+    assert "90.1" not in output
+    assert "rejects nothing" not in output
+    assert main([*command, "90.9"]) == 2
+    assert "has no exercise '90.9'" in capsys.readouterr().err
+
+
 def test_the_matrix_shows_rejections_and_checks_that_reject_nothing(
     lab: CourseLab, capsys: pytest.CaptureFixture[str]
 ) -> None:
