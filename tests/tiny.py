@@ -42,7 +42,7 @@ def hand_in(lab: CourseLab, folder: Path, student: str, *own: str, **written: st
     more = [{"id": f"own{n}", "cell_type": "code", "source": s, "metadata": {}} for n, s in enumerate(own)]
     for cell in more:
         cell |= {"outputs": [], "execution_count": None}
-    notebook["cells"][2:2] = more
+    notebook["cells"][3:3] = more
     path = folder / "submitted" / student / lab.name / name
     path.parent.mkdir(parents=True)
     path.write_text(json.dumps(notebook))

@@ -18,6 +18,7 @@ from grading.content.source import SourceCell
 from labkit.command.update.cells import cell_digest
 from labkit.command.update.history import CellHistory, combined, read_history
 from labkit.notebook.course.cells import OUTCOME_SUFFIX, Cell, exercise_of, kind_of, read_notebook
+from labkit.notebook.course.links import LINKS_ID
 
 KINDS = {"markdown": "text", "exercise": "ex", "hints": "hint"}
 SIMILARITY_MIN = 0.5
@@ -30,10 +31,11 @@ Ids = dict[SourceCell, str]
 
 def assign_ids(lab: str, notebooks: Notebooks, folder: Path | None = None) -> Ids:
     """Return an id for each cell, reusing the ids of the lab's previous build in `folder`, if any."""
-    written = {name: [cell for cell in cells if not cell.is_outcome] for name, cells in notebooks.items()}
+    written = {name: _written(cells) for name, cells in notebooks.items()}
     ids = _inherited_ids(lab, written, folder)
     cells = [cell for notebook in notebooks.values() for cell in notebook]
     ids |= {cell: ids[above] + OUTCOME_SUFFIX for above, cell in pairwise(cells) if cell.is_outcome}
+    ids |= {cell: f"text-{lab}-{cell.name}" for cell in cells if cell.is_navigation}
     return {cell: ids[cell] for cell in cells}
 
 
@@ -41,14 +43,14 @@ def _inherited_ids(lab: str, notebooks: Notebooks, folder: Path | None) -> Ids:
     cells = [cell for notebook in notebooks.values() for cell in notebook]
     ids = {cell: id for cell in cells if (id := _named_id(lab, cell))}
     built = previous_history(folder) if folder else {}
-    history = {name: _without_outcomes(one) for name, one in built.items()}
+    history = {name: _without_derived(one) for name, one in built.items()}
     for name, notebook in notebooks.items():
         _match_unchanged(notebook, history.get(name, CellHistory()), ids)
     known = combined(*(one.digests for one in history.values()))
     _match_moved(cells, known, ids)
     for name, notebook in notebooks.items():
         if folder and any(cell not in ids for cell in notebook):
-            previous = [old for old in _built_cells(folder / name) if not old.id.endswith(OUTCOME_SUFFIX)]
+            previous = [old for old in _built_cells(folder / name) if not _is_derived(old.id)]
             _match_similar(notebook, previous, ids)
             _match_rewritten(notebook, previous, ids)
     for cell in cells:
@@ -57,8 +59,17 @@ def _inherited_ids(lab: str, notebooks: Notebooks, folder: Path | None) -> Ids:
     return ids
 
 
-def _without_outcomes(history: CellHistory) -> CellHistory:
-    digests = {id: known for id, known in history.digests.items() if not id.endswith(OUTCOME_SUFFIX)}
+def _written(cells: Sequence[SourceCell]) -> list[SourceCell]:
+    return [cell for cell in cells if not (cell.is_outcome or cell.is_navigation)]
+
+
+def _is_derived(id: str) -> bool:
+    """Whether `id` belongs to a cell that the build adds. No other cell may inherit it."""
+    return id.endswith(OUTCOME_SUFFIX) or bool(LINKS_ID.fullmatch(id))
+
+
+def _without_derived(history: CellHistory) -> CellHistory:
+    digests = {id: known for id, known in history.digests.items() if not _is_derived(id)}
     return CellHistory(history.first_ids, digests)
 
 

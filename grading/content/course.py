@@ -19,6 +19,7 @@ from grading.content.cell_ids import assign_ids, extended_history
 from grading.content.collapsing import collapsed
 from grading.content.duration import with_estimate
 from grading.content.lint import read_checked
+from grading.content.navigation import with_links
 from grading.content.notebook import notebook_name, notebook_text
 from grading.content.source import Claim, Part, SourceCell, exercise_functions
 from grading.content.titles import column_order, first_titles
@@ -66,7 +67,8 @@ class CourseLab:
     @cached_property
     def parts(self) -> list[Part]:
         """The lab's notebooks, parsed from its source. Raises SourceError if the source fails linting."""
-        return [collapsed(with_estimate(part)) for part in read_checked(self.files("source"))]
+        written = [collapsed(with_estimate(part)) for part in read_checked(self.files("source"))]
+        return list(with_links(self.name, written))
 
     def files(self, name: str) -> list[Path]:
         """Return the lab's grading files called `name`, such as ``wrong.py`` or ``a_election/wrong.py``."""

@@ -66,6 +66,11 @@ class SourceCell:
         return self.kind not in ("markdown", "part")
 
     @property
+    def is_navigation(self) -> bool:
+        """Whether this cell holds the generated navigation links. No other Markdown cell has a name."""
+        return self.kind == "markdown" and bool(self.name)
+
+    @property
     def is_class(self) -> bool:
         """Whether this cell is an exercise whose answer is a whole node class and its message classes."""
         return self.kind == "exercise" and bool(self.project or CLASS_EXERCISE.search(self.text))

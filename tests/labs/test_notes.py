@@ -10,6 +10,7 @@ from grading.authoring.course_map import course_map
 from grading.authoring.notes import EXAMPLE, generated_files
 from grading.content.course import ROOT, open_lab
 from labkit.notebook.course.cells import read_notebook
+from labkit.notebook.course.links import without_links
 
 NOTES = ROOT / "labs" / "notes"
 FOLDERS = {path.name[:2]: path for path in ROOT.glob("labs/[0-9][0-9]_*")}
@@ -24,7 +25,9 @@ def page_of(id):
 
 
 def links_to_notes(notebook):
-    prose = "\n".join(cell.source for cell in read_notebook(notebook) if cell.cell_type == "markdown")
+    prose = "\n".join(
+        without_links(cell.source) for cell in read_notebook(notebook) if cell.cell_type == "markdown"
+    )
     return {link for link in LOCAL_LINK.findall(prose) if "notes/" in link}
 
 

@@ -8,6 +8,7 @@ from typing import NamedTuple, TypedDict
 from urllib.parse import unquote
 
 from labkit.notebook.course.cells import Cell
+from labkit.notebook.course.links import without_links
 from labkit.notebook.course.pictures import WRONG_FORMAT, decode_picture
 
 PROSE_CHARS_MAX = 100_000
@@ -66,7 +67,7 @@ class Document:
         self._chars_left = PROSE_CHARS_MAX
         self._bytes_left = FIGURES_BYTES_MAX
         for cell in cells:
-            if cell.source.strip() and self._chars_left >= 0:
+            if without_links(cell.source) and self._chars_left >= 0:
                 self._add(cell)
 
     def warnings(self) -> Iterator[str]:
@@ -133,7 +134,7 @@ def _with_data_urls_attached(cell: Cell) -> tuple[str, dict[str, str]]:
         attachments[name] = unquote(found[1])
         return ATTACHMENT + name
 
-    return DATA_URL.sub(attach, cell.source.strip()), attachments
+    return DATA_URL.sub(attach, without_links(cell.source)), attachments
 
 
 def _references(text: str) -> Iterator[_Reference]:

@@ -21,7 +21,7 @@ MARK = {"ada/course/.labkit/x": ""}
 
 def with_cell(text, source):
     book = json.loads(text)
-    book["cells"].insert(2, {"id": "own", "cell_type": "code", "source": source, "metadata": {}})
+    book["cells"].insert(3, {"id": "own", "cell_type": "code", "source": source, "metadata": {}})
     return json.dumps(book)
 
 

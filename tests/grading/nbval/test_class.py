@@ -180,7 +180,7 @@ def test_one_mistake_costs_once_with_the_judge_and_is_named_without_it(tmp_path)
     notebooks = with_answers(lab, lambda cell: prefixed(cell.solved, wrong.get(cell.name, "pass")))
     (notebook,) = notebooks.values()
     notebook["cells"] = [cell for cell in notebook["cells"] if not cell["id"].startswith("cluster")]
-    notebook["cells"].insert(8, own_cell("print(run.history)"))  # a demonstration defines run
+    notebook["cells"].insert(9, own_cell("print(run.history)"))  # a demonstration defines run
     save(notebooks, tmp_path / "submitted" / "ada" / lab.name)
 
     (submission,) = find_submissions(tmp_path / "submitted", [lab])

@@ -196,7 +196,7 @@ def test_a_string_answers_a_question_with_one_part(file):
 def test_each_core_lab_ends_with_practice_and_accepts_its_own_answers(monkeypatch, lab):
     monkeypatch.setenv("LABKIT_ROOT", str(Path(__file__).resolve().parents[3]))
     monkeypatch.setenv("LABKIT_STRICT", "1")
-    last = read_notebook(max(load_lab(lab).folder.glob("*.ipynb")))[-1]
+    *_, last, _links = read_notebook(max(load_lab(lab).folder.glob("*.ipynb")))
     assert last.source.endswith(f'practice("{lab}")')
     session = practice(lab)
     for number, question in enumerate(session.questions[:6], 1):

@@ -68,7 +68,7 @@ def test_a_half_solved_notebook_names_the_exercise_that_is_missing(tmp_path: Pat
     ((name, text),) = lab.notebooks().items()
     notebook = json.loads(text)
     next(cell for cell in notebook["cells"] if cell["id"] == "ex-90-2")["source"] = DOUBLE
-    notebook["cells"].append({**notebook["cells"][-1], "id": "own", "source": "mean", "metadata": {}})
+    notebook["cells"].append({**notebook["cells"][-2], "id": "own", "source": "mean", "metadata": {}})
     run = execute(lab, name, json.dumps(notebook), "half", strict=False, cluster="subprocess")
     shown = dict(zip([*CELLS, "own"], (cell.text.strip() for cell in run[-len(CELLS) - 1 :]), strict=True))
     derived = (

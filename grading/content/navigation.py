@@ -1,0 +1,50 @@
+"""Add the navigation links to a lab's notebooks: home, the notes, and the previous and next notebooks.
+
+No link leads to another lab, so a notebook is the same in every handout. The links have their own cells, and
+the title remains the first cell.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from grading.content.notebook import notebook_name
+from grading.content.source import Part, SourceCell
+from labkit.command.update.notes import lab_of_notes, linked_notes
+from labkit.notebook.course.links import MAP_LINK, SEPARATOR
+
+TITLE = re.compile(r"^# (?:Lab \w+: )?(.+)", re.MULTILINE)
+BRACKETS = str.maketrans("[]", "()")
+
+
+def with_links(folder: str, parts: Sequence[Part]) -> Iterator[Part]:
+    """Yield each notebook of the lab in `folder`, with links below its title cell and at its end."""
+    names = [notebook_name(folder, part, number) for number, part in enumerate(parts)]
+    notes = list(_notes(folder[:2], parts))
+    for number, part in enumerate(parts):
+        links = [MAP_LINK, *notes]
+        if number > 0:
+            links.append(f"[← Previous: {_title(parts[number - 1])}]({names[number - 1]})")
+        if number + 1 < len(parts):
+            links.append(f"[Next: {_title(parts[number + 1])} →]({names[number + 1]})")
+        title, *body = part.cells
+        text = f"# {SEPARATOR.join(links)}"
+        top = SourceCell("markdown", f"links_top_{number}", text, title.line, title.file)
+        bottom = replace(top, name=f"links_bottom_{number}")
+        yield replace(part, cells=(title, top, *body, bottom))
+
+
+def _notes(lab: str, parts: Sequence[Part]) -> Iterator[str]:
+    """Yield a link to each page of notes that the lab's text refers to."""
+    for page in linked_notes(cell.text for part in parts for cell in part.cells):
+        owner = lab_of_notes(page)
+        label = "Notes" if owner == lab else f"Notes for lab {owner}"
+        yield f"[{label}](../{page.removeprefix('labs/')})"
+
+
+def _title(part: Part) -> str:
+    """Return a notebook's title as the text of a link, without its number."""
+    found = TITLE.search(part.cells[0].released)
+    return found[1].translate(BRACKETS) if found else part.name
