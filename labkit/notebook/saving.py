@@ -4,6 +4,8 @@ A widget's output may include a static picture or text as a fallback. If the wid
 the file, JupyterLab ignores the fallback and says "model not found". JupyterLab itself drops that state once
 the widget's kernel has ended (``get_state_sync`` in @jupyter-widgets/base-manager). References to widgets
 without state are therefore removed. So is state that no output refers to: the kit's placeholders need none.
+
+The extension also installs ``home_link``.
 """
 
 from __future__ import annotations
@@ -12,6 +14,7 @@ import json
 from contextlib import suppress
 from typing import Any
 
+from labkit.notebook import home_link
 from labkit.notebook.course.cells import RELEASED_ID
 
 VIEW = "application/vnd.jupyter.widget-view+json"
@@ -61,5 +64,6 @@ def _jupyter_server_extension_points() -> list[dict[str, str]]:
 
 
 def _load_jupyter_server_extension(server: Any) -> None:
-    """Register the pre-save hook. Assigning to ``pre_save_hook`` would replace the user's own hook."""
+    """Register the hooks. Assigning to ``pre_save_hook`` would replace the user's own hook."""
     server.contents_manager.register_pre_save_hook(drop_dead_widgets)
+    home_link.install(server.contents_manager)
