@@ -196,7 +196,7 @@ check("0.C", should="fail")
 # It shows only that the invariant held in the runs that were tried.
 # Some later checks use **model checking**, which explores *every* order of events, but only for a small system with a bounded number of faults.
 #
-# In lab 09 you will implement Raft, in which a leader needs the support of a majority of the nodes.
+# In Raft (lab 09), a leader needs the support of a majority of the nodes.
 # Two nodes may still both believe that they are the leader, but only one of them can get new commands accepted.
 
 # %% claim
@@ -218,7 +218,7 @@ progress()
 
 # %% [markdown]
 # You have finished this lab.
-# In [lab 01](../01_messages_and_failures/01_messages_and_failures.ipynb), a single lost message makes a café charge table 4 for two espressos, and you write the code that prevents it.
+# Go to Home for your next lab, or continue with the optional tour of the debugger.
 
 # %% part=debugging
 

@@ -787,8 +787,6 @@ assert round(latency_ms.median()) == 13 and 2 * RETRY_MS < latency_ms.max() < 3 
 # 1. The paper lists five threats to a careful file transfer. Which of them do your client and your server from exercise 1.9 handle, and which are outside this lab's system model? Which would a perfectly reliable network remove?
 # 2. What would the ARPANET's RFNM tell the waiter's handheld, and what does your server's `Reply` tell it? "Delivery guarantees" also describes a host that acknowledges a message as soon as it accepts it. What would your server have to do before such an acknowledgement, and for which operations of exercise 1.3 would that be enough?
 # 3. Your client reports an unknown outcome, so the waiter enters the espresso again. Use "Duplicate message suppression" to explain why exercise 1.7 cannot prevent a double charge. Where are the ends in this case, and what would you change?
-#
-# In [lab 02](../02_time_and_order/02a_clocks.ipynb), you order events on different nodes without trusting their clocks.
 
 # %% [markdown]
 # ### Practice

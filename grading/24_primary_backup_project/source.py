@@ -715,4 +715,4 @@ spacetime(scripted(("head", "middle", "tail", "c1"), [
 # - Terrace and Freedman, *Object Storage on CRAQ* (2009), for reads from every server of a chain.
 # - Lamport, Malkhi and Zhou, *Vertical Paxos and Primary-Backup Replication* (2009), for how this design relates to consensus.
 #
-# The view service is still a single point of failure. In lab 25 you build Raft, in which the servers elect their own leader.
+# The view service is still a single point of failure. In Raft, the servers elect their own leader.

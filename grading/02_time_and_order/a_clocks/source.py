@@ -539,4 +539,4 @@ assert all(mean[skew, "physical"] < mean[skew, "hybrid"] <= skew for skew in (10
 # - Kulkarni et al., *Logical Physical Clocks* (2014), section 3, for the algorithm of exercise 2.4.
 # - RFC 5905, *Network Time Protocol Version 4* (2010), section 8, for the four timestamps.
 #
-# In [part b](02b_order.ipynb), you use these clocks to deliver messages in the right order.
+# In part b, you use these clocks to deliver messages in the right order.

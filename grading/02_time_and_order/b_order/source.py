@@ -694,7 +694,7 @@ assert "causal order: 3 messages" in output and "total order: 12 messages" in ou
 # 3. In "Anomalous Behavior", a telephone call orders two requests. Which of your three clocks from part a, if any, is certain to give the second request the higher timestamp, and under what condition? How would you apply Lamport's first remedy with exercise 2.1?
 #
 # This lab assumed that every message eventually arrives.
-# In [lab 03](../03_gossip_and_membership/03a_gossip.ipynb), you spread information reliably even though messages are lost and nodes crash.
+# Gossip protocols spread information reliably even though messages are lost and nodes crash.
 
 # %% [markdown]
 # ### Practice

@@ -632,4 +632,4 @@ assert rows[0]["messages per rumour"] < 100 - rows[0]["residue (%)"]
 # 3. When anti-entropy repairs an update, your `on_news` floods it again. The Clearinghouse also redistributed repaired updates, and had to stop (section 1.5). What was its worst case? Estimate the number of messages that your nodes send in the same situation, and explain the difference.
 #
 # So far, we have not asked which nodes are actually running.
-# In [part b](03b_membership.ipynb), you detect the ones that have crashed.
+# In part b, you detect the ones that have crashed.

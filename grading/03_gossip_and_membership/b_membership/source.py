@@ -594,7 +594,6 @@ assert "SUSPECT" in words[:words.index("DEAD")] and "crash" in words and words[-
 # - Dadgar et al., *Lifeguard* (2018), for experience with SWIM in production.
 #
 # Your nodes can now spread updates and detect crashes.
-# In [lab 04](../04_primary_backup/04a_views.ipynb), they replicate data under the control of a primary, which must be replaced when it fails.
 
 # %% [markdown]
 # ### Practice

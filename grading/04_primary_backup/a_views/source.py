@@ -580,4 +580,4 @@ assert run.observe("vs")["view"] == View(2, ("n1", 1), ("n2", 1))
 # - Ghemawat, Gobioff and Leung, *The Google File System* (2003), sections 2.4 and 3.1, for a master that appoints primaries.
 # - GitHub, *October 21 post-incident analysis* (2018), for a failover that went wrong.
 #
-# In [part b](04b_replication.ipynb), you build servers that replicate synchronously and stay safe when the view service suspects them wrongly.
+# In part b, you build servers that replicate synchronously and stay safe when the view service suspects them wrongly.

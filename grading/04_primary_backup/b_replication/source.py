@@ -528,7 +528,7 @@ reveal("local_reads",
 # Bob's writes complete on the new primary, while Ann keeps reading the old primary's state.
 # These **stale reads** violate linearizability.
 # The round trip to the backup is how a primary verifies that it has not been replaced.
-# With monotonic clocks whose drift is bounded, a *lease* can make local reads safe, as you will see in lab 10.
+# With monotonic clocks whose drift is bounded, a *lease* can make local reads safe (lab 10).
 #
 # The [notes on synchronous replication](../notes/04_primary_backup.md) state the whole protocol, prove that it is linearizable, and compare it with chain replication.
 
@@ -635,7 +635,7 @@ assert 1.9 < latency["primary and backup"] / latency["asynchronous"] < 2.1
 # 3. Compare "Extending a Chain" in section 3 with the state transfer of exercise 4.9. What happens to client requests during the copy in each? What must the old tail remember, and which step plays the role of the primary's acknowledgement of a view?
 #
 # The view service is still a single point of failure: without it, no failover is possible.
-# Lab 05 avoids it by using quorums instead of a primary, and in lab 09 the servers elect their own leader.
+# Leaderless replication avoids it by using quorums instead of a primary, and in Raft the servers elect their own leader.
 
 # %% [markdown]
 # ### Practice

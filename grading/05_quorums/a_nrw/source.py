@@ -611,4 +611,4 @@ assert 0.06 < (frame.returned_ms - frame.invoked_ms > 6.1).mean() < 0.14
 # - Bailis et al., *Probabilistically Bounded Staleness for Practical Partial Quorums* (2012), for staleness when R + W ≤ N.
 # - Dean and Barroso, *The Tail at Scale* (2013), for tail latency.
 #
-# In [part b](05b_abd.ipynb), you eliminate new-old inversions and make the register linearizable.
+# In part b, you eliminate new-old inversions and make the register linearizable.

@@ -632,4 +632,4 @@ assert rows[2][1]["read"] < 1.25 * rows[0][1]["read"] and round(rows[3][0]["read
 # - Lynch and Shvartsman, *Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts* (1997), for multiple writers.
 # - Herlihy and Wing, *Linearizability: A Correctness Condition for Concurrent Objects* (1990), section 1.
 #
-# In [part c](05c_sloppy.ipynb), you give up these guarantees to stay available without a majority.
+# In part c, you give up these guarantees to stay available without a majority.

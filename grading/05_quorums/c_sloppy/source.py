@@ -541,7 +541,7 @@ assert (sloppy[["completed reads", "completed writes"]] == 1).all(axis=None) and
 # 3. Section 5 lists the steps of a read and then describes read repair. Where would you insert the write-back of exercise 5.9, and what would it cost? Use sections 4.4 and 4.6 to give two reasons why Dynamo would still not be an atomic register.
 #
 # The store is now available during a partition, but concurrent writes can conflict.
-# Lab 06 shows how to resolve those conflicts.
+# Version vectors detect those conflicts, and CRDTs resolve them.
 
 # %% [markdown]
 # ### Practice

@@ -570,4 +570,4 @@ assert own.put("n1", VersionVector((("n1", 2),)), "coffee", 0).values() == ("cof
 # - Preguiça et al., *Dotted Version Vectors: Logical Clocks for Optimistic Replication* (2010), sections 1 to 3.
 # - Parker et al., *Detection of Mutual Inconsistency in Distributed Systems* (1983), which introduced version vectors.
 #
-# In [part b](06b_crdts.ipynb), you build data types that resolve their own conflicts, including a cart from which items can be removed.
+# In part b, you build data types that resolve their own conflicts, including a cart from which items can be removed.

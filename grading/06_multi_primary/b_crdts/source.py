@@ -614,4 +614,4 @@ assert all(final[0].read().count(letter) >= typed.count(letter) for letter in ty
 # 2. Two replicas both have milk in a set. n1 removes it while n2 concurrently adds it again, and they merge. Then n1 adds milk, and they merge once more. Is milk in the set after each merge with the 2P-Set, the LWW-element-Set and your OR-set? Which would you choose for the shopping list?
 # 3. Suppose that your PN-counter from exercise 6.5 counts tickets in stock. Why can it become negative even if no replica ever decrements at zero? Section 3.1.4 offers a local rule that prevents this. State it in terms of `added` and `taken`, and give a sale that it refuses unnecessarily.
 #
-# Your replicas still send their entire state over and over. In [part c](06c_repair.ipynb), they send only the differences.
+# Your replicas still send their entire state over and over. In part c, they send only the differences.

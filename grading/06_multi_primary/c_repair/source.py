@@ -529,8 +529,6 @@ assert len(exchange(dict(items), dict(items))) == 1 and GOSSIP_MS == 40
 # - Ellis and Gibbs, *Concurrency Control in Groupware Systems* (1989), which introduced operational transformation.
 # - Nichols et al., *High-Latency, Low-Bandwidth Windowing in the Jupiter Collaboration System* (1995), for the two-site protocol.
 # - DeCandia et al., *Dynamo* (2007), section 4.7, for anti-entropy with Merkle trees.
-#
-# You have now built primary-backup, quorum and multi-primary stores. Lab 07 compares them during a network partition.
 
 # %% [markdown]
 # ### Practice

@@ -595,4 +595,4 @@ for store, run in real.items():
 # 2. Map the proof of Theorem 1 onto the first experiment in section 3 of this notebook: what are G1, G2, α1 and α2? Which two executions can Singapore's replica not tell apart? Which step of the proof does not apply to the majority store?
 # 3. Corollary 1.1 rules out a store that is always available and is atomic whenever no message is lost. Yet section 4.3 describes such a store. What has changed in the model, and why does that matter? Which PACELC class would exercise 7.3 give that store?
 #
-# In [part b](07b_tunable.ipynb), you build one store that lets every operation make its own trade-off.
+# In part b, you build one store that lets every operation make its own trade-off.

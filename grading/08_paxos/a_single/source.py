@@ -774,7 +774,7 @@ assert ms["no backoff"][8] >= ms["backoff"][8]
 # - Fischer, Lynch and Paterson, *Impossibility of Distributed Consensus with One Faulty Process* (1985).
 # - Dwork, Lynch and Stockmeyer, *Consensus in the Presence of Partial Synchrony* (1988).
 #
-# In [part b](08b_log.ipynb), you extend Paxos from one value to a replicated log.
+# In part b, you extend Paxos from one value to a replicated log.
 
 # %% claim solved
 # Question 2: a2 ends in the same state whether or not it helped to choose Ana in ballot 2.

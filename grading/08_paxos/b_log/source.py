@@ -881,7 +881,7 @@ assert each[PrepareAll] + each[PromiseAll] < 0.3
 # 2. Section 2.3 describes three ways to inform learners. With five acceptors and five separate learners, how many messages do the first two take? Which does our Multi-Paxos use? If its leader crashes just after a command is chosen, why may asking the surviving acceptors not reveal whether it was, and what does the paper suggest?
 # 3. Apply exercise 8.6 to the example in section 3, in which the new leader knows commands 1 to 134, 138 and 139. What does it propose in each slot, and which slot does the next client command get? How can such a gap arise, and what are the paper's two uses for the parameter α?
 #
-# In Multi-Paxos, any replica can become leader and then recover the log. In lab 09, Raft instead elects a leader that already has it.
+# In Multi-Paxos, any replica can become leader and then recover the log. Raft instead elects a leader that already has it.
 
 # %% [markdown]
 # ### Practice

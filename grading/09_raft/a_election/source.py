@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | majority quorums (lab 05, part b) and crash recovery (lab 01) |
 # | You will be able to | implement Raft's leader election; explain why a term has at most one leader; diagnose a failed election from its trace; say what Raft guarantees with and without timing assumptions |
-# | Notes | [The notes on leader election](../notes/09_raft.md) state all the rules. Try exercise 9.2 before you read them. |
+# | Notes | The notes on leader election state all the rules. Try exercise 9.2 before you read them. |
 
 # %% setup
 from labkit import check, exercise, hint, panel, predict, replay, reveal
@@ -702,4 +702,4 @@ assert len(simulate(with_timeout(12, 24), nodes=5, seed=0, until_ms=1_000).facts
 # - Howard and Mortier, *Paxos vs Raft: Have We Reached Consensus on Distributed Consensus?* (2020), for how the two differ in leader election.
 # - Lianza and Snook, *A Byzantine Failure in the Real World* (2020), for the Cloudflare incident. Despite the title, the fault was a partial network partition.
 #
-# In [part b](09b_log.ipynb), the leader starts replicating commands.
+# In part b, the leader starts replicating commands.

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | part a |
 # | You will be able to | implement log replication and repair a follower's log; decide whether an entry is committed; justify the commit rule; state Raft's five safety properties |
-# | Notes | [The notes on log replication and commitment](../notes/09_raft.md) state all the rules. Try exercise 9.5 before you read them. |
+# | Notes | The notes on log replication and commitment state all the rules. Try exercise 9.5 before you read them. |
 
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
@@ -745,4 +745,4 @@ assert all(4 < per_command[n] < 7 for n in (1, 2, 4)) and 0.8 < per_command[32] 
 # 2. Now let the leader in Figure 7 repair follower (f), starting with a `next_index` of 11. How many AppendEntries requests are rejected if it decrements the index by one, and how many with the optimization that you used in exercise 9.7? Which entries does (f) delete? Why do the authors doubt that the optimization is needed?
 # 3. In the safety argument of section 5.4.3, which step uses exercise 9.1? Suppose that S1 in Figure 8(c), the leader of term 4, treated index 2 as committed, as the class in "Break it" would. With S3 as the voter and S5 as the later leader, which step of the argument fails, and why?
 #
-# So far, the log exists only in memory. In [part c](09c_persistence.ipynb), you make it survive crashes.
+# So far, the log exists only in memory. In part c, you make it survive crashes.

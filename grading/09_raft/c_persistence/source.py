@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | parts a and b; crash recovery (lab 01) |
 # | You will be able to | explain why each of Raft's variables is persistent or volatile; decide what must be on disk before a message is sent; measure the cost of durability |
-# | Notes | [The notes on persistence](../notes/09_raft.md) state all the rules. Try exercise 9.11 before you read them. |
+# | Notes | The notes on persistence state all the rules. Try exercise 9.11 before you read them. |
 
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
@@ -508,4 +508,4 @@ assert (writes["one write per message"] > 2 * writes["your class"]).all()
 # - Rebello et al., *Can Applications Recover from fsync Failures?* (2020).
 # - Alagappan et al., *Protocol-Aware Recovery for Consensus-Based Storage* (2018), for recovering from corrupted log entries.
 #
-# The log now survives crashes, but it grows without bound. In [part d](09d_compaction.ipynb), you compact it.
+# The log now survives crashes, but it grows without bound. In part d, you compact it.

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | parts a to c |
 # | You will be able to | compact a log so that a crash cannot corrupt it; decide when a leader must send a snapshot; install a snapshot without losing acknowledged entries |
-# | Notes | [The notes on snapshots](../notes/09_raft.md) state all the rules. Try exercise 9.14 before you read them. |
+# | Notes | The notes on snapshots state all the rules. Try exercise 9.14 before you read them. |
 
 # %% setup
 from labkit import check, exercise, hint, panel, predict, replay, reveal
@@ -521,4 +521,4 @@ assert 1.9 < usage["DurableRaft"][160] / usage["DurableRaft"][80] < 2.1 and usag
 # - Ongaro's dissertation (2014), chapter 5, for when and how to compact.
 # - Chandra, Griesemer and Redstone, *Paxos Made Live* (2007), section 5.5, for snapshots in a production system.
 #
-# In [part e](09e_prevote.ipynb), you stop a node with a bad network link from disrupting the cluster.
+# In part e, you stop a node with a bad network link from disrupting the cluster.

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | part a |
 # | You will be able to | recognize a disruptive node in a trace; implement Pre-Vote; name a fault that Pre-Vote does not handle |
-# | Notes | [The notes on Pre-Vote](../notes/09_raft.md) state all the rules. Try exercise 9.16 before you read them. |
+# | Notes | The notes on Pre-Vote state all the rules. Try exercise 9.16 before you read them. |
 
 # %% setup
 from labkit import check, exercise, hint, panel, predict, replay, reveal
@@ -442,4 +442,4 @@ assert 5 < extra < 25 and times.PreVoteRaft.max() - times.Raft.max() > extra
 # - Howard and Abraham, [*Raft does not Guarantee Liveness in the face of Network Faults*](https://decentralizedthoughts.github.io/2020-12-12-raft-liveness-full-omission/) (2020).
 # - Jensen, Howard and Mortier, *Examining Raft's Behaviour During Partial Network Failures* (2021).
 #
-# So far, the set of nodes has been fixed. In [part f](09f_membership.ipynb), you change it while the cluster is running.
+# So far, the set of nodes has been fixed. In part f, you change it while the cluster is running.

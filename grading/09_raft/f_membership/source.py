@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | parts a to c |
 # | You will be able to | change the membership of a running cluster; show how two configurations can have disjoint majorities; explain the bug in the published algorithm and its fix |
-# | Notes | [The notes on membership changes](../notes/09_raft.md) state all the rules. Try exercise 9.19 before you read them. |
+# | Notes | The notes on membership changes state all the rules. Try exercise 9.19 before you read them. |
 
 # %% setup
 from labkit import check, exercise, hint, panel, predict, replay, reveal
@@ -588,7 +588,7 @@ assert BATCH_MAX == 64
 # - Lamport, Malkhi and Zhou, *Reconfiguring a State Machine* (2010), for a survey of approaches.
 # - Schultz, Zhou, Dardik and Tripakis, *Design and Analysis of a Logless Dynamic Reconfiguration Protocol* (2021), for MongoDB's protocol.
 #
-# Removing the leader still costs an election timeout. In [part g](09g_transfer.ipynb), you avoid that pause.
+# Removing the leader still costs an election timeout. In part g, you avoid that pause.
 
 # %% claim solved
 def committed_without_n3_and_s1(*members):

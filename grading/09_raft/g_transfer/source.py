@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | parts a to c |
 # | You will be able to | move leadership to a chosen node; measure the resulting pause; explain why the chosen node must still win an election |
-# | Notes | [The notes on leadership transfer](../notes/09_raft.md) state all the rules. Try exercise 9.21 before you read them. |
+# | Notes | The notes on leadership transfer state all the rules. Try exercise 9.21 before you read them. |
 
 # %% setup
 from labkit import History, check, exercise, hint, predict, replay, reveal
@@ -479,7 +479,7 @@ assert medians["stop the leader"].min() > 300
 # ### Reading
 # - Ongaro's dissertation (2014), sections 3.10 and 4.2.3, and chapter 9 for how long elections take.
 #
-# This completes your Raft implementation. In lab 10, you use it to build a linearizable key-value store.
+# This completes your Raft implementation.
 
 # %% [markdown]
 # ### Practice

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | lab 09, parts a to c; retries from lab 01 |
 # | You will be able to | build a replicated state machine on Raft; use client sessions to execute a retried command exactly once; explain when a leader may reply, and what a client knows after a timeout |
-# | Notes | [The notes on client sessions](../notes/10_replicated_store.md) state all the rules. Try exercise 10.1 before you read them. |
+# | Notes | The notes on client sessions state all the rules. Try exercise 10.1 before you read them. |
 
 # %% setup
 from labkit import check, check_linearizable, exercise, hint, history_figure
@@ -515,7 +515,7 @@ assert medians.iloc[0, 0] == 1 and 1.4 < medians.iloc[-1, 0] < 1.6
 #
 # ### In production
 # - etcd does not deduplicate requests. A retried put can take effect twice, so applications guard their writes with compare-and-swap transactions.
-# - Kafka's idempotent producer uses the same idea: brokers track a sequence number for each producer and partition, and remember the last five batches. You build a simpler version in lab 13.
+# - Kafka's idempotent producer uses the same idea: brokers track a sequence number for each producer and partition, and remember the last five batches (lab 13).
 # - ZooKeeper's sessions have a timeout, and their expiry is an entry in the replicated log.
 #
 # ### Going further
@@ -530,4 +530,4 @@ assert medians.iloc[0, 0] == 1 and 1.4 < medians.iloc[-1, 0] < 1.6
 # - Helland, *Idempotence Is Not a Medical Condition* (2012), for what the application still has to handle.
 #
 # So far, every read goes through the log as if it were a write.
-# In [part b](10b_reads.ipynb), reads bypass it.
+# In part b, reads bypass it.

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | part a; Raft's commit rule from lab 09 |
 # | You will be able to | serve linearizable reads without the log; derive the length of a lease from a bound on clock drift; show how a bad clock causes a stale read; compare protocols by throughput and tail latency |
-# | Notes | [The notes on ReadIndex and leases](../notes/10_replicated_store.md) state all the rules. Try exercises 10.5 to 10.7 before you read them. |
+# | Notes | The notes on ReadIndex and leases state all the rules. Try exercises 10.5 to 10.7 before you read them. |
 
 # %% setup
 from labkit import check, check_linearizable, exercise, hint, history_figure
@@ -667,4 +667,4 @@ for reliable, lossy in (rows[:2], rows[2:]):
 # 3. The end of section 6.4.1 describes an extension that helps even if clocks misbehave. What would you add to `Request`, `Reply` and exercise 10.8 to implement it? Which guarantee does it give? Would it prevent the stale reads in "Break it", where one client writes and another reads?
 #
 # The store's log still grows without bound.
-# In [part c](10c_snapshots.ipynb), you compact it with snapshots.
+# In part c, you compact it with snapshots.

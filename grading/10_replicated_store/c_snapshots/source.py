@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | part a; log compaction from lab 09, part d |
 # | You will be able to | decide what belongs in a snapshot; choose when to take one; reply to a client whose log entry was replaced by a snapshot |
-# | Notes | [The notes on snapshots of the store](../notes/10_replicated_store.md) state all the rules. Try exercise 10.12 before you read them. |
+# | Notes | The notes on snapshots of the store state all the rules. Try exercise 10.12 before you read them. |
 
 # %% setup
 from labkit import check, check_linearizable, exercise, hint, predict, replay

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | lab 08, for quorum intersection |
 # | You will be able to | work out how many replicas it takes to tolerate f Byzantine faults; implement PBFT's three phases; use quorums to defeat equivocation |
-# | Notes | [The notes on PBFT's normal case](../notes/11_byzantine.md) state the rules and explain why they work. Try each exercise first. |
+# | Notes | The notes on PBFT's normal case state the rules and explain why they work. Try each exercise first. |
 
 # %% setup
 from labkit import check, exercise, hint, predict, reveal
@@ -537,4 +537,4 @@ assert "Outcome:    none" in output
 # - Bano et al., *Twins: BFT Systems Made Robust* (2021), for testing with duplicated replicas.
 #
 # A faulty primary can no longer make the logs diverge, but it can still halt the system by staying silent.
-# In [part b](11b_next_view.ipynb), you replace it.
+# In part b, you replace it.

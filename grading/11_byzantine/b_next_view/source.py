@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | part a; exercise 8.3, where a Paxos proposer chooses its value |
 # | You will be able to | replace a faulty primary without losing a committed request; validate a new view without trusting its primary; explain why liveness needs partial synchrony |
-# | Notes | [The notes on the view change](../notes/11_byzantine.md) state the rules and explain why they work. Try each exercise first. |
+# | Notes | The notes on the view change state the rules and explain why they work. Try each exercise first. |
 
 # %% setup
 from labkit import check, exercise, hint, history_figure, predict, reveal
@@ -391,4 +391,4 @@ assert all(max(run.observe(id)["view"] for id in ("n2", "n3", "n4")) > 0 for run
 # 3. Section 4.5.2 gives three means of ensuring liveness, and this notebook discusses the first. In the second, a replica joins a view change before its own timer expires. How many view-change messages does that take, and what would go wrong with a threshold of 1, or of 2f+1? For how many consecutive views can the primary be faulty, and what does that cost with the timer of exercise 11.5?
 #
 # So far, a replica keeps every certificate forever.
-# In [part c](11c_traitor.ipynb), you add garbage collection, and then you play the attacker.
+# In part c, you add garbage collection, and then you play the attacker.

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | parts a and b |
 # | You will be able to | garbage-collect protocol state with stable checkpoints; demonstrate with an attack why three replicas cannot tolerate one Byzantine fault; measure PBFT's message complexity |
-# | Notes | [The notes on checkpoints and Byzantine quorums](../notes/11_byzantine.md) state the rules and explain why they work. Try each exercise first. |
+# | Notes | The notes on checkpoints and Byzantine quorums state the rules and explain why they work. Try each exercise first. |
 
 # %% setup
 from labkit import check, exercise, hint, predict, reveal
@@ -269,8 +269,6 @@ assert round(rows[0]["messages"], -1) == 30 and round(rows[-1]["messages"], -1) 
 # - Dwork, Lynch and Stockmeyer, *Consensus in the Presence of Partial Synchrony* (1988), theorem 4.4, for the proof behind your attack.
 # - Lamport, Shostak and Pease, *The Byzantine Generals Problem* (1982), for the synchronous case: 3f+1 nodes are necessary without signatures, while signatures allow any number of traitors.
 # - Castro and Liskov, *Practical Byzantine Fault Tolerance* (1999), section 4.3, for garbage collection.
-#
-# In lab 12, the machines trust each other again, but money can still get lost between them.
 
 # %% [markdown]
 # ### Practice

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | lab 01, for retries and deduplication |
 # | You will be able to | assign keys to servers with consistent hashing; move a shard safely while clients write to it and servers crash; identify the moment at which ownership changes |
-# | Notes | [The notes on consistent hashing and shard handoff](../notes/12_transactions.md) state the rules and explain why they work. Try each exercise first. |
+# | Notes | The notes on consistent hashing and shard handoff state the rules and explain why they work. Try each exercise first. |
 
 # %% setup
 from labkit import check, check_linearizable, exercise, hint, history_figure
@@ -471,4 +471,4 @@ assert any(e.node == "s2" and e.data == Reply(1, "aa") for e in run.trace.of_kin
 # - Lab 5 of MIT 6.5840, for the same handoff between replica groups.
 #
 # Each account now has one owner at a time.
-# In [part b](12b_two_phase_commit.ipynb), one transfer has to update two owners.
+# In part b, one transfer has to update two owners.

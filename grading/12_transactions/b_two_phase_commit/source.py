@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | lab 01, for persisting state before replying |
 # | You will be able to | implement both roles of two-phase commit (2PC), with crash recovery; identify the commit point; show why 2PC blocks; explain how atomic commit differs from consensus |
-# | Notes | [The notes on two-phase commit](../notes/12_transactions.md) state the rules and explain why they work. Try each exercise first. |
+# | Notes | The notes on two-phase commit state the rules and explain why they work. Try each exercise first. |
 
 # %% setup
 from labkit import check, exercise, hint, history_figure, predict, reveal
@@ -562,4 +562,4 @@ assert server_of("ana", ("s1", "s2")) == "s2" and 300 < run.now_ms < 350
 # - Mohan, Lindsay and Obermarck, *Transaction Management in the R\* Distributed Database Management System* (1986), for presumed abort.
 #
 # Atomicity is not enough when transactions run concurrently.
-# In [part c](12c_isolation.ipynb), two doctors each follow the rules and leave no one on call.
+# In part c, two doctors each follow the rules and leave no one on call.

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | part b |
 # | You will be able to | name the SQL isolation levels and their anomalies; implement snapshot isolation with MVCC, and strengthen it to serializability; find anomalies as cycles in a dependency graph; order transactions in real time despite clock skew |
-# | Notes | [The notes on isolation levels, locking and validation](../notes/12_transactions.md) state the rules and explain why they work. Try each exercise first. |
+# | Notes | The notes on isolation levels, locking and validation state the rules and explain why they work. Try each exercise first. |
 
 # %% setup
 from labkit import check, check_isolation, exercise, hint, predict, reveal
@@ -697,8 +697,6 @@ assert (rates["serializable"] > rates["snapshot isolation"]).all() and (rates.lo
 # 1. In exercise 12.5, the commit point is a write to the coordinator's disk. Which node coordinates a Percolator transaction, and what is its commit point? In Figure 4, suppose that this node crashes after step 3, or else after step 4. In each case, what does a later reader of Joe's balance do, and what does it read?
 # 2. In part b, a participant that aborted on a timeout created €100. Percolator also aborts transactions whose coordinator only seems to be dead. Why is that safe? What takes the place of the `Ask` in exercise 12.6, and what must be available for it to succeed?
 # 3. Section 2.3 argues that a read sees every write that commits below its start timestamp. Which order of events does the argument rely on, and where do exercises 12.5 and 12.7 enforce it? Give a run that goes wrong if a writer obtains its commit timestamp before it takes its locks.
-#
-# In lab 13, you build a replicated log in the style of Kafka, and see how it can lose an acknowledged record.
 
 # %% [markdown]
 # ### Practice

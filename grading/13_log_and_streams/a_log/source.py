@@ -704,4 +704,4 @@ assert with_full_isr(1_000) == ("b2", 10) and with_full_isr(750) == ("b1", 7)
 # 3. Section 2.9 names two offsets that a follower must reach before it joins the ISR. Give a run with three brokers and `min_isr=2` in which a committed record is lost if exercise 13.4 tests only the high watermark. Why does the second offset prevent this?
 #
 # The log no longer loses committed records in a leader change, but retries can still duplicate them.
-# In [part b](13b_readers.ipynb), each parcel is stored once and billed once.
+# In part b, each parcel is stored once and billed once.

@@ -570,4 +570,4 @@ assert steps[10].data == Transaction(2, "lima", 2, ("parcel 1",))
 # - KIP-98, for idempotent producers and transactions, and KIP-54, for sticky assignment.
 #
 # Each parcel is now counted once.
-# [Part c](13c_windows.ipynb) asks *when* it should be counted if its report arrives late.
+# Part c asks *when* it should be counted if its report arrives late.

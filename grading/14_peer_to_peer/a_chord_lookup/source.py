@@ -364,4 +364,4 @@ assert counts[4][2] == 0
 # - Stoica, Morris, Karger, Kaashoek and Balakrishnan, *Chord: A Scalable Peer-to-peer Lookup Service for Internet Applications* (SIGCOMM 2001), sections 4 and 5.2.
 #
 # So far, the pointers were filled in for you.
-# In [part b](14b_chord_stabilization.ipynb), the nodes maintain the ring themselves, and the published protocol for that turns out to be wrong.
+# In part b, the nodes maintain the ring themselves, and the published protocol for that turns out to be wrong.

@@ -539,4 +539,4 @@ assert small.steps[11:] == ["n20 joins after n40", "n40 stabilizes", "n30 fails"
 # - Zave, *Reasoning about Identifier Spaces: How to Make Chord Correct* (2017), for the corrected operations and the invariant. [Her page on Chord](https://www.pamelazave.com/chord.html) lists an erratum for this paper.
 #
 # Chord needs a dedicated protocol to keep its ring exact.
-# In [part c](14c_kademlia.ipynb), Kademlia does without a ring, and maintains its tables as a side effect of lookups.
+# In part c, Kademlia does without a ring, and maintains its tables as a side effect of lookups.

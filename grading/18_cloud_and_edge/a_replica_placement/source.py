@@ -28,7 +28,7 @@ from given import *
 # The **round-trip time (RTT)** between two regions is the time for a message to get there and for a reply to come back.
 # Light in optical fibre covers about 200 km per millisecond, so faster computers cannot remove this delay.
 #
-# `rtt_ms(a, b)` returns the RTT between any two of 24 Azure regions, as [measured by Microsoft](../../datasets/region_round_trips/README.md) in June 2024.
+# `rtt_ms(a, b)` returns the RTT between any two of 24 Azure regions, as measured by Microsoft in June 2024 (see `datasets/region_round_trips/README.md`).
 # We name each region after its city; Richmond is the region in Virginia.
 
 # %% run

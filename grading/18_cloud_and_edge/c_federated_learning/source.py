@@ -30,7 +30,7 @@ from given_c_rounds import *
 # It turns the four features (temperature, humidity, wind and the latest drop in light) into a probability of hail.
 # Its **loss** measures how bad its predictions are, and training means finding the weights with the lowest loss.
 #
-# The [data set](../../datasets/greenhouses/README.md) is generated, with far more hail than any real climate.
+# The data set (see `datasets/greenhouses/README.md`) is generated, with far more hail than any real climate.
 # We train on one reading every two hours, which gives each greenhouse 84 readings, except for g12, which is new and has 24.
 # First, each grower trains alone, and we evaluate their models on all readings in the data set.
 

@@ -14,7 +14,7 @@
 # **If you have not solved those labs:** the store in this notebook runs your Raft, so its simulations stop with a notice such as "waits for 9.10".
 # Either pass the checks of those six notebooks, starting with 09a, or install the reference solutions as [the course overview](../README.md) describes; in a class, ask your instructor to release them.
 # Then restart this kernel.
-# Without them you can still do exercise 22.1, tune your replica placement, pass all but the last check of exercises 22.2 to 22.4, and do all of [part b](22b_testing_real_databases.ipynb).
+# Without them you can still do exercise 22.1, tune your replica placement, pass all but the last check of exercises 22.2 to 22.4, and do all of part b.
 
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal
@@ -633,4 +633,4 @@ assert len(board) == 6
 # - Ongaro's dissertation (2014), section 3.10, for leadership transfer.
 # - Brooker et al., *Millions of Tiny Databases* (2020), for a design that starts from its failure domains.
 #
-# In [part b](22b_testing_real_databases.ipynb), you point the same checker at databases that other people built.
+# In part b, you point the same checker at databases that other people built.

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | the ideas of labs 04 and 05, but none of their answers; Python generators, which section 2 reviews |
 # | You will be able to | use ZooKeeper's sessions, versions and watches; recover from a request whose outcome is unknown; build a fair lock without the herd effect; protect a resource with fencing tokens |
-# | Notes | [The notes on ZooKeeper, locks and fencing](../notes/27_coordination_and_storage.md) state the rules and explain why they work. Try each exercise first. |
+# | Notes | The notes on ZooKeeper, locks and fencing state the rules and explain why they work. Try each exercise first. |
 
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | the ideas of labs 04 and 05, but none of their answers; section 6 uses the PACELC chart of lab 07 |
 # | You will be able to | find the races in a look-aside cache; protect a database from bursts of misses; make client caches linearizable with leases; choose a TTL or a lease term |
-# | Notes | [The notes on look-aside caching and read leases](../notes/27_coordination_and_storage.md) state the rules and explain why they work. Try each exercise first. |
+# | Notes | The notes on look-aside caching and read leases state the rules and explain why they work. Try each exercise first. |
 
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | the ideas of labs 04 and 05, but none of their answers; slicing Python `bytes` |
 # | You will be able to | detect stale replicas with chunk versions; implement record append and its reader; state the consistency model of GFS; plan re-replication across racks |
-# | Notes | [The notes on the Google File System](../notes/27_coordination_and_storage.md) state the rules and explain why they work. Try each exercise first. |
+# | Notes | The notes on the Google File System state the rules and explain why they work. Try each exercise first. |
 
 # %% setup
 import zlib
