@@ -6,7 +6,8 @@ The inputs are each lab's ``lab.toml``, and each notebook's "Time" row and links
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
@@ -22,46 +23,73 @@ HEADINGS = {"core": "Core", "project": "Projects", "elective": "Electives"}
 DURATION = re.compile(r"(\d+(?:\.\d)?) h(?:ours?)?\b(?: (\d+) min)?|(\d+) min")
 
 
-def write_map(root: Path) -> None:
-    """Regenerate each part of ``labs/README.md`` that has its opening marker and an END marker after it."""
+def write_map(root: Path, whole: Path | None = None) -> None:
+    """Regenerate each part of ``labs/README.md`` that has its opening marker and an END marker after it.
+
+    If `root` has only some labs, `whole` is the course that they come from.
+    """
     path = root / "labs" / "README.md"
     for begin, generate in ((BEGIN, course_map), (BEGIN_ELECTIVES, elective_table)):
         page = path.read_text(encoding="utf-8") if path.exists() else ""
         before, _, rest = page.partition(begin)
         if END in rest:
-            text = f"{before}{begin}\n\n{generate(root)}\n{END}{rest.partition(END)[2]}"
+            text = f"{before}{begin}\n\n{generate(root, whole)}\n{END}{rest.partition(END)[2]}"
             path.write_text(text, encoding="utf-8")
 
 
-def course_map(root: Path) -> str:
+def course_map(root: Path, whole: Path | None = None) -> str:
     """Return the prerequisite tree and the tables of the core and the projects as Markdown.
 
     The tree has an elective only if one of those labs requires it. Raises CourseError if a prerequisite is
     unknown or the prerequisites form a cycle.
     """
     folders = _folders(root)
-    listings = {id: read_listing(folder) for id, folder in folders.items()}
-    _verify(listings)
+    listings = _listings(root, whole)
     shown = {id for id, listing in listings.items() if listing.group != "elective"}
     shown |= ancestors(listings, shown)
     lines = [*_tree({id: one for id, one in listings.items() if id in shown}, folders), ""]
     for group in ("core", "project"):
-        lines += [f"### {HEADINGS[group]}", "", _table(root, group)]
+        if table := _table(folders, listings, group):
+            lines += [f"### {HEADINGS[group]}", "", table]
     return "\n".join(lines)
 
 
-def elective_table(root: Path) -> str:
-    """Return the table of electives as Markdown."""
-    return _table(root, "elective")
+def elective_table(root: Path, whole: Path | None = None) -> str:
+    """Return the section with the table of electives as Markdown, or "" if there are none."""
+    table = _table(_folders(root), _listings(root, whole), "elective")
+    if not table:
+        return ""
+    return f"## {HEADINGS['elective']}\n\nThe electives apply the core to other fields.\n\n{table}"
 
 
 def _folders(root: Path) -> dict[str, Path]:
     return {path.parent.name[:2]: path.parent for path in sorted(root.glob("labs/[0-9][0-9]_*/*.ipynb"))}
 
 
-def _table(root: Path, group: str) -> str:
-    listings = {folder: read_listing(folder) for folder in _folders(root).values()}
-    rows = [_row(folder, listing) for folder, listing in listings.items() if listing.group == group]
+def _listings(root: Path, whole: Path | None) -> dict[str, Listing]:
+    """Return the listings of the labs in `root`, with only the prerequisites that `root` has."""
+    present = _folders(root)
+    folders = _folders(whole or root) | present
+    listings = {id: read_listing(folder) for id, folder in folders.items()}
+    _verify(listings)
+    return {id: replace(listings[id], requires=_requires(id, listings, present)) for id in present}
+
+
+def _requires(id: str, listings: Mapping[str, Listing], present: Collection[str]) -> list[str]:
+    """Return a lab's prerequisites. An absent one is replaced by its own nearest ones that are present."""
+    entries = []
+    for choice in listings[id].choices:
+        if available := [lab for lab in choice if lab in present]:
+            entries.append(" or ".join(available))
+    inherited = ancestors(listings, [id]).intersection(present)
+    implied = ancestors(listings, [*inherited, *entries])
+    return entries + sorted(inherited - implied - set(entries))
+
+
+def _table(folders: Mapping[str, Path], listings: Mapping[str, Listing], group: str) -> str:
+    rows = [_row(folders[id], listing) for id, listing in listings.items() if listing.group == group]
+    if not rows:
+        return ""
     return "\n".join(["| lab | what you do | after | hours |", "|---|---|---|---|", *rows, ""])
 
 

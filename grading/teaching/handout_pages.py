@@ -1,0 +1,119 @@
+"""Adapt the course map and the glossary to a handout: its title, and only the labs that it has."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator
+from pathlib import Path
+
+from grading.authoring.course_map import write_map
+from labkit.command.update.cells import mark
+from labkit.notebook.course.folder import lab_folders
+from labkit.notebook.course.settings import read_course_settings
+
+MAP = "README.md"
+GLOSSARY = "GLOSSARY.md"
+NOTICE = "*This page lists the labs that your instructor has handed out so far.*"
+PARTIAL_TEXT = "*Your instructor releases the labs week by week. Those without a link come later.*"
+"""The notice in older handouts, which listed absent labs without their links."""
+
+PASSAGE = re.compile(r"<!-- Only with labs: ([^>]*) -->\n+(.*?)<!-- End of the passage\. -->\n*", re.DOTALL)
+LINK_TO_LAB = re.compile(r"\[([^\]]*)\]\(((?:notes/)?\d\d_[^)#]*)[^)]*\)")
+ITEM = re.compile(r" *(?:\d+\.|[-*|]) ")
+"""The start of a list item or a table row."""
+LAB_COLUMN = re.compile(r"\| (\d\d)[a-z]? \|")
+LINK_FROM_NOTEBOOK = re.compile(r"\]\(\.\./(\d\d_\w+)/")
+MARKUP = re.compile(r"[\\`*_<>\[\]&~#]")
+ORIGIN = re.compile(r"(.*)\n<!-- Adapted from (\w+) to (\w+)\. -->\n", re.DOTALL)
+"""An adapted page ends with the fingerprint of the course's page and the digest of its own text."""
+
+
+def adapt_pages(root: Path, stage: Path) -> None:
+    """Rewrite the pages in `stage`, which is a copy of some or all labs of the course in `root`.
+
+    Store the handout's settings in `stage` first, because they contain the title.
+    """
+    title = read_course_settings(stage).title
+    is_partial = _lab_ids(stage) != _lab_ids(root)
+    pages = (stage / "labs").glob("*.md" if is_partial else MAP)
+    originals = {page: page.read_text(encoding="utf-8") for page in pages}
+    if is_partial:
+        write_map(stage, whole=root)
+    for page, original in originals.items():
+        text = _without_absent_labs(page, _lab_ids(stage)) if is_partial else original
+        if title and page.name == MAP:
+            text = _with_title(text, title)
+        if text != original:
+            origin = f"<!-- Adapted from {page_fingerprint(original)} to {mark(text)}. -->"
+            page.write_text(f"{text}\n{origin}\n", encoding="utf-8")
+
+
+def page_fingerprint(text: str) -> str:
+    """Return a digest that is the same for a page of the course and for its unedited copy in any handout."""
+    adapted = ORIGIN.fullmatch(text)
+    if adapted and mark(adapted[1]) == adapted[3]:
+        return adapted[2]
+    return mark(LINK_TO_LAB.sub(r"\1", text.replace(f"{PARTIAL_TEXT}\n\n", "")))
+
+
+def link_warnings(stage: Path) -> Iterator[str]:
+    """Yield a warning for each link that an instructor has added from a notebook or note to an absent lab."""
+    for path in sorted([*stage.glob("labs/*/*.ipynb"), *stage.glob("labs/notes/*.md")]):
+        text = path.read_text(encoding="utf-8", errors="replace")
+        for folder in sorted(set(LINK_FROM_NOTEBOOK.findall(text))):
+            if not (stage / "labs" / folder).is_dir():
+                yield (
+                    f"Warning: {path.name} links to {folder}, which is not in the handout. "
+                    "Hand out that lab too, or remove the link."
+                )
+
+
+def _lab_ids(course: Path) -> set[str]:
+    return {folder.name[:2] for folder in lab_folders(course)}
+
+
+def _without_absent_labs(page: Path, labs: Collection[str]) -> str:
+    def passage(found: re.Match[str]) -> str:
+        return found[2] if all(id in labs for id in found[1].split()) else ""
+
+    def link(found: re.Match[str]) -> str:
+        return found[1] if _is_dead(found, page) else found[0]
+
+    lines = PASSAGE.sub(passage, page.read_text(encoding="utf-8")).split("\n")
+    if page.name == GLOSSARY:
+        lines = list(_glossary(lines, page, labs))
+    elif page.name == MAP:
+        lines = [line for line in lines if not _offers_absent_lab(line, page)]
+        lines.insert(1, f"\n{NOTICE}")
+    return LINK_TO_LAB.sub(link, "\n".join(lines))
+
+
+def _is_dead(link: re.Match[str], page: Path) -> bool:
+    return not (page.parent / link[2]).exists()
+
+
+def _offers_absent_lab(line: str, page: Path) -> bool:
+    return bool(ITEM.match(line)) and any(_is_dead(link, page) for link in LINK_TO_LAB.finditer(line))
+
+
+def _glossary(lines: list[str], page: Path, labs: Collection[str]) -> Iterator[str]:
+    """Drop the absent labs' identifiers. Keep every definition, because other labs use the terms too."""
+    for line in lines:
+        lab = LAB_COLUMN.match(line)
+        if lab and lab[1] not in labs:
+            continue
+        definition, _, last_column = line.rpartition(" | ")
+        links = list(LINK_TO_LAB.finditer(last_column))
+        if definition and links:
+            present = ", ".join(link[0] for link in links if not _is_dead(link, page))
+            yield f"{definition} | {present} |"
+        else:
+            yield line
+
+
+def _with_title(text: str, title: str) -> str:
+    """Replace the map's heading. The title is shown as it was typed, and not as Markdown or a formula."""
+    escaped = MARKUP.sub(lambda found: f"&#{ord(found[0])};", " ".join(title.split()))
+    escaped = escaped.replace("$", "<span>&#36;</span>")
+    body = text.partition("\n")[2] if text.startswith("# ") else f"\n{text}"
+    return f"# {escaped}: the course map\n{body}"
