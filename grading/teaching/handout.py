@@ -16,7 +16,9 @@ from grading.classroom.hint_policy import HintPolicy
 from grading.classroom.notebooks import notebook_files, read
 from grading.content.course import CourseLab, all_labs, open_lab
 from grading.teaching import handout_kit, withheld_hints
-from grading.teaching.handout_changes import PARTIAL_TEXT, find_changes, lab_ids
+from grading.teaching.handout_changes import find_changes, lab_ids
+from grading.teaching.handout_pages import PARTIAL_TEXT as PARTIAL_TEXT  # released here
+from grading.teaching.handout_pages import adapt_pages, link_warnings
 from grading.teaching.handout_source import (
     Source,
     require_no_conflict,
@@ -76,9 +78,11 @@ def hand_out(
         for name in found.keys() - strays.keys():
             Path(stage, name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(found[name], Path(stage, name))
-        _stage(Path(stage), chosen, exercises, withheld)
+        _stage(Path(stage), chosen, exercises)
         removed = withheld_hints.withhold(Path(stage), chosen.values(), hints)
         about_hints = list(withheld_hints.report(folder, chosen, hints))
+        adapt_pages(root, Path(stage))
+        yield from link_warnings(Path(stage))
         try:
             yield from _publish(Path(stage), folder, source_of(root), hints, replace=replace)
             withheld_hints.require_absent(removed, folder, Path(stage))
@@ -210,21 +214,11 @@ def _tracked_files(root: Path) -> set[str] | None:
     return set(os.fsdecode(listing.stdout).split("\0"))
 
 
-def _stage(
-    stage: Path, labs: Mapping[str, CourseLab], solved: Mapping[str, set[str]], withheld: Collection[str]
-) -> None:
+def _stage(stage: Path, labs: Mapping[str, CourseLab], solved: Mapping[str, set[str]]) -> None:
     """Prepare `stage`, a temporary copy of the course, as the source from which the handout is updated.
 
-    Remove the links to withheld labs and notes, regenerate the notebooks and add the released solutions.
+    Regenerate the notebooks and add the released solutions.
     """
-    targets = "|".join(re.escape(name.removeprefix("labs/")) for name in withheld)
-    for page in (stage / "labs").glob("*.md") if withheld else ():
-        link = rf"\[([^\]]*)\]\((?:{targets})[^)]*\)"
-        text = re.sub(link, r"\1", page.read_text(encoding="utf-8"))
-        # Insert the notice about unreleased labs below the README's title.
-        if page.name == "README.md":
-            text = text.replace("\n\n", f"\n\n{PARTIAL_TEXT}\n\n", 1)
-        page.write_text(text, encoding="utf-8")
     # Regenerate the notebooks, because an instructor working in a Git clone may have typed answers into them.
     for id, lab in labs.items():
         for name, text in lab.notebooks().items():

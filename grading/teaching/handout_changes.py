@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
+from grading.teaching.handout_pages import page_fingerprint
 from grading.teaching.withheld_hints import PLACEHOLDER
 from labkit.command.update.cells import cell_digest, mark
 from labkit.command.update.folder import learners_files
@@ -20,8 +20,6 @@ from labkit.notebook.course.cells import exercise_of, kind_of
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab import HINTS_FILE, WITHHELD_KEY
 
-PARTIAL_TEXT = "*Your instructor releases the labs week by week. Those without a link come later.*"
-LINK_TO_LAB = re.compile(rb"\[([^\]]*)\]\((?:notes/)?\d\d_[^)]*\)")
 DAMAGED_JSON = (ValueError, LookupError, TypeError, AttributeError)
 
 
@@ -81,8 +79,7 @@ def fingerprint(name: str, content: bytes) -> str:
         return mark(" ".join(released_cells(content).values()))
     content = content.replace(b"\r\n", b"\n")
     if name.endswith(".md"):
-        content = content.replace(f"{PARTIAL_TEXT}\n\n".encode(), b"")
-        content = LINK_TO_LAB.sub(rb"\1", content)
+        return page_fingerprint(content.decode(errors="surrogateescape"))
     return mark(content)
 
 
