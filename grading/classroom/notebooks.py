@@ -23,6 +23,7 @@ from grading.classroom.unread_files import NAMES_SHOWN, other_files, unread_file
 from grading.content.course import CourseLab
 from labkit.command.update.cells import cell_digest, cells_of, was_released_as
 from labkit.notebook.course.cells import Cell, exercise_of, kind_of, lab_in, read_notebook, written_in
+from labkit.notebook.course.links import without_links
 from labkit.notebook.program.hand_in_file import unpacked
 
 NOTEBOOKS_MAX = 50
@@ -167,7 +168,7 @@ def own_documents(lab: CourseLab, notebook: Notebook) -> set[str]:
     cells = (cell for cell in notebook.content.cells if lab.project and cell.cell_type == "markdown")
     own = [cell for cell in cells if cell_digest(cell.source) not in lab.ids_by_digest]
     pictures = {data for cell in own for _, data in cell.attachments}
-    return {cell.source.strip() for cell in own} | pictures
+    return ({without_links(cell.source) for cell in own} - {""}) | pictures
 
 
 def _is_displaced(notebook: Notebook, best: Notebook) -> bool:
