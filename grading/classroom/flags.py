@@ -54,6 +54,8 @@ CAUSES = (
 
 Each is a key of ``Verdict.causes``, or (regex, flag template) for an exception in the student's code.
 """
+LOOPING_NODE = re.compile(r"(?<=^time limit: )\S+'s (?=\w+ does not return)")
+"""Matches the node's name, which would give one endless loop a flag for each node that runs it."""
 FLAG_CHARS_MAX = 400
 BREAKPOINT = "has a breakpoint, which was ignored and did not affect the points"
 
@@ -85,6 +87,7 @@ def cause_of(verdict: Verdict) -> str:
         if isinstance(cause, Cause):
             if cause in verdict.causes:
                 text = verdict.causes[cause].partition("\n")[0][:FLAG_CHARS_MAX]
+                text = LOOPING_NODE.sub("", text)
                 return f"{text} Or {EDITED_GIVEN}" if UNDEFINED in text else text
         elif found := re.search(cause[0], verdict.what):
             return cause[1].format(found[1][:FLAG_CHARS_MAX])

@@ -203,7 +203,8 @@ def serve(
         body = node.reply(data[start:], None if now_us == wire.NO_TIME else now_us)
         if late is not None or (stopwatch.ticks and stopwatch.is_over):
             stopwatch.ticks = 0
-            body = node.failure("late", late or _last_error(node.codec.unpack(body)))
+            reason = late or _last_error(node.codec.unpack(body))
+            body = node.failure("late", reason.replace(f"{TooLong.__name__}: ", ""))
         frame, sent = header.pack(len(body), number, 0) + body, 0
         while sent < len(frame):
             sent += os.write(descriptor, frame[sent : sent + wire.READ_BYTES])

@@ -1,0 +1,32 @@
+"""One endless loop gets one flag, however many nodes run it."""
+
+import pytest
+
+from grading.classroom.flags import flags_for
+from grading.classroom.grade import Grading
+from grading.classroom.settings import Settings
+from grading.classroom.submissions import find_submissions
+from labkit.judging.evidence import Cause
+from labkit.judging.verdict import Check, Verdict
+from tests.tiny import copy_course, hand_in
+
+LOOP = '@exercise("90.1", into=Counter)\ndef on_add(self, source, request):\n    while True: pass'
+REASON = "on_message does not return: still running after 2 s of CPU time"
+
+
+def test_the_nodes_share_a_flag():
+    causes = {"1.5": f"time limit: c1's {REASON}", "1.R": f"time limit: c3's {REASON}"}
+    verdicts = [
+        Verdict(Check(id, "title", print), "failed", text, causes={Cause.TIME_LIMIT: text})
+        for id, text in causes.items()
+    ]
+    assert flags_for(verdicts) == [f"1.5, 1.R: time limit: {REASON}"]
+
+
+@pytest.mark.slow
+def test_the_record_names_no_internal_exception(tmp_path):
+    lab = copy_course(tmp_path)
+    hand_in(lab, tmp_path, "ada", ex1=LOOP)
+    record = Grading(Settings(), tmp_path).grade(*find_submissions(tmp_path, [lab]))
+    assert record["flags"] == [f"90.1, 90.E: time limit: {REASON}"]
+    assert "TooLong" not in str(record)
