@@ -20,7 +20,7 @@ from grading.classroom.mark_sheets import Sheets
 from grading.classroom.marks import Marks
 from grading.classroom.policy import Policy
 from grading.classroom.ray_workers import on_ray
-from grading.classroom.record import Record, final_score, has_manual_points, lab_of, without_policy
+from grading.classroom.record import Record, final_score, has_manual_points, is_waived, lab_of, without_policy
 from grading.classroom.report import mark_notes, summary, write_views
 from grading.classroom.results import RunDetails
 from grading.classroom.staleness import Staleness, settings_digest
@@ -52,6 +52,8 @@ class Outcome:
     reports: list[str] = field(default_factory=list)
     """A summary line for each submission whose score or flags changed when the policy was reapplied."""
     unused_marks: list[str] = field(default_factory=list)
+    waived_labs: set[str] = field(default_factory=set)
+    """The submitted labs that the settings leave no points."""
 
 
 class ClassRun:
@@ -121,6 +123,7 @@ class ClassRun:
         for key in [key for key in self.store.history if key[0] == student]:
             record = without_policy(self.store.read(key))
             record.update({"questions": {}, "score": 0.0, "max_score": 0.0, "inputs": "", "origin": {}})
+            record.pop("weights", None)
             self.store.add(record | {"code": [], "flags": ["removed with --forget"]})
 
     def write_tables(self) -> None:
@@ -128,6 +131,7 @@ class ClassRun:
         grading, details = self._worker.grading, self._details
         templates: dict[str, Record] = {}
         write_views(self._counted(self._final_records(), templates), grading.out, grading.settings)
+        details.title = grading.settings.adaptation.title
         details.warnings = self.policy.warnings
         details.unused_marks = list(self._marks.problems())
         self.outcome.unused_marks = [message for _, message in details.unused_marks]
@@ -159,6 +163,8 @@ class ClassRun:
         self._files[location.student, location.assignment] = files
         parts = [self._checks.get(location.lab, ""), files, location.folder.name, str(settings.timezone)]
         parts += [] if location.problem else other_files(location.folder)  # a flag may name them
+        if weights := settings.weights(location.lab):
+            parts.append(repr(weights.encoded()))
         return fingerprints.digest([*parts, settings.secret, repr(options)])
 
     def _needs_grading(self, key: Key, inputs: str, force: bool) -> bool:
@@ -195,14 +201,16 @@ class ClassRun:
         Some records, such as those for stray files, have no maximum score. Such a record is listed only if
         this run found the corresponding file or folder.
         """
-        return bool(record["max_score"]) or (record["student"], record["assignment"]) in self._locations
+        is_here = (record["student"], record["assignment"]) in self._locations
+        return bool(record["max_score"]) or is_waived(record) or is_here
 
     def _final_records(self) -> Iterator[Record]:
         for key in sorted(self.store.history):
             stored = self.store.read(key)
-            if not self._has_row(stored):
+            rescaled = self._staleness.rescaled(stored)
+            if not self._has_row(rescaled):
                 continue
-            record = self._with_policy(self._staleness.rescaled(stored), stored)
+            record = self._with_policy(rescaled, stored)
             is_by_hand = has_manual_points(record) or self._marks.is_marked(lab_of(record), record["student"])
             if is_by_hand and not record["questions"] and not record.get("origin"):
                 record["origin"] = self._identity(record["student"])
@@ -236,6 +244,8 @@ class ClassRun:
             if record["max_score"]:
                 templates[lab_of(record)] = record
             is_here = (record["student"], record["assignment"]) in self._locations
+            if is_here and is_waived(record) and "outdated" not in record:
+                self.outcome.waived_labs.add(lab_of(record))
             self.outcome.rows += 1
             self.outcome.flagged += bool(record["flags"])
             self.outcome.failed += bool(is_here and record.get("failed"))

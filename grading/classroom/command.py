@@ -11,7 +11,7 @@ from grading.classroom.class_run import ClassRun, Outcome
 from grading.classroom.diff import differences
 from grading.classroom.grade import Grading
 from grading.classroom.report import printable
-from grading.classroom.results import note_run, one_student
+from grading.classroom.results import NO_POINTS, note_run, one_student
 from grading.classroom.settings import read_settings, settings_file
 from grading.classroom.store import Store, exclusive_run
 from grading.classroom.submissions import locate
@@ -99,7 +99,8 @@ def _grade(given: argparse.Namespace) -> int:
         run.write_tables()
         marks = (settings.marks_folder, run.sheets) if settings.all_items else None
         note_run(given.out, file, given.submissions, is_complete=not run.outcome.left, marks=marks)
-    for note in (*run.outcome.reports, *run.policy.notes):
+    waived = map(NO_POINTS.format, sorted(run.outcome.waived_labs))
+    for note in (*run.outcome.reports, *run.policy.notes, *waived):
         print(printable(note))
     for problem in run.outcome.unused_marks:
         print(printable(f"! Mark left out: {problem}"))

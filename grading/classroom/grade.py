@@ -27,6 +27,7 @@ from grading.classroom.nbval_cross_check import run_nbval
 from grading.classroom.record import CheckResult, CodeCell, QuestionResult, Record, checks_of
 from grading.classroom.settings import Settings
 from grading.classroom.submissions import Submission
+from grading.classroom.weights import DIGITS
 from grading.classroom.work import Work
 from grading.content.course import CourseLab
 from grading.untrusted.channel import HostFailed
@@ -39,6 +40,7 @@ from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.course.cells import Cell, answered_in, exercise_of, kind_of
 from labkit.notebook.course.document import PROSE_CHARS_MAX, Document
+from labkit.notebook.course.settings import is_settings_note
 from labkit.notebook.program.hand_in_file import LocalResults, kit_version
 from labkit.notebook.program.project_file import embedded_in, embedded_modules, is_embedded
 from labkit.state.text import brief
@@ -68,6 +70,8 @@ class Grading:
         days (penalty-free late days).
         """
         record = self._empty(submission)
+        if "weights" in record and not record["max_score"] and not self.public_only:
+            return record | {"digest": answers_digest(submission)}  # nbval still reports each verdict
         if submission.lab is None or submission.problem:
             return record | {"flags": [*filter(None, [submission.problem, submission.doubt])]}
         try:
@@ -91,11 +95,13 @@ class Grading:
             "labkit": kit_version(),
             "python": platform.python_version(),
             "secret": self.settings.is_secret,
-            "max_score": self._scaled(lab, sum(self._points(lab).values())) if lab else 0.0,
+            "max_score": self.settings.maximum(lab, public_only=self.public_only) if lab else 0.0,
             "score": 0.0,
             "questions": {},
             "flags": [],
         }
+        if lab and (weights := self.settings.weights(lab.id)):
+            record["weights"] = weights.encoded()
         if origin := submission.origin.encoded():
             record["origin"] = origin
         if lab and not submission.handed_in and os.path.lexists(submission.folder / "timestamp.txt"):
@@ -103,7 +109,7 @@ class Grading:
         return record
 
     def _points(self, lab: CourseLab) -> dict[str, float]:
-        return lab.public_points if self.public_only else lab.points
+        return self.settings.weights(lab.id).question_points(lab, public_only=self.public_only)
 
     @cached_property
     def _examiner(self) -> Examiner:
@@ -135,8 +141,8 @@ class Grading:
         if document.figures:
             record = record | {"figures": document.figures}
         if self.nbval:
-            flags += run_nbval(submission, lab, questions, self.out)
-        score = sum(question["points"] for question in questions.values())
+            flags += run_nbval(submission, lab, questions, self.out, self.settings.weights(lab.id))
+        score = self._total(lab, [question["points"] for question in questions.values()])
         return record | {
             "digest": _digest(work),
             "code": list(_own_code(submission, lab)),
@@ -194,12 +200,13 @@ class Grading:
         for check in checks:
             if check["status"] == "passed" and not earns_points:
                 check.update({"points": 0.0, "what": NO_CREDIT})
-        points = sum(check["points"] for check in checks)
-        return {"points": points, "max": sum(check["max"] for check in checks), "checks": checks}
+        points = self._total(lab, [check["points"] for check in checks])
+        most = self._total(lab, [check["max"] for check in checks])
+        return {"points": points, "max": most, "checks": checks}
 
     def _check(self, lab: CourseLab, verdict: Verdict, rank: int) -> CheckResult:
         check = next(check for check in lab.checks if check.name == verdict.check.name)
-        most = self._scaled(lab, check.points)
+        most = self.settings.weights(lab.id).check_points(lab, self.settings.scale(lab.id))[check.name]
         made: CheckResult = {
             "name": check.name, "title": check.title, "public": check.name in lab.public,
             "status": verdict.status, "what": verdict.what, "source": check.source,
@@ -223,8 +230,9 @@ class Grading:
             made["replay"] = f'replay("{check.exercise}", file="{made["file"]}")'
         return made
 
-    def _scaled(self, lab: CourseLab, points: float) -> float:
-        return round(points * self.settings.scale(lab.id), 6)
+    def _total(self, lab: CourseLab, points: Sequence[float]) -> float:
+        """Add up points. Reweighted checks have fractions, whose sum must be exactly the points set."""
+        return round(sum(points), DIGITS) if self.settings.weights(lab.id) else sum(points)
 
 
 def _with_blame(lab: CourseLab, question: str, verdicts: Mapping[str, list[Verdict]]) -> list[Verdict]:
@@ -285,7 +293,8 @@ def _own_prose(submission: Submission, lab: CourseLab) -> Iterator[Cell]:
     """Yield the Markdown and raw cells that the student added or changed."""
     released = {source.strip() for source in lab.released.values()}
     for cell in (cell for cell in submission.cells if cell.cell_type != "code" and not is_embedded(cell)):
-        if cell.source.strip() not in released and cell_digest(cell.source) not in lab.ids_by_digest:
+        is_released = cell.source.strip() in released or cell_digest(cell.source) in lab.ids_by_digest
+        if not (is_released or is_settings_note(cell.source)):
             yield cell
 
 

@@ -17,25 +17,34 @@ from typing import Any
 from xml.etree import ElementTree
 
 from grading.classroom.submissions import Submission
+from grading.classroom.weights import Weights
 from grading.content.course import CourseLab
 
 CELL_TIMEOUT_S = 30
 WHOLE_TIMEOUT_S = 1800
 
 
-def run_nbval(submission: Submission, lab: CourseLab, questions: dict[str, Any], out: Path) -> list[str]:
+def run_nbval(
+    submission: Submission,
+    lab: CourseLab,
+    questions: dict[str, Any],
+    out: Path,
+    weights: Weights | None = None,
+) -> list[str]:
     """Run the notebooks with nbval. Return a flag for each question on which nbval and the grader differ."""
     out = out.resolve()
     table = out / "nbval" / f"{submission.student}-{submission.assignment}.csv"
     table.parent.mkdir(parents=True, exist_ok=True)
     table.unlink(missing_ok=True)
     reports = table.with_suffix(".xml")
+    settings = table.with_suffix(".toml")
+    settings.write_text(_settings_text(weights or Weights()), encoding="utf-8")
     notebooks = [notebook.path.resolve() for notebook in submission.notebooks]
     command = [
         *(sys.executable, "-m", "pytest", "-q", "-p", "grading.nbval_plugin", "--nbval-lax"),
         *("--noconftest", "-p", "no:cacheprovider", "--rootdir", str(out), "-c", "/dev/null"),
         *("--nbval-cell-timeout", str(CELL_TIMEOUT_S), "--points-csv", str(table)),
-        *("--junitxml", str(reports)),
+        *("--junitxml", str(reports), f"--lab-settings={settings}"),
         *("--course", str(lab.lab.root.resolve()), *map(str, notebooks)),
     ]
     try:
@@ -48,11 +57,19 @@ def run_nbval(submission: Submission, lab: CourseLab, questions: dict[str, Any],
         )
     except subprocess.TimeoutExpired:
         return [f"nbval did not finish within {WHOLE_TIMEOUT_S} s"]
+    finally:
+        settings.unlink(missing_ok=True)
     if not table.exists():
         return [f"nbval did not run: {(ran.stdout + ran.stderr).decode(errors='replace')[-300:]}"]
     with table.open(encoding="utf-8", newline="") as file:
         passed = {row["question"]: row["outcome"] == "passed" for row in csv.DictReader(file)}
     return list(_differences(passed, questions, _failing_prerequisites(reports)))
+
+
+def _settings_text(weights: Weights) -> str:
+    """Return a ``course.toml`` with only these weights. The class's file may be on another machine."""
+    points = [f'"{question}" = {value}' for question, value in weights.points.items()]
+    return "\n".join(["[course]", f"optional = {list(weights.optional)}", "[points]", *points])
 
 
 def _failing_prerequisites(reports: Path) -> dict[str, str]:

@@ -24,6 +24,7 @@ from grading.content.course import CourseLab
 from labkit.command.update.cells import cell_digest, cells_of, was_released_as
 from labkit.notebook.course.cells import Cell, exercise_of, kind_of, lab_in, read_notebook, written_in
 from labkit.notebook.course.links import without_links
+from labkit.notebook.course.settings import is_settings_note
 from labkit.notebook.program.hand_in_file import unpacked
 
 NOTEBOOKS_MAX = 50
@@ -129,7 +130,8 @@ def _unanswered(lab: CourseLab, chosen: Sequence[Notebook]) -> Iterator[str]:
     for number, name in enumerate(lab.cells_by_notebook):
         exercises = lab.parts[number].exercises
         is_answered = not answered.isdisjoint(exercises)  # perhaps in another notebook
-        if is_answered or not any(map(lab.points.get, exercises)):
+        has_points = any(map(lab.points.get, lab.parts[number].of_kind("check")))
+        if is_answered or not (exercises and has_points):
             continue
         if number not in submitted:
             missing.append(name)
@@ -168,7 +170,8 @@ def own_documents(lab: CourseLab, notebook: Notebook) -> set[str]:
     cells = (cell for cell in notebook.content.cells if lab.project and cell.cell_type == "markdown")
     own = [cell for cell in cells if cell_digest(cell.source) not in lab.ids_by_digest]
     pictures = {data for cell in own for _, data in cell.attachments}
-    return ({without_links(cell.source) for cell in own} - {""}) | pictures
+    texts = {without_links(cell.source) for cell in own if not is_settings_note(cell.source)}
+    return (texts - {""}) | pictures
 
 
 def _is_displaced(notebook: Notebook, best: Notebook) -> bool:

@@ -16,6 +16,7 @@ from grading.classroom.lateness import Lateness
 from grading.classroom.policy_entries import PER_STUDENT, Entries
 from grading.classroom.policy_flags import adjustment_flags, due_in_lms, may_be_late, submitted_at, time_flags
 from grading.classroom.record import (
+    AdjustmentBasis,
     Record,
     add_policy_flags,
     earned_score,
@@ -75,7 +76,7 @@ class Policy:
             entry = digest([json.dumps(self._entries.adjustment(lab, student), sort_keys=True)])
             basis = previous.get("adjustment_basis") if previous else None
             if not basis or basis["entry"] != entry:
-                basis = {"entry": entry, "score": record["score"], "max_score": record["max_score"]}
+                basis = _basis(entry, record)
             result["adjustment_basis"] = basis
         flags = [
             *time_flags(result, self._settings, due, extension),
@@ -155,6 +156,13 @@ class Policy:
             if late.percent_per_day and could_lose and not self._settings.due(lab):
                 yield f"Warning: [labs.{lab}] has no due date, so late submissions lose nothing."
             yield from self._entries.unused(lab, submissions)
+
+
+def _basis(entry: str, record: Record) -> AdjustmentBasis:
+    basis: AdjustmentBasis = {"entry": entry, "score": record["score"], "max_score": record["max_score"]}
+    if "weights" in record:
+        basis["weights"] = record["weights"]
+    return basis
 
 
 def _with_adjustment(record: Record, adjustment: Adjustment) -> Record:

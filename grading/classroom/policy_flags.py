@@ -113,5 +113,7 @@ def adjustment_flags(record: Record) -> Iterator[str]:
         advice = "to confirm the entry in course.toml, edit its points or its comment"
         if basis.get("max_score", maximum) != maximum:
             yield f"the lab had {basis['max_score']:g} points {when}, and now has {maximum:g}; {advice}"
+        elif basis.get("weights") != record.get("weights"):
+            yield f"the lab had other optional notebooks or [points] {when}; {advice}"
         elif basis["score"] != record["score"]:
             yield f"the checks gave {basis['score']:g} {when}, and now give {record['score']:g}; {advice}"

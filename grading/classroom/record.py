@@ -69,16 +69,24 @@ class Override(TypedDict, total=False):
     comment: str
 
 
-class AdjustmentBasis(TypedDict):
-    """The automatic score and the lab's maximum at the time when manual points were first applied.
+class StoredWeights(TypedDict):
+    """The file names of a lab's optional notebooks, and its entries in ``[points]``."""
 
-    The record is flagged if either changes later. `entry` is a digest of the student's entry in
-    ``course.toml``. When the instructor edits that entry, both values are recorded again.
+    optional: list[str]
+    points: dict[str, float]
+
+
+class AdjustmentBasis(TypedDict):
+    """The automatic score, and the lab's maximum and weights, when manual points were first applied.
+
+    The record is flagged if one changes later. `entry` is a digest of the student's entry in
+    ``course.toml``. When the instructor edits that entry, the values are recorded again.
     """
 
     entry: str
     score: float
     max_score: NotRequired[float]
+    weights: NotRequired[StoredWeights]
 
 
 class ItemResult(TypedDict):
@@ -144,6 +152,7 @@ class Record(PolicyFields):
     failed: NotRequired[bool]
     has_unreadable_time: NotRequired[bool]
     scale: NotRequired[float]
+    weights: NotRequired[StoredWeights]
     digest: NotRequired[str]
     inputs: NotRequired[str]
     checks_digest: NotRequired[str]
@@ -189,6 +198,11 @@ def has_grade(record: Record) -> bool:
     Unreadable submissions and grader errors receive a placeholder score of 0, which is not a grade.
     """
     return not record.get("failed") and (bool(record["questions"]) or has_manual_points(record))
+
+
+def is_waived(record: Record) -> bool:
+    """Return True if a readable submission was not graded, because the settings left its lab no points."""
+    return "weights" in record and not record["max_score"] and bool(record.get("digest"))
 
 
 def without_policy(record: Record) -> Record:

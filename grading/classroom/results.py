@@ -12,7 +12,7 @@ from pathlib import Path
 from grading.classroom.fingerprints import content_of, digest, of_files
 from grading.classroom.identity import Directory, Origin, identifiers
 from grading.classroom.mark_sheets import Sheets
-from grading.classroom.record import Record, lab_of
+from grading.classroom.record import Record, is_waived, lab_of
 from grading.classroom.report import STORE, label, printable, replacing
 from grading.classroom.staleness import CAUSES
 from labkit.notebook.course.lab import CourseError
@@ -20,6 +20,7 @@ from labkit.notebook.course.lab import CourseError
 LAST_RUN = ".last_run.json"
 DETAILS = ".last_run_details.json"
 NAMES_SHOWN = 20
+NO_POINTS = "The settings leave lab {} no points, so it has no grades, feedback or export."
 
 
 @dataclass
@@ -33,6 +34,8 @@ class RunDetails:
     """Records of students who have manual points but no submission. They can still be exported."""
     unused_marks: list[tuple[str, str]] = field(default_factory=list)
     """An (item id, message) pair for each entry in the mark sheets that was left out."""
+    title: str = ""
+    """The course's title, if ``course.toml`` sets one."""
 
     @classmethod
     def read(cls, out: Path) -> RunDetails:
@@ -56,8 +59,11 @@ class RunDetails:
 
     def write(self, out: Path) -> None:
         """Save the details in a grades folder."""
+        details = asdict(self)
+        if not self.title:  # earlier releases reject a file that has this key
+            del details["title"]
         with replacing(out / DETAILS) as file:
-            json.dump(asdict(self), file)
+            json.dump(details, file)
 
 
 def note_run(
@@ -87,7 +93,8 @@ def read_results(out: Path, lab: str = "", students: Sequence[str] = ()) -> list
     """
     submissions = _require_current(out)
     try:
-        every = [record for record in json.loads((out / "grades.json").read_bytes()) if record["max_score"]]
+        stored = json.loads((out / "grades.json").read_bytes())
+        every = list(filter(_counts, stored))
     except FileNotFoundError:
         advice = "Run grade again to finish." if (out / STORE).exists() else "Name the --out folder of grade."
         raise CourseError(f"{out} has no grades.json. {advice}") from None
@@ -95,7 +102,7 @@ def read_results(out: Path, lab: str = "", students: Sequence[str] = ()) -> list
         raise CourseError(f"{out / 'grades.json'} cannot be read ({error}). Run grade again.") from error
     records = [record for record in every if not lab or lab_of(record) == lab.zfill(2)]
     if not records:
-        raise CourseError(f"{out} has no grades{f' for lab {lab}' if lab else ''}.")
+        raise CourseError(_no_grades(out, lab, stored))
     chosen = {one_student(students_of(records), text) for text in students}
     stale = [*_outdated([record for record in records if not chosen or record["student"] in chosen])]
     if submissions:
@@ -108,6 +115,17 @@ def read_results(out: Path, lab: str = "", students: Sequence[str] = ()) -> list
         )
         raise CourseError("\n".join([*map(printable, stale[:NAMES_SHOWN]), *more, advice]))
     return records
+
+
+def _counts(record: Record) -> bool:
+    """Whether the record has a maximum score, or may get one when it is graded with the current settings."""
+    return bool(record["max_score"]) or (is_waived(record) and "outdated" in record)
+
+
+def _no_grades(out: Path, lab: str, records: Sequence[Record]) -> str:
+    problem = f"{out} has no grades for lab {lab}." if lab else f"{out} has no grades."
+    waived = {lab_of(record) for record in records if is_waived(record)}
+    return " ".join([problem, *map(NO_POINTS.format, sorted(waived))])
 
 
 def differing(records: Sequence[Record], describe: Callable[[Record], str]) -> Iterator[tuple[str, str]]:

@@ -1,7 +1,7 @@
 """Parse and validate ``course.toml``.
 
 The file configures the secret for random seeds, due dates, the late policy, manual adjustments, items that
-are marked by hand, time limits, hints and the roster.
+are marked by hand, time limits, hints, the roster, and the course's title, optional notebooks and points.
 """
 
 from __future__ import annotations
@@ -21,11 +21,13 @@ from pathlib import Path
 from typing import Any, TypedDict
 from zoneinfo import ZoneInfo
 
+from grading.classroom.adaptation import Adaptation, parse_adaptation
 from grading.classroom.hint_policy import SETTING, HintPolicy
 from grading.classroom.lateness import LatePolicy
 from grading.classroom.names import words
 from grading.classroom.record import Override
-from grading.content.course import all_labs, open_lab, sources_of
+from grading.classroom.weights import Weights
+from grading.content.course import CourseLab, all_labs, open_lab, sources_of
 from grading.untrusted.limits import Limits
 from labkit.notebook.course.lab import PACKED, CourseError
 
@@ -33,6 +35,13 @@ NO_SECRET = b"this course has no secret"
 MARKS = "marks"
 LATE = ("none", "zero")
 TOML_ADVICE = "Each [table] and each key may appear only once, and strings need quotes."
+PLACES = {
+    "title": "the course's title belongs in [course]",
+    "optional": "optional notebooks belong in [course]",
+    "points": "a question's points belong in [points]",
+}
+ABOUT_HINTS = re.compile(rb"(?i)hint|handout|with+[eo]ld")
+ABOUT_ADAPTATION = re.compile(rb"""(?i)^\W*(cours|title|option|point|\d+\.\w+["']?\s*=(?!\s*{))""")
 ASSUMED_UTC = timezone(timedelta(0), "UTC")
 """The default time zone of due dates. Compare with ``is`` to distinguish it from a configured UTC."""
 
@@ -74,6 +83,7 @@ class Settings:
     hints: HintPolicy = field(default_factory=HintPolicy, compare=False)
     marks_folder: Path = field(default=Path(MARKS), compare=False)
     roster: Path | None = field(default=None, compare=False)
+    adaptation: Adaptation = field(default_factory=Adaptation, hash=False)
 
     def __post_init__(self) -> None:
         if self.late == "zero":
@@ -91,6 +101,14 @@ class Settings:
     def scale(self, lab: str) -> float:
         """Return the factor by which a lab's points are multiplied."""
         return float(dict(self.labs).get(lab, {}).get("scale", 1))
+
+    def weights(self, lab: str) -> Weights:
+        """Return a lab's optional notebooks and reweighted questions."""
+        return self.adaptation.weights(lab)
+
+    def maximum(self, lab: CourseLab, *, public_only: bool = False) -> float:
+        """Return a lab's maximum score, with its weights and its scale."""
+        return self.weights(lab.id).maximum(lab, self.scale(lab.id), public_only=public_only)
 
     def due(self, lab: str) -> datetime | None:
         """Return a lab's due date, or None."""
@@ -123,7 +141,7 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
     path = file or settings_file(root)
     try:
         raw = tomllib.loads(path.read_text(encoding="utf-8-sig")) if file or path.exists() else {}
-        _table("the file", raw, ("grading", "late", "limits", "handout", "labs"))
+        _table("the file", raw, ("grading", "late", "limits", "handout", "labs", "course", "points"))
         grading = _table("[grading]", raw.get("grading", {}), ("secret", "late", "timezone", "roster"))
         late = grading.get("late", "none")
         secret, roster = _file_name(grading, "secret"), _file_name(grading, "roster")
@@ -131,8 +149,7 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
             raise ValueError(f'late is {late!r}; use "none", "zero", or a [late] table with percent_per_day')
         zone, policy = _timezone(grading.get("timezone")), _late_policy(raw.get("late", {}), grading)
         labs = _labs(raw.get("labs", {}), all_labs(root), zone or ASSUMED_UTC)
-        for id, about in labs:
-            _require_questions(root, id, about)
+        adaptation = _adaptation(root, raw, dict(labs))
         limits = _limits(raw.get("limits", {}))
         handout = _table("[handout]", raw.get("handout", {}), (SETTING,))
         hints = HintPolicy(handout.get(SETTING), {id: one[SETTING] for id, one in labs if SETTING in one})
@@ -148,7 +165,17 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
     secret_file = seed_file or (secret_path if secret_path.is_file() else None)
     roster_file = _beside(root, path, roster) if roster else None
     return Settings(
-        _secret(secret_file), late, labs, limits, secret_file, policy, zone, hints, marks, roster_file
+        _secret(secret_file),
+        late,
+        labs,
+        limits,
+        secret_file,
+        policy,
+        zone,
+        hints,
+        marks,
+        roster_file,
+        adaptation,
     )
 
 
@@ -177,20 +204,37 @@ def read_hint_policy(root: Path, file: Path | None = None) -> HintPolicy:
     try:
         return read_settings(root, Path(os.devnull), file).hints
     except CourseError as error:
-        if _may_have_hint_policy(file or settings_file(root)):
+        if _mentions(file or settings_file(root), ABOUT_HINTS):
             raise
         print(f"Warning: {error}", file=sys.stderr)
         return HintPolicy()
 
 
-def _may_have_hint_policy(path: Path) -> bool:
+def read_adaptation(root: Path, file: Path | None = None) -> Adaptation | None:
+    """Read the title, optional notebooks and points, for a command that needs no other settings.
+
+    Return None if there is no usable file, or only the clone's default file, without these settings.
+    Raises CourseError if an invalid file appears to have them.
+    """
+    path = file or settings_file(root)
+    try:
+        adaptation = read_settings(root, Path(os.devnull), file).adaptation
+    except CourseError:
+        if _mentions(path, ABOUT_ADAPTATION):
+            raise
+        return None
+    is_of_class = bool(file) or (path.exists() and path != sources_of(root) / "course.toml")
+    return adaptation if adaptation or is_of_class else None
+
+
+def _mentions(path: Path, pattern: re.Pattern[bytes]) -> bool:
     try:
         # Drop zero bytes, so that the search below also works on a file saved as UTF-16.
         content = path.read_bytes().replace(b"\0", b"")
     except OSError:
         return True
     lines = (line for line in content.splitlines() if not line.lstrip().startswith(b"#"))
-    return any(re.search(rb"(?i)hint|handout|with+[eo]ld", line) for line in lines)
+    return any(pattern.search(line) for line in lines)
 
 
 def settings_file(root: Path) -> Path:
@@ -220,6 +264,7 @@ def _table(name: str, table: Any, keys: Collection[str] | None = None) -> dict[s
         if keys and key not in keys:
             similar = difflib.get_close_matches(key.lower(), keys, 1)
             advice = f"did you mean {similar[0]!r}?" if similar else f"its keys are {', '.join(keys)}"
+            advice = PLACES.get(key, advice)
             raise ValueError(f"{name} has the unknown key {key!r}; {advice}")
     return table
 
@@ -334,15 +379,37 @@ def _validate_manual_points(where: str, entry: dict[str, Any]) -> None:
         raise ValueError(f"{where} has a comment that is not a string; put it in quotes")
 
 
-def _require_questions(root: Path, lab: str, about: dict[str, Any]) -> None:
+def _adaptation(root: Path, raw: dict[str, Any], labs: dict[str, dict[str, Any]]) -> Adaptation:
+    """Parse ``[course]`` and ``[points]``, and validate each lab's manual points against them."""
+    course = _table("[course]", raw.get("course", {}), ("title", "optional"))
+    scales = {id: about.get("scale", 1) for id, about in labs.items()}
+    adaptation = parse_adaptation(root, course, _table("[points]", raw.get("points", {})), scales)
+    for id, about in labs.items():
+        weights = adaptation.weights(id)
+        manual = [key for key in ("items", "adjustments") if about.get(key)]
+        if weights and manual and not weights.maximum(open_lab(id, root)):
+            raise ValueError(
+                f"lab {id} has no points left, so it gets no grades, and [labs.{id}.{manual[0]}] would be "
+                "ignored; remove that table, or keep the points of one question"
+            )
+        _require_questions(root, id, about, weights)
+    return adaptation
+
+
+def _require_questions(root: Path, lab: str, about: dict[str, Any], weights: Weights) -> None:
     """Raise ValueError if a manual override names an unknown question or its points are out of range."""
     entries = {
         name: one["questions"] for name, one in about.get("adjustments", {}).items() if "questions" in one
     }
-    points = open_lab(lab, root).points if entries else {}
+    if not entries:
+        return
+    original = open_lab(lab, root)
+    points = weights.question_points(original)
     for student, overrides in entries.items():
         for question, override in overrides.items():
             where = f"question {question} of {student!r} in [labs.{lab}.adjustments]"
+            if question in original.points.keys() - points.keys():
+                raise ValueError(f"{where} is in an optional notebook, which is not graded; remove the entry")
             if question not in points:
                 raise ValueError(f"{where} does not exist; the lab has {', '.join(points)}")
             maximum = round(points[question] * about.get("scale", 1), 6)

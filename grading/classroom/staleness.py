@@ -7,12 +7,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from grading.classroom import fingerprints
-from grading.classroom.record import Record, add_policy_flags, lab_of
+from grading.classroom.record import Record, add_policy_flags, is_waived, lab_of
 from grading.classroom.settings import Settings
 from grading.content.course import all_labs, open_lab
 
 SCALE, SETTINGS, CHECKS = "scale", "settings", "checks"
+WEIGHTS = "weights"
 CAUSES = {
+    WEIGHTS: "other optional notebooks or [points]",
     SCALE: "another scale",
     SETTINGS: "another secret, time zone or limits",
     CHECKS: "another version of the checks, of the grader or of Python",
@@ -40,19 +42,28 @@ class Staleness:
     def rescaled(self, record: Record) -> Record:
         """Update the maximum score of a record that has no graded questions. This needs no regrade."""
         lab = lab_of(record)
-        if record["questions"] or not self._has_other_scale(record) or not (maximum := self._maximum(lab)):
+        if record["questions"] or is_waived(record) or not self._changed_points(record):
             return record
-        return record | {"max_score": maximum, "scale": self.settings.scale(lab)}
+        maximum = self._maximum(lab)
+        weights = self.settings.weights(lab)
+        if maximum is None or not (maximum or weights):
+            return record
+        result = record | {"max_score": maximum, "scale": self.settings.scale(lab)}
+        result.pop("weights", None)
+        if weights:
+            result["weights"] = weights.encoded()
+        return result
 
     def mark(self, record: Record, previous: Record, *, is_present: bool) -> None:
         """If the record is stale, add a warning and set its "outdated" field, which blocks its export.
 
-        A changed scale always blocks the export. Other changes also block it, with two exceptions. The first
+        A changed scale or weight always blocks the export. Other changes do, with two exceptions. The first
         is a record that predates the "settings_digest" field. The second is a missing submission
         (`is_present` is False) for a lab in this run. `previous` is the last stored version of the record.
         """
         lab = lab_of(record)
-        causes = [SCALE] if self._has_other_scale(record) else []
+        causes = self._changed_points(record)
+        has_other_points = bool(causes)
         current = settings_digest(self.settings)
         if record["questions"] and record.get("settings_digest", current) != current:
             causes.append(SETTINGS)
@@ -64,8 +75,19 @@ class Staleness:
             return
         add_policy_flags(record, [f"it was graded with {CAUSES[causes[0]]}; grade it again"])
         can_be_regraded = is_present or lab not in self.checks
-        if SCALE in causes or (can_be_regraded and "settings_digest" in record):
+        if has_other_points or (can_be_regraded and "settings_digest" in record):
             record["outdated"] = causes
+
+    def _changed_points(self, record: Record) -> list[str]:
+        if self._has_other_weights(record):
+            return [WEIGHTS]
+        return [SCALE] if self._has_other_scale(record) else []
+
+    def _has_other_weights(self, record: Record) -> bool:
+        if not (record["max_score"] or "weights" in record):
+            return False
+        weights = self.settings.weights(lab_of(record))
+        return record.get("weights") != (weights.encoded() if weights else None)
 
     def _has_other_scale(self, record: Record) -> bool:
         lab = lab_of(record)
@@ -80,6 +102,5 @@ class Staleness:
     def _maximum(self, lab: str) -> float | None:
         if lab not in self._totals:
             is_known = lab in all_labs(self.root)
-            self._totals[lab] = sum(open_lab(lab, self.root).points.values()) if is_known else None
-        total = self._totals[lab]
-        return None if total is None else round(total * self.settings.scale(lab), 6)
+            self._totals[lab] = self.settings.maximum(open_lab(lab, self.root)) if is_known else None
+        return self._totals[lab]

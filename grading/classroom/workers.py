@@ -44,7 +44,7 @@ class Worker:
     def lab(self, id: str) -> CourseLab:
         """Return the lab with this id, loading it on first use."""
         if id not in self._labs:
-            self._labs[id] = open_lab(id, self.root)
+            self._labs[id] = self.grading.settings.weights(id).apply(open_lab(id, self.root))
         return self._labs[id]
 
     def grade(self, location: Location) -> Record:

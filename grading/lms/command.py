@@ -8,7 +8,7 @@ from typing import Any
 
 from grading.classroom.record import Record, has_grade, item_record, lab_of
 from grading.classroom.report import printable
-from grading.classroom.results import RunDetails, read_results
+from grading.classroom.results import NO_POINTS, RunDetails, read_results
 from grading.classroom.settings import read_settings, settings_file
 from grading.classroom.tables import write_table
 from grading.content.course import open_lab
@@ -148,10 +148,12 @@ def _autograder(given: argparse.Namespace) -> int:
     if not 1 <= given.timeout <= TIMEOUT_MAX:
         raise CourseError(f"--timeout is {given.timeout}, but Gradescope allows 1 to {TIMEOUT_MAX} minutes.")
     lab, settings = open_lab(given.lab, given.root), read_settings(given.root, file=given.settings)
+    points = settings.maximum(lab)
+    if settings.weights(lab.id) and not points:
+        raise CourseError(NO_POINTS.format(lab.id))
     archive = write_autograder(
         lab, settings, given.settings or settings_file(given.root), given.to, given.budget, given.timeout
     )
-    points = sum(lab.points.values()) * settings.scale(lab.id)
     print(f"Upload {archive.name}, and set the autograder points to {points:g}.")
     print(
         f"In Gradescope's autograder settings, choose a timeout of {given.timeout} minutes or more, "

@@ -36,9 +36,11 @@ class Judge:
             return self.grading.grade(submission)
 
 
-def new_judge(course: Path, host: str, budget: str, submissions: Sequence[Path], scratch: Path) -> Judge:
+def new_judge(
+    course: Path, host: str, budget: str, submissions: Sequence[Path], scratch: Path, file: Path | None = None
+) -> Judge:
     """Read the settings as ``grade`` does. Raises CourseError if they or `host` cannot be used."""
-    settings = read_settings(course)
+    settings = read_settings(course, file=file)
     try:
         if host == "sandbox":
             sandbox.require()

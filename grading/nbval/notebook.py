@@ -10,7 +10,9 @@ from pathlib import Path
 import pytest
 
 from grading.authoring.execute import course_copy, environment, hide_installed_solutions
+from grading.classroom.adaptation import Adaptation
 from grading.classroom.notebooks import Notebook, read
+from grading.classroom.settings import read_adaptation
 from grading.classroom.work import Work
 from grading.content.course import CourseLab, open_lab
 from labkit.command.nbval_notebook import (
@@ -100,6 +102,16 @@ class LabNotebook(CourseNotebook):
         return self._folder
 
 
+def settings_path(config: pytest.Config) -> Path | None:
+    """Return the file that ``--lab-settings`` names, if any."""
+    return Path(config.option.lab_settings) if config.option.lab_settings else None
+
+
+def adaptation_of(config: pytest.Config) -> Adaptation:
+    """Read the optional notebooks and points that apply to this run. Raises CourseError."""
+    return read_adaptation(Path(config.option.course).absolute(), settings_path(config)) or Adaptation()
+
+
 def collector(path: Path, parent: pytest.Collector, course: Path) -> pytest.File | None:
     """Return a collector if the notebook contains course cells or is in a submission folder, else None.
 
@@ -109,7 +121,7 @@ def collector(path: Path, parent: pytest.Collector, course: Path) -> pytest.File
         id = lab_in(read_notebook(path))
         if id is None and not (id := _lab_of_folder(path, course)):
             return None
-        lab = open_lab(id, course)
+        lab = adaptation_of(parent.config).weights(id).apply(open_lab(id, course))
         submitted = read(lab, path.resolve())
     except (ValueError, CourseError) as error:
         unreadable: UnreadableNotebook = UnreadableNotebook.from_parent(parent, path=path)

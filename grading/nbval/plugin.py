@@ -57,6 +57,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--lab-host", default="sandbox", choices=HOSTS, help="where the judge runs submitted code (sandbox)"
     )
+    group.addoption("--lab-settings", metavar="FILE", help="the course.toml to use")
     group.addoption("--only-lab", default="", metavar="LAB", help="grade only this lab, such as 01")
     group.addoption("--students-csv", metavar="FILE", help="write a table with a row for each student")
     group.addoption(
@@ -191,6 +192,12 @@ def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> Gen
 def _notes(plan: Plan) -> Iterator[str]:
     if plan.unowned:
         yield f"These files were not read, and are in no student's folder: {listed(plan.unowned)}"
+    for id in sorted(set[str]().union(*(student.lab_ids for student in plan.students))):
+        weights = plan.adaptation.weights(id)
+        if weights.optional:
+            yield f"Optional, and not run: {', '.join(weights.optional)}"
+        if weights.points:
+            yield f"These questions have the public share of their [points]: {', '.join(weights.points)}"
     if plan.judge is None:
         yield ALL_OR_NOTHING
     elif not plan.judge.grading.settings.is_secret:

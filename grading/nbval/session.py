@@ -11,11 +11,12 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
+from grading.classroom.adaptation import Adaptation
 from grading.classroom.report import printable
 from grading.content.course import CourseLab, all_labs, open_lab
 from grading.nbval.files import GRADABLE_SUFFIXES, paths_below
 from grading.nbval.judge import Judge, JudgedLab, new_judge
-from grading.nbval.notebook import lab_notebook
+from grading.nbval.notebook import adaptation_of, lab_notebook, settings_path
 from grading.nbval.students import ClassFolder, Student, find_students, lab_of
 from grading.nbval.submissions import LabWork, StudentWork, read_work
 from labkit.command.nbval_notebook import UnreadableNotebook
@@ -36,6 +37,7 @@ class Plan:
     with_problems: list[StudentWork] = field(default_factory=list)
     """The students whose problems are reported as a failing test."""
     judge: Judge | None = None
+    adaptation: Adaptation = field(default_factory=Adaptation)
 
 
 def argument_path(config: pytest.Config, argument: str) -> Path:
@@ -63,10 +65,14 @@ def make_plan(config: pytest.Config) -> Plan:
 
     scratch = TemporaryDirectory(prefix="labkit-nbval-")
     config.add_cleanup(scratch.cleanup)
-    plan = Plan(folder.root, unowned=folder.unowned, claimed=claimed)
+    plan = Plan(folder.root, unowned=folder.unowned, claimed=claimed, adaptation=adaptation_of(config))
+    for id, weights in plan.adaptation.labs.items():
+        labs[id] = weights.apply(labs[id])
     if option.lab_judge:
         budget = option.lab_budget or "hidden"
-        plan.judge = new_judge(course, option.lab_host, budget, arguments, Path(scratch.name))
+        plan.judge = new_judge(
+            course, option.lab_host, budget, arguments, Path(scratch.name), settings_path(config)
+        )
         plan.claimed.update(arguments)
     for student in folder.students:
         work = read_work(folder, student, labs, only, Path(scratch.name))
@@ -146,7 +152,10 @@ class Collectors:
             yield unreadable
 
     def _of_lab(self, work: LabWork) -> Iterator[pytest.Collector]:
+        optional = self._plan.adaptation.weights(work.lab.id).optional
         for submitted in work.submission.notebooks:
+            if submitted.number in map(work.lab.number_of, optional):
+                continue
             path = work.path_of(submitted)
             notebook = lab_notebook(work.lab, submitted, self._session, path, self._id(path))
             notebook.student, notebook.label = work.submission.student, work.label(path.name)

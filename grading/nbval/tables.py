@@ -65,7 +65,8 @@ def _row(plan: Plan, student: StudentWork, earned: Mapping[str, float], run_flag
 
 def _unchecked_notebooks(work: LabWork, earned: Mapping[str, float]) -> str:
     """Name the missing notebooks that have no flag yet, because their answers are in another notebook."""
-    unchecked = [id for id in work.lab.public_points if id not in earned and not work.notebook_for(id)]
+    with_points = [id for id, points in work.lab.public_points.items() if points]
+    unchecked = [id for id in with_points if id not in earned and not work.notebook_for(id)]
     names = [name for name in map(work.file_name_for, unchecked) if name not in work.submission.doubt]
     if not names or work.submission.problem:
         return ""
@@ -73,8 +74,9 @@ def _unchecked_notebooks(work: LabWork, earned: Mapping[str, float]) -> str:
 
 
 def _maximum(plan: Plan, lab: CourseLab) -> float:
-    scale = plan.judge.grading.settings.scale(lab.id) if plan.judge else 1
-    return sum(lab.public_points.values()) * scale
+    if plan.judge:
+        return plan.judge.grading.settings.maximum(lab, public_only=True)
+    return sum(lab.public_points.values())
 
 
 def in_order(results: list[Points]) -> list[Points]:

@@ -62,7 +62,7 @@ class Question:
 
 
 def write_pages(
-    records: Sequence[Record], folder: Path, names: Mapping[str, str] | None = None
+    records: Sequence[Record], folder: Path, names: Mapping[str, str] | None = None, title: str = ""
 ) -> dict[str, Path]:
     """Write ``STUDENT.html`` for each student in `records`, and return the paths keyed by student."""
     by_student: dict[str, list[Record]] = {}
@@ -70,7 +70,7 @@ def write_pages(
         by_student.setdefault(record["student"], []).append(record)
     for student, own in by_student.items():
         with replacing(folder / f"{student}.html") as file:
-            file.write(page(own, (names or {}).get(student, "")))
+            file.write(page(own, (names or {}).get(student, ""), title))
     return {student: folder / f"{student}.html" for student in by_student}
 
 
@@ -84,12 +84,12 @@ def write_archive(records: Sequence[Record], pages: dict[str, Path], path: Path)
             archive.write(source, record.get("origin", {}).get("return_as") or source.name)
 
 
-def page(records: Sequence[Record], name: str = "") -> str:
-    """Render one student's feedback page."""
+def page(records: Sequence[Record], name: str = "", title: str = "") -> str:
+    """Render one student's feedback page. `title` is that of the course."""
     labs = [_lab(for_student(record)) for record in records]
     style = "".join(map(stylesheet, ("base", "report", "replicas")))
     name = name or _own_name(records[0])
-    return render("feedback.html", name=name, labs=labs, report_style=style)
+    return render("feedback.html", name=name, labs=labs, report_style=style, course=title)
 
 
 def display_names(records: Sequence[Record], roster: Roster | None) -> dict[str, str]:

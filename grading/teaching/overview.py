@@ -63,12 +63,13 @@ def page(
     roster: Roster | None,
     warnings: Sequence[str] = (),
     linked: Collection[str] = (),
+    title: str = "",
 ) -> str:
     """Render the overview, with a section per lab. `linked` lists the students who have a feedback page."""
     assignments = sorted({record["assignment"] for record in records})
     names = display_names(records, roster)
     labs = [_lab(name, records, roster, names, linked) for name in assignments]
-    return render("overview.html", labs=labs, has_roster=roster is not None, warnings=warnings)
+    return render("overview.html", labs=labs, has_roster=roster is not None, warnings=warnings, course=title)
 
 
 def _lab(

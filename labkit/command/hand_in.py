@@ -105,10 +105,12 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     passed = 0
     try:
         for copy in copies:
-            print(copy.name, flush=True)
+            _announce(notebooks, copy.name)
+            if copy.name in notebooks.settings.optional:
+                continue
             notebook = _as_graded(lab, copies, copy)
             count, warnings = _check(
-                lab, notebook, copy, notebooks.questions[copy.name], budget, results[copy.name]
+                lab, notebook, copy, notebooks.graded(copy.name), budget, results[copy.name]
             )
             warnings = list(dict.fromkeys([*warnings, *given_edits, *notebook.portability_warnings()]))
             _warn(warnings)
@@ -117,12 +119,26 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     finally:  # also record the results of an interrupted run
         with suppress(CourseError):  # the file is valid without them
             _write(lab, copies, target, results)
-    total = sum(map(len, notebooks.questions.values()))
+    total = sum(map(len, map(notebooks.graded, notebooks.questions)))
+    if not total:
+        print("\nNothing in this lab is graded.")
+        return 0
     print(f"\n{passed} of {total} pass the public checks. The grader also runs hidden checks.")
     if RUNNING > OLDEST and not is_blank:
         print(NEWER_PYTHON)
     print(_no_work(work, target) if is_blank else _next_step(target, len(notebooks.warnings)))
     return int(passed < total)
+
+
+def _announce(notebooks: LabNotebooks, name: str) -> None:
+    """Print the heading of a notebook's results, and say what is not checked because it is not graded."""
+    ungraded = [id for id in notebooks.questions[name] if id not in notebooks.graded(name)]
+    note = ""
+    if name in notebooks.settings.optional:
+        note = " (optional, so not checked or graded)"
+    elif ungraded:
+        note = f" (worth 0 points, so not checked: {', '.join(ungraded)})"
+    print(name + note, flush=True)
 
 
 def _outdated(work: WorkFolder) -> list[str]:

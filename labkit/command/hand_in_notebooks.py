@@ -23,8 +23,9 @@ from labkit.notebook.course.cells import (
     written_in,
 )
 from labkit.notebook.course.document import Document
-from labkit.notebook.course.lab import CourseError, Lab, installed_course, load_lab
+from labkit.notebook.course.lab import CourseError, Lab, course_around, installed_course, load_lab
 from labkit.notebook.course.merge_conflicts import versions
+from labkit.notebook.course.settings import CourseSettings, is_settings_note, read_course_settings
 from labkit.notebook.program.project import Code, project_of
 from labkit.notebook.program.project_file import is_embedded, saved_code, with_embedded
 
@@ -98,6 +99,21 @@ class LabNotebooks:
             for name, one in sorted(history.items())
         }
         """Maps each notebook's original file name to the ids of its checks, such as "9.1" or "9.E"."""
+        self.settings = self._read_settings()
+
+    def _read_settings(self) -> CourseSettings:
+        course = course_around(self.lab.folder) if self.lab.is_standalone else None
+        try:
+            return read_course_settings(course or self.lab.root)
+        except CourseError as error:
+            self.warnings.append(f"{error} Until then, every notebook is treated as required.")
+            return CourseSettings()
+
+    def graded(self, name: str) -> list[str]:
+        """Return a notebook's questions, except those that the instructor made optional or gave 0 points."""
+        if name in self.settings.optional:
+            return []
+        return [id for id in self.questions[name] if self.settings.points.get(id) != 0]
 
     def choose(self, named: Sequence[Path], current: Path | None) -> list[Copy]:
         """Choose one file for each of the lab's notebooks.
@@ -111,19 +127,21 @@ class LabNotebooks:
         paths = [*filter(None, [current]), *sorted(self.folder.glob("[!.]*.ipynb"))]
         found = list(self._readable(dict.fromkeys(Path(os.path.realpath(path)) for path in paths)))
         chosen = []
-        for name, questions in self.questions.items():
+        for name in self.questions:
             copies = [one for one in found if one.name == name]
             if best := next((one for one in wanted if one.name == name), None) or self._best(copies, current):
                 chosen.append(best)
-            elif questions:
+            elif questions := self.graded(name):
                 self.warnings.append(self._absence(name, ", ".join(questions)))
+        if not (chosen or self.warnings):
+            self.warnings.append(f"{self.folder} has no notebook of lab {self.lab.id}.")
         return chosen
 
     def document(self, copies: Iterable[Copy]) -> Document:
         """Return the text and figures that the student added to `copies`, as the marker will get them."""
         texts = (cell for copy in copies for cell in copy.cells if cell.cell_type != "code")
         own = (cell for cell in texts if cell_digest(cell.source) not in self._ids)
-        return Document(cell for cell in own if not is_embedded(cell))
+        return Document(cell for cell in own if not (is_embedded(cell) or is_settings_note(cell.source)))
 
     def _absence(self, name: str, questions: str) -> str:
         if name in self._unreadable:

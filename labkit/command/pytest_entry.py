@@ -27,6 +27,7 @@ OPTIONS_WITH_VALUES = (
     "--lab-budget",
     "--only-lab",
     "--points-csv",
+    "--lab-settings",
     "--students-csv",
 )
 GRADER_OPTIONS = ("--lab-judge", *OPTIONS_WITH_VALUES)

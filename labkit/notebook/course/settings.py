@@ -12,6 +12,7 @@ from labkit.notebook.course.lab import CourseError
 
 SETTINGS_FILE = Path("labs", ".settings.json")
 """``handout`` writes this file from ``course.toml``. Updates deliver it like any other file of the course."""
+NOTE_PREFIX = "> **Set by your instructor:** "
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,7 +24,7 @@ class CourseSettings:
     optional: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """Maps the file name of each optional, ungraded notebook to the ids of its questions."""
     points: Mapping[str, float] = field(default_factory=dict)
-    """The points of the questions that the instructor has reweighted, by id. They may be 0."""
+    """The points of the questions that the instructor has reweighted, as graded. They may be 0."""
 
     @property
     def optional_questions(self) -> frozenset[str]:
@@ -48,6 +49,11 @@ def read_course_settings(course: Path) -> CourseSettings:
             f"{path} is damaged or unreadable. Delete it, then update the course from the handout."
         ) from error
     return settings
+
+
+def is_settings_note(source: str) -> bool:
+    """Whether a cell is one that ``handout`` added to state a setting, rather than the student's own text."""
+    return source.startswith(NOTE_PREFIX) and "\n" not in source.strip()
 
 
 def _validate(settings: CourseSettings) -> None:

@@ -224,3 +224,23 @@ def test_saved_outputs_are_compared_unless_they_vary_by_design(tmp_path):
     result = run(tmp_path, mode="--nbval")
     assert result.totals == {"ada": "60"}
     assert re.findall(r"(?m)^FAILED \S+::(\w+)", result.text) == ["chart"], result.text
+
+
+@pytest.mark.parametrize("scorer", [(), JUDGE], ids=["kernel", "judge"])
+def test_a_reweighted_question_has_the_public_share_of_its_points(lab, tmp_path, scorer):
+    hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE)
+    (tmp_path / "course.toml").write_text("[points]\n90.1 = 10\n90.2 = 0")
+    assert run(tmp_path, *scorer).rows["ada"] == {
+        "student": "ada", "name": "", "90.1": "6.666667", "90.2": "0", "90.E": "2",
+        "total": "8.666667", "max_points": "8.666667", "flags": "",
+    }  # fmt: skip
+
+
+@pytest.mark.parametrize("scorer", [(), JUDGE], ids=["kernel", "judge"])
+def test_an_optional_notebook_is_neither_run_nor_flagged(lab, tmp_path, scorer):
+    hand_in(lab, tmp_path, "ada", "1 / 0")
+    (tmp_path / "other.toml").write_text('[course]\noptional = ["90"]')
+    result = run(tmp_path, *scorer, "--lab-settings", "other.toml")
+    assert result.status == pytest.ExitCode.NO_TESTS_COLLECTED
+    assert "Optional, and not run: 90_tiny.ipynb\n" in result.text
+    assert "  ! " not in result.text

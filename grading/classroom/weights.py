@@ -1,0 +1,90 @@
+"""Apply an instructor's optional notebooks and points to a lab's checks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from grading.classroom.record import StoredWeights
+from grading.content.course import CourseLab
+from labkit.judging.verdict import Check
+
+DIGITS = 6
+
+
+@dataclass(frozen=True, slots=True)
+class Weights:
+    """One lab's optional notebooks, by file name, and its reweighted questions. It is false if empty."""
+
+    optional: Sequence[str] = ()
+    points: Mapping[str, float] = field(default_factory=dict)
+
+    def __bool__(self) -> bool:
+        return bool(self.optional or self.points)
+
+    def encoded(self) -> StoredWeights:
+        """Return the weights as a grade record stores them, whatever their order in ``course.toml``."""
+        return {"optional": sorted(self.optional), "points": dict(sorted(self.points.items()))}
+
+    def check_points(self, lab: CourseLab, scale: float = 1) -> dict[str, float]:
+        """Return the points of each graded check, by name."""
+        ungraded = set[str]().union(*(questions_in(lab, name) for name in self.optional))
+        graded = [check for check in lab.checks if check.exercise not in ungraded]
+        points = {check.name: round(check.points * scale, DIGITS) for check in graded}
+        for question, total in self.points.items():
+            points.update(_shares([check for check in graded if check.exercise == question], total * scale))
+        return points
+
+    def question_points(
+        self, lab: CourseLab, scale: float = 1, *, public_only: bool = False
+    ) -> dict[str, float]:
+        """Return the points of each graded question. Those of optional notebooks are left out."""
+        points = self.check_points(lab, scale)
+        totals: dict[str, float] = {}
+        for check in lab.checks:
+            if check.name in points and (check.name in lab.public or not public_only):
+                totals[check.exercise] = round(totals.get(check.exercise, 0) + points[check.name], DIGITS)
+        return totals
+
+    def maximum(self, lab: CourseLab, scale: float = 1, *, public_only: bool = False) -> float:
+        """Return the lab's maximum score."""
+        if self:
+            return round(sum(self.question_points(lab, scale, public_only=public_only).values(), 0.0), DIGITS)
+        points = lab.public_points if public_only else lab.points
+        return round(sum(points.values()) * scale, DIGITS)
+
+    def apply(self, lab: CourseLab) -> CourseLab:
+        """Return the lab with these weights in its `points` and `public_points`."""
+        return WeightedLab(lab.lab, lab.own, self) if self else lab
+
+
+@dataclass(frozen=True)
+class WeightedLab(CourseLab):
+    """A lab whose questions have the instructor's points. Its checks keep their original points."""
+
+    weights: Weights = field(hash=False)
+
+    @cached_property
+    def points(self) -> dict[str, float]:
+        return self.weights.question_points(self)
+
+    @cached_property
+    def public_points(self) -> dict[str, float]:
+        return self.weights.question_points(self, public_only=True)
+
+
+def questions_in(lab: CourseLab, notebook: str) -> list[str]:
+    """Return the ids of the questions in the notebook with this file name."""
+    return [cell.name for cell in lab.cells_by_notebook[notebook] if cell.kind == "check"]
+
+
+def _shares(checks: Sequence[Check], total: float) -> Iterator[tuple[str, float]]:
+    """Divide `total` in proportion to the checks' points. Rounding the running sum keeps the total exact."""
+    original = sum(check.points for check in checks)
+    running = assigned = 0.0
+    for check in checks:
+        running += check.points
+        reached = round(total * (running / original), DIGITS)
+        yield check.name, round(reached - assigned, DIGITS)
+        assigned = reached
