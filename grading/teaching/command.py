@@ -10,7 +10,7 @@ from typing import Any
 from grading.classroom.record import lab_of
 from grading.classroom.report import printable, replacing
 from grading.classroom.results import RunDetails, one_student, read_results, students_of
-from grading.classroom.settings import read_hint_policy, read_settings
+from grading.classroom.settings import read_adaptation, read_hint_policy, read_settings
 from grading.content.course import open_lab
 from grading.lms.roster import Roster
 from grading.teaching import feedback, marker_folders
@@ -73,7 +73,7 @@ def add_to(commands: Any) -> None:
         metavar="LAB",
         help="solutions to add: a lab or notebook, as in 04a",
     )
-    add("--settings", type=Path, metavar="FILE", help="the course.toml that says which hints to withhold")
+    add("--settings", type=Path, metavar="FILE", help="the course.toml to use")
     add("--replace", action="store_true", help="also replace edited files, and labs from another source")
     parser.set_defaults(run=_handout)
 
@@ -127,8 +127,17 @@ def _init(given: argparse.Namespace) -> int:
 
 
 def _handout(given: argparse.Namespace) -> int:
+    adaptation = read_adaptation(given.root, given.settings)
     hints = read_hint_policy(given.root, given.settings)
-    for line in hand_out(given.root, given.folder, given.labs, given.solutions, hints, replace=given.replace):
+    for line in hand_out(
+        given.root,
+        given.folder,
+        given.labs,
+        given.solutions,
+        hints,
+        replace=given.replace,
+        adaptation=adaptation,
+    ):
         print(line)
     return 0
 
@@ -174,10 +183,11 @@ def _feedback(given: argparse.Namespace) -> int:
     names = feedback.display_names(records, Roster(given.roster) if given.roster else None)
     if chosen := {one_student(students_of(records), text) for text in given.student}:
         records = [record for record in records if record["student"] in chosen]
-    pages = feedback.write_pages(records, folder, names)
+    details = RunDetails.read(given.grades)
+    pages = feedback.write_pages(records, folder, names, details.title)
     print(f"Wrote {counted(len(pages), 'page')} to {folder}")
     items = {f"{lab_of(record)}-{name}" for record in records for name in record.get("items", ())}
-    for id, message in RunDetails.read(given.grades).unused_marks:
+    for id, message in details.unused_marks:
         if id in items or (items and not id):
             print(printable(f"! Mark left out: {message}"))
     if given.zip:
@@ -190,14 +200,14 @@ def _overview(given: argparse.Namespace) -> int:
     from grading.teaching import overview  # pandas takes a second to import
 
     records, roster = read_results(given.grades, given.lab), Roster(given.roster) if given.roster else None
+    details = RunDetails.read(given.grades)
     # Write the linked pages to their own folder, so that they do not overwrite the pages in feedback/ that
     # the instructor is about to send to students.
     linked = feedback.write_pages(
-        records, given.grades / overview.PAGES, feedback.display_names(records, roster)
+        records, given.grades / overview.PAGES, feedback.display_names(records, roster), details.title
     )
-    details = RunDetails.read(given.grades)
     warnings = [*details.warnings, *(f"Mark left out: {message}" for _, message in details.unused_marks)]
-    page = overview.page(records, roster, warnings, linked)
+    page = overview.page(records, roster, warnings, linked, details.title)
     with replacing(given.grades / "overview.html") as file:
         file.write(page)
     print(f"Wrote {given.grades / 'overview.html'}")

@@ -12,10 +12,11 @@ from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from grading.classroom.adaptation import Adaptation
 from grading.classroom.hint_policy import HintPolicy
 from grading.classroom.notebooks import notebook_files, read
 from grading.content.course import CourseLab, all_labs, open_lab
-from grading.teaching import handout_kit, withheld_hints
+from grading.teaching import handout_kit, handout_needs, handout_settings, withheld_hints
 from grading.teaching.handout_changes import find_changes, lab_ids
 from grading.teaching.handout_pages import PARTIAL_TEXT as PARTIAL_TEXT  # released here
 from grading.teaching.handout_pages import adapt_pages, link_warnings
@@ -45,11 +46,13 @@ def hand_out(
     hints: HintPolicy | None = None,
     *,
     replace: bool = False,
+    adaptation: Adaptation | None = None,
 ) -> Iterator[str]:
     """Add labs and solutions to the handout in `folder`, update its other files, and yield status messages.
 
     For labs that `hints` does not cover, the handout's previous hint policy still applies. Unless `replace`
-    is true, raise HandoutConflict instead of replacing edited files or labs from another source.
+    is true, raise HandoutConflict instead of replacing edited files or labs from another source. Without an
+    `adaptation`, the handout keeps its title, optional notebooks and points.
     """
     if folder.exists() and not (folder / HANDOUT).exists() and not _is_unused(folder):
         raise CourseError(
@@ -67,6 +70,10 @@ def hand_out(
         if lab.id not in chosen:
             raise CourseError(f"Lab {lab.id} has not been handed out. Add --labs {lab.id}.")
         exercises[lab.id] |= ids
+    if adaptation is None:
+        adaptation = handout_settings.stored_adaptation(root, folder)
+        yield from handout_settings.kept_notice(adaptation)
+    handout_needs.require_solvable(folder, chosen, adaptation, set[str]().union(*exercises.values()))
     if added := sorted(chosen.keys() - wanted - {FIRST_LAB}):
         yield f"Also handing out {', '.join(added)}, whose code a selected lab uses."
     withheld = _withheld(root, chosen.values())
@@ -81,6 +88,7 @@ def hand_out(
         _stage(Path(stage), chosen, exercises)
         removed = withheld_hints.withhold(Path(stage), chosen.values(), hints)
         about_hints = list(withheld_hints.report(folder, chosen, hints))
+        handout_settings.apply(root, Path(stage), chosen.values(), adaptation)
         adapt_pages(root, Path(stage))
         yield from link_warnings(Path(stage))
         try:
@@ -89,6 +97,7 @@ def hand_out(
         except OSError as error:
             raise CourseError(f"The handout cannot be written to {folder}: {error.strerror}") from error
     yield from about_hints
+    yield from handout_settings.report(chosen, adaptation)
     yield from _solved_notebooks(chosen, folder)
     # An earlier version of this command may have copied these files, and ``update`` never deletes notebooks.
     for name in strays:
@@ -246,6 +255,7 @@ def _publish(stage: Path, folder: Path, source: Source, hints: HintPolicy, *, re
     store_source(folder, source)
     if lab_folders(folder):
         handout_kit.store(stage, folder)
+        yield from handout_settings.store(stage, folder)
     notices = list(update(stage, folder, installed_version(), downgrade=replace))
     yield from (notice.text for notice in notices if not notice.routine)
 

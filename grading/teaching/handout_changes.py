@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Literal
 
 from grading.teaching.handout_pages import page_fingerprint
+from grading.teaching.handout_settings import NOTE_ID
 from grading.teaching.withheld_hints import PLACEHOLDER
 from labkit.command.update.cells import cell_digest, mark
 from labkit.command.update.folder import learners_files
@@ -88,8 +89,11 @@ def released_cells(content: bytes) -> Mapping[str, str]:
     try:
         notebook = json.loads(content)
         if stamped := read_stamp(notebook).cells:
-            return stamped
-        return {cell["id"]: cell_digest("".join(cell["source"])) for cell in notebook["cells"]}
+            digests = stamped
+        else:
+            digests = {cell["id"]: cell_digest("".join(cell["source"])) for cell in notebook["cells"]}
+        # The notes about settings come from course.toml, so they do not tell one source from another.
+        return {id: digest for id, digest in digests.items() if NOTE_ID not in id}
     except DAMAGED_JSON:
         return {}
 

@@ -1,0 +1,83 @@
+"""Find required notebooks that cannot be solved without the answers to an optional one."""
+
+from __future__ import annotations
+
+import shlex
+import tomllib
+from collections.abc import Collection, Iterator, Mapping
+from pathlib import Path
+
+from grading.classroom.adaptation import Adaptation, short_name
+from grading.classroom.weights import questions_in
+from grading.content.course import CourseLab
+from grading.teaching.handout_source import HandoutConflict
+from labkit.notebook.course.folder import lab_folders
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.program.answers import earlier_labs
+from labkit.notebook.program.earlier import used_answers
+
+NEEDS_FILE = "needs.toml"
+"""For each notebook of a lab, it lists the notebooks of earlier labs whose answers the checks run."""
+
+
+def require_solvable(
+    folder: Path, labs: Mapping[str, CourseLab], adaptation: Adaptation, released: Collection[str]
+) -> None:
+    """Raise CourseError if the handout in `folder` would have unmet needs.
+
+    For an existing handout, the error is a HandoutConflict, so that a hub starts with its current labs.
+    """
+    unmet = unmet_needs(labs, adaptation, released)
+    if not unmet:
+        return
+    command = ["labkit-grader", "handout", str(folder), "--labs", *labs, "--solutions", *unmet]
+    lines = [
+        "Required work needs the answers to an optional notebook. Nothing was changed.",
+        *(f"  {name} is optional, but is needed by {', '.join(users)}" for name, users in unmet.items()),
+        "Change optional in course.toml, or give students these solutions, with the same course.toml:",
+        f"  {shlex.join(command)}",
+    ]
+    error = HandoutConflict if lab_folders(folder) else CourseError
+    raise error("\n".join(lines))
+
+
+def unmet_needs(
+    labs: Mapping[str, CourseLab], adaptation: Adaptation, released: Collection[str]
+) -> dict[str, list[str]]:
+    """Map each optional notebook to the required ones that need its answers, unless those are `released`."""
+    optional: dict[str, list[str]] = {}
+    for id, lab in labs.items():
+        optional |= {name: questions_in(lab, name) for name in adaptation.weights(id).optional}
+    if not optional:
+        return {}
+    unmet: dict[str, list[str]] = {}
+    for lab in labs.values():
+        for required in sorted(lab.cells_by_notebook.keys() - optional.keys()):
+            missing = set(needed_exercises(lab, required, labs)).difference(released)
+            for name, questions in optional.items():
+                if missing.intersection(questions):
+                    unmet.setdefault(short_name(name), []).append(short_name(required))
+    return dict(sorted(unmet.items()))
+
+
+def needed_exercises(lab: CourseLab, notebook: str, labs: Mapping[str, CourseLab]) -> Iterator[str]:
+    """Yield the exercises of other notebooks that a notebook needs.
+
+    Without an entry in ``needs.toml``, it needs every exercise of the labs that its lab builds on.
+    """
+    for cell in lab.cells_by_notebook[notebook]:
+        if cell.is_code:
+            yield from used_answers(cell.released)
+    path = lab.own / NEEDS_FILE
+    needs = tomllib.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
+    declared = needs.get(short_name(notebook))
+    for earlier in _bases(lab, labs):
+        for name, part in zip(earlier.cells_by_notebook, earlier.parts, strict=True):
+            if declared is None or short_name(name) in declared:
+                yield from part.exercises
+
+
+def _bases(lab: CourseLab, labs: Mapping[str, CourseLab]) -> Iterator[CourseLab]:
+    for id in earlier_labs(lab.lab.given_source):
+        yield labs[id]
+        yield from _bases(labs[id], labs)

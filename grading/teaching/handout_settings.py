@@ -1,0 +1,140 @@
+"""Write the course's title, optional notebooks and points into a handout."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import asdict, replace
+from pathlib import Path
+
+from grading.classroom.adaptation import Adaptation, parse_adaptation, short_name
+from grading.classroom.weights import DIGITS, Weights, questions_in
+from grading.content.course import CourseLab, open_lab
+from grading.content.notebook import notebook_text
+from grading.content.source import Part, SourceCell
+from labkit.command.update import files
+from labkit.notebook.course.lab import CourseError
+from labkit.notebook.course.settings import NOTE_PREFIX, SETTINGS_FILE, CourseSettings
+
+NOTE_ID = "-setting_"
+"""The id of each cell that states a setting contains this text."""
+
+
+def stored_adaptation(root: Path, folder: Path) -> Adaptation:
+    """Return the settings that were last applied to the handout in `folder`."""
+    path = folder / SETTINGS_FILE
+    if not path.exists():
+        return Adaptation()
+    try:
+        stored = json.loads(path.read_bytes())
+        course = {"title": stored["title"], "optional": list(stored["optional"])}
+        return parse_adaptation(root, course, stored["unscaled_points"], stored["scales"])
+    except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:
+        raise CourseError(
+            f"{path} is damaged, or does not fit these labs ({error}). Nothing was changed. "
+            "Pass your course.toml as --settings."
+        ) from error
+
+
+def kept_notice(stored: Adaptation) -> Iterator[str]:
+    """Tell the instructor if the settings come from the handout, because grading will not find them there."""
+    if stored:
+        yield (
+            "Kept the handout's title, optional notebooks and points, although no course.toml here sets "
+            "them. To change or remove them, pass --settings FILE."
+        )
+
+
+def apply(root: Path, stage: Path, labs: Iterable[CourseLab], adaptation: Adaptation) -> None:
+    """Adapt `stage`, a copy of the course in `root` that has these labs."""
+    _declare(root, stage, adaptation)
+    for lab in labs:
+        if lab.id in adaptation.labs:
+            for name, text in _notebooks(lab, adaptation.weights(lab.id), adaptation.scales[lab.id]):
+                (stage / "labs" / lab.name / name).write_text(text, encoding="utf-8")
+
+
+def _declare(root: Path, stage: Path, adaptation: Adaptation) -> None:
+    """Write the file that the kit reads. It covers all labs, so that `stored_adaptation` loses nothing."""
+    (stage / SETTINGS_FILE).unlink(missing_ok=True)
+    if not adaptation:
+        return
+    optional: dict[str, list[str]] = {}
+    unscaled: dict[str, float] = {}
+    points: dict[str, float] = {}
+    for id, weights in adaptation.labs.items():
+        lab = open_lab(id, root)
+        optional |= {name: questions_in(lab, name) for name in weights.optional}
+        unscaled |= weights.points
+        for question, value in weights.points.items():
+            points[question] = round(value * adaptation.scales[id], DIGITS)
+    content = asdict(CourseSettings(adaptation.title, optional, points))
+    content |= {"unscaled_points": unscaled, "scales": adaptation.scales}
+    (stage / SETTINGS_FILE).write_text(json.dumps(content, indent=1, sort_keys=True) + "\n", encoding="utf-8")
+
+
+def store(stage: Path, folder: Path) -> Iterator[str]:
+    """Write the settings to an existing handout. An update would keep a damaged file as an edit."""
+    staged = _content(stage)
+    if staged == _content(folder):
+        return
+    yield "The title, optional notebooks or points have changed. Students get them with their next update."
+    if staged:
+        files.write(folder / SETTINGS_FILE, staged)
+    else:
+        (folder / SETTINGS_FILE).unlink()
+
+
+def _content(course: Path) -> bytes | None:
+    path = course / SETTINGS_FILE
+    return path.read_bytes() if path.exists() else None
+
+
+def report(labs: Mapping[str, CourseLab], adaptation: Adaptation) -> Iterator[str]:
+    """Yield the title, and the total of each adapted lab, which the instructor needs for the gradebook."""
+    if adaptation.title:
+        yield f"Title: {adaptation.title}"
+    for id in sorted(labs.keys() & adaptation.labs.keys()):
+        weights = adaptation.weights(id)
+        line = f"Lab {id} has {_points_text(weights.maximum(labs[id], adaptation.scales[id]))}."
+        if weights.optional:
+            line += f" Optional: {', '.join(map(short_name, weights.optional))}."
+        if weights.points:
+            line += f" Reweighted: {', '.join(weights.points)}."
+        yield line
+
+
+def _notebooks(lab: CourseLab, weights: Weights, scale: float) -> Iterator[tuple[str, str]]:
+    """Yield (file name, JSON) for a lab's notebooks, with the points for nbgrader and a note per setting."""
+    points = weights.question_points(lab)
+    for name, part in zip(lab.cells_by_notebook, lab.parts, strict=True):
+        notes = list(_points_notes(lab, part, weights, scale))
+        if name in weights.optional:
+            notes.append((short_name(name), "this notebook is optional, and is not graded.", part.cells[1]))
+        cells = list(part.cells)
+        ids = dict(lab.ids)
+        for key, text, below in notes:
+            note = SourceCell("markdown", "", f"# {NOTE_PREFIX}{text}", below.line)
+            cells.insert(cells.index(below), note)
+            ids[note] = f"text-{lab.id}{NOTE_ID}{key}"
+        yield name, notebook_text(replace(part, cells=tuple(cells)), ids, points)
+
+
+def _points_notes(
+    lab: CourseLab, part: Part, weights: Weights, scale: float
+) -> Iterator[tuple[str, str, SourceCell]]:
+    """Yield (key, text, the cell below the note) for each reweighted question of a notebook."""
+    for question, check in part.of_kind("check").items():
+        if question not in weights.points:
+            continue
+        text = f"{question} is worth {_points_text(weights.points[question] * scale)}"
+        if lab.project:
+            text += f", and the project {weights.maximum(lab, scale):g}. This replaces the points in the text"
+        elif question in part.exercises and not weights.points[question]:
+            text += ", but later checks may still need your answer"
+        below = check if lab.project else part.exercises.get(question, check)
+        yield question.partition(".")[2], f"{text}.", below
+
+
+def _points_text(points: float) -> str:
+    return "1 point" if points == 1 else f"{points:g} points"
