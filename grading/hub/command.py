@@ -16,8 +16,9 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from grading.classroom.adaptation import Adaptation
 from grading.classroom.hint_policy import HintPolicy
-from grading.classroom.settings import read_hint_policy
+from grading.classroom.settings import read_adaptation, read_hint_policy
 from grading.content.course import ROOT
 from grading.hub import cgroups
 from grading.teaching.handout import FIRST_LAB, hand_out
@@ -41,9 +42,7 @@ def add_to(commands: Any) -> None:
     one.add_argument(
         "--labs", nargs="+", default=[], help="labs to release, as in 01-05; a new hub has only 00"
     )
-    one.add_argument(
-        "--settings", type=Path, metavar="FILE", help="the course.toml that says which hints to withhold"
-    )
+    one.add_argument("--settings", type=Path, metavar="FILE", help="the course.toml to use")
     one.add_argument("--ip", default="127.0.0.1", help="the address to listen on (default: loopback)")
     one.add_argument("--port", type=int, default=8000, help="default: 8000")
     one.add_argument("--ssl-cert", type=Path, metavar="FILE", help="the TLS certificate chain (PEM)")
@@ -154,10 +153,14 @@ def set_up_cgroups(prefix: Path, root: Path = Path("/")) -> dict[str, str]:
     return {controller: str(folder) for controller, folder in parent.items()}
 
 
-def release_labs(course: Path, labs: list[str], hints: HintPolicy | None) -> None:
+def release_labs(
+    course: Path, labs: list[str], hints: HintPolicy | None, adaptation: Adaptation | None = None
+) -> None:
     """Update the hub's handout. A conflict is only a warning, so that the hub still starts after a reboot."""
     try:
-        for line in hand_out(ROOT, course, [FIRST_LAB, *labs], solutions=(), hints=hints):
+        for line in hand_out(
+            ROOT, course, [FIRST_LAB, *labs], solutions=(), hints=hints, adaptation=adaptation
+        ):
             print(line, flush=True)
     except HandoutConflict as conflict:
         print(f"Warning: the hub keeps its current labs and hints. {conflict}", file=sys.stderr, flush=True)
@@ -170,6 +173,7 @@ def _start(given: argparse.Namespace) -> int:
     }
     if given.idle_minutes < 1:
         raise CourseError("--idle-minutes must be at least 1.")
+    adaptation = read_adaptation(ROOT, given.settings)
     hints = read_hint_policy(ROOT, given.settings)
     _require_root()
     # Import these modules late: they depend on Unix-only modules, and the other commands must run on Windows.
@@ -187,7 +191,7 @@ def _start(given: argparse.Namespace) -> int:
         _lock(layout.state)
         if not given.install_only:
             _require_free_port(given.ip, given.port)
-        release_labs(layout.course, given.labs, hints)
+        release_labs(layout.course, given.labs, hints, adaptation)
         install.check_private_course(stored_policy(layout.course))
         proxy = install.install_proxy(layout)
         install.install_packages(layout, given.python)
