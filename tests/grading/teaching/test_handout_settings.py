@@ -113,12 +113,13 @@ def test_hand_in_and_grade_agree(instructor, capsys):
 
 @pytest.mark.slow
 def test_needed_solutions_are_released_only_on_request(tmp_path, monkeypatch, capsys):
-    monkeypatch.chdir(write_files(tmp_path, {"course.toml": '[course]\noptional = ["05b"]'}))
+    monkeypatch.chdir(write_files(tmp_path, {"course.toml": '[course]\ntitle = "CS"\noptional = ["05b"]'}))
     assert main(["handout", "handout", "--labs", "05"]) == 2
     assert "--solutions 05b" in capsys.readouterr().err
     assert not HANDOUT.exists()
     assert main(["handout", "handout", "--labs", "05", "--solutions", "05b"]) == 0
     assert main(["handout", "handout"]) == 0
+    assert (HANDOUT / "labs/README.md").read_text(encoding="utf-8").startswith("# CS: ")
     folder = HANDOUT / "labs/05_quorums"
     assert list(json.loads((folder / "answers.json").read_text())) == list(open_lab("05").parts[1].exercises)
     (folder / "05b_abd.ipynb").unlink()
