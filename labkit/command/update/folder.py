@@ -23,7 +23,7 @@ from labkit.command.update.notices import Notice
 from labkit.command.update.record import TREES, WHOLE_FILE, Record, early_digests, is_newer, read_record
 from labkit.command.update.unreleased import lab_of, repairs
 from labkit.nodes.plain import counted
-from labkit.notebook.course.folder import HANDOUT, RECORD, lab_folders
+from labkit.notebook.course.folder import HANDOUT, HOME_IGNORE, HOME_PAGE, RECORD, lab_folders
 from labkit.notebook.course.lab import CourseError, Lab
 from labkit.notebook.course.lab import installed_course as installed_course  # released here
 from labkit.notebook.course.minimum_kit import kit_problem
@@ -51,7 +51,8 @@ def learners_files(course: Path) -> dict[str, Path]:
     found = [path for path in found if not path.match("lab??-hand-in.zip")]
     labs = (Lab(folder.name[:2], folder) for folder in lab_folders(course))
     programs = {path for lab in labs if (one := project_of(lab)) for path in saved_files(one, lab.folder)}
-    found = [path for path in found if path not in programs]
+    personal = {*programs, course / HOME_PAGE, course / HOME_IGNORE}
+    found = [path for path in found if path not in personal]
     inside = {path.relative_to(course): path for path in found if path.is_file()}
     wanted = {name.as_posix(): path for name, path in inside.items() if not unwanted.intersection(name.parts)}
     return {name: path for name, path in wanted.items() if not SYSTEM_FILES.search(name)}

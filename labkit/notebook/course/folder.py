@@ -18,6 +18,10 @@ It is never modified, so that running an older labkit does not revert newer upda
 """
 HANDOUT = Path("labs", ".handout")
 """A marker file in an instructor's handout, and in every folder that was copied or updated from one."""
+HOME_PAGE = Path("labs", "HOME.md")
+"""The generated page with a learner's progress."""
+HOME_IGNORE = Path("labs", ".gitignore")
+"""The file that keeps the home page out of a learner's own Git repository."""
 IMPORTS_LABKIT = re.compile(rb"(?m)^(from|import) labkit\b")
 
 
