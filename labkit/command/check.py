@@ -20,8 +20,9 @@ from labkit.notebook.checking import failures
 from labkit.notebook.checking.runner import Executor, in_process, in_workers, replaying
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.display.report import NOT_STARTED, Report, skipped_milestones
-from labkit.notebook.program import check_history
+from labkit.notebook.program import answers, check_history
 from labkit.notebook.program.project import project_of
+from labkit.notebook.study.home_page import note_check
 
 SEEDS_MAX, JOBS_MAX = 100_000, 256
 EXAMPLES = """\
@@ -66,9 +67,12 @@ def _run(targets: Sequence[Target], options: argparse.Namespace) -> int:
     passed, left = 0, len(targets)
     explained: set[str] = set()  # the projects whose first failure has been shown
     first_collapsed = ""
+    results: list[tuple[Target, Report]] = []
     for target in targets:
         report, seed = _report(target, options)
         _record(target, report)
+        results.append((target, report))
+        note_check(target.lab, _stopped_at(results))
         left -= 1
         is_later = target.lab.id in explained
         if report.has_failed and project_of(target.lab):
@@ -103,12 +107,26 @@ def _run(targets: Sequence[Target], options: argparse.Namespace) -> int:
 
 
 def _record(target: Target, report: Report) -> None:
-    """Remember the result, so that a tour knows whether the program has passed."""
+    """Remember the result, for tours and the home page."""
     has_run_all_checks = not target.names
     if report.has_failed:
         check_history.record_failure(target.lab, target.exercise)
+        if target.should_fail:
+            digest = target.notebook.program_for(target.exercise).digest
+            answers.remember(target.lab, "passed", target.exercise, digest)
     elif report.passed and has_run_all_checks:
         check_history.record_pass(target.lab, target.notebook.program_for(target.exercise), target.exercise)
+
+
+def _stopped_at(results: Sequence[tuple[Target, Report]]) -> str:
+    """Return the first question that failed, or else the last that passed, or else the first."""
+    question = results[0][0].exercise
+    for target, report in results:
+        if report.has_failed and not target.should_fail:
+            return target.exercise
+        if report.passed:
+            question = target.exercise
+    return question
 
 
 def _is_unloadable_project(target: Target, report: Report) -> bool:

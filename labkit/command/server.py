@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import json
 import os
+import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryFile
+from typing import Any
 from urllib.parse import quote
 
+from labkit.nodes.atomic_file import open_atomic
+from labkit.notebook.course.folder import HOME_PAGE
 from labkit.notebook.course.lab import CourseError
+from labkit.notebook.study.home_page import write_home_page
 
 ENVIRONMENT = {
     "PYTHONHASHSEED": "0",  # the same set iteration order in every kernel, so runs can be replayed
@@ -16,6 +23,7 @@ ENVIRONMENT = {
     "RAY_USAGE_STATS_ENABLED": "0",
 }
 FIRST_PAGE = "README.md"
+"""The course map, which opens if there is no home page."""
 SETTINGS = Path(__file__).with_name("jupyter_settings")
 """A Jupyter config directory that only servers started by labkit read (docs/jupyter.md)."""
 ROOT_DIR, DEFAULT_URL = "--ServerApp.root_dir", "--LabApp.default_url"
@@ -24,9 +32,11 @@ ALIASES = {"--notebook-dir": ROOT_DIR}
 
 def start(labs: Path, options: Sequence[str], page: str = FIRST_PAGE) -> int:
     """Run JupyterLab until it is shut down. On JupyterHub, print which page to open instead."""
+    if page == FIRST_PAGE:
+        page = prepare_start_page(labs)
     if "JUPYTERHUB_API_URL" in os.environ:
         print(f"JupyterLab is already running on this hub: open {labs / page} in its file browser.")
-        if page == FIRST_PAGE:
+        if page.endswith(".md"):
             print("If it opens as plain text, right-click it and choose Open With > Markdown Preview.")
         return 0
     _require_runtime_folder()
@@ -40,8 +50,42 @@ def start(labs: Path, options: Sequence[str], page: str = FIRST_PAGE) -> int:
     # JupyterLab rejects an option that is given twice, so the user's options replace the defaults.
     given = {_option_name(option) for option in options}
     defaults = [argument for argument in arguments(labs, page) if _option_name(argument) not in given]
+    if page == HOME_PAGE.name and given.isdisjoint([ROOT_DIR, DEFAULT_URL]):
+        add_to_workspace(page)
     LabApp.launch_instance([*defaults, *options])
     return 0
+
+
+def prepare_start_page(labs: Path) -> str:
+    """Write the home page and return its name. If that fails, say why and return the course map's name."""
+    if labs.name != HOME_PAGE.parent.name:
+        return FIRST_PAGE
+    try:
+        write_home_page(labs.parent)
+    except Exception as error:  # the student needs the server to repair a damaged folder
+        reason = f"{labs}: {error.strerror}." if isinstance(error, OSError) else error
+        print(f"The home page cannot be written, so the course map opens. {reason}", file=sys.stderr)
+        return FIRST_PAGE
+    return HOME_PAGE.name
+
+
+def add_to_workspace(page: str) -> None:
+    """Add a Markdown page to the tabs that JupyterLab restores, as it would itself on opening the page.
+
+    A newly opened file scrolls the file list down to its name, past the first labs. A restored one does not.
+    """
+    from jupyterlab.commands import get_workspaces_dir
+    from jupyterlab_server import WORKSPACE_EXTENSION, slugify
+
+    path = Path(get_workspaces_dir(), slugify("default") + WORKSPACE_EXTENSION)
+    tab = f"markdownviewer-widget:{page}"
+    with suppress(OSError, ValueError, LookupError, TypeError):
+        empty = {"data": {}, "metadata": {"id": "default"}}
+        workspace: dict[str, Any] = json.loads(path.read_bytes()) if path.exists() else empty
+        if tab not in workspace["data"]:
+            workspace["data"][tab] = {"data": {"path": page, "factory": "Markdown Preview"}}
+            with open_atomic(path, "w", encoding="utf-8") as file:
+                json.dump(workspace, file)
 
 
 def arguments(labs: Path, page: str = FIRST_PAGE) -> list[str]:

@@ -17,7 +17,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from labkit.command.open import checked_update, course_source
-from labkit.command.server import ENVIRONMENT, FIRST_PAGE, SETTINGS
+from labkit.command.server import ENVIRONMENT, SETTINGS, add_to_workspace, prepare_start_page
 from labkit.command.update import files
 from labkit.command.update.notices import Notice
 from labkit.notebook.course.folder import has_record
@@ -44,6 +44,7 @@ def main() -> int:
     os.environ["JUPYTERHUB_DEFAULT_URL"] = f"/lab/tree/{quote(page.relative_to(root).as_posix())}"
     os.environ["PATH"] = os.pathsep.join([str(Path(sys.executable).parent), *os.get_exec_path()])
     shorten_runtime_folder()
+    add_to_workspace(page.relative_to(root).as_posix())
 
     from jupyter_core.paths import SYSTEM_CONFIG_PATH
     from jupyterhub.singleuser import main as serve
@@ -87,16 +88,17 @@ def prepare(folder: Path) -> Path:
     if has_record(folder):
         with suppress(OSError):
             folder.chmod(0o700)  # the home directory may be readable by other students
+        start_page = prepare_start_page(labs)
         with suppress(OSError):
             if notices:
-                files.write(labs / UPDATES_PAGE, _page(notices, has_course=True))
-            return labs / (FIRST_PAGE if all(notice.routine for notice in notices) else UPDATES_PAGE)
+                files.write(labs / UPDATES_PAGE, _page(notices, start_page))
+            return labs / (start_page if all(notice.routine for notice in notices) else UPDATES_PAGE)
         # The updates page could not be written. Open the course anyway, so that the student can read their
         # work and use a terminal.
-        if os.path.isfile(labs / FIRST_PAGE):
-            return labs / FIRST_PAGE
+        if os.path.isfile(labs / start_page):
+            return labs / start_page
     page = Path(tempfile.mkdtemp(prefix="labkit-"), UPDATES_PAGE)
-    page.write_bytes(_page(notices, has_course=False))
+    page.write_bytes(_page(notices, start_page=""))
     return page
 
 
@@ -110,9 +112,9 @@ def root_for(page: Path, configured: str) -> Path:
     return root if configured and page.is_relative_to(root) else page.parent
 
 
-def _page(notices: Sequence[Notice], *, has_course: bool) -> bytes:
+def _page(notices: Sequence[Notice], start_page: str) -> bytes:
     """Render the notices as a Markdown page, escaping any Markdown syntax in their text."""
     items = ["- " + re.sub(r"([\\`*_<>\[\]&~])", r"\\\1", " ".join(one.text.split())) for one in notices]
-    title = f"Course update of {time.strftime('%Y-%m-%d')}" if has_course else "The course is not available"
-    end = f"[Continue to the course]({FIRST_PAGE})" if has_course else "Files saved here will be lost."
+    title = f"Course update of {time.strftime('%Y-%m-%d')}" if start_page else "The course is not available"
+    end = f"[Continue to the course]({start_page})" if start_page else "Files saved here will be lost."
     return "\n".join([f"# {title}", "", *items, "", end, ""]).encode(errors="replace")

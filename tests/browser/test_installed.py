@@ -27,12 +27,12 @@ def installed(request, tmp_path_factory):
 
 
 def run_lab_00(lab, installed):
-    """Follow the first link of the first page, and run all cells; return whether Ray ran them."""
+    """Follow the home page's Start link, and run all cells; return whether Ray ran them."""
     with chromium() as browser:
         page = browser.new_page()
         page.set_default_timeout(harness.READY_S * 1000)
         page.goto(f"{lab.base}/?token={TOKEN}")
-        page.locator(".jp-MarkdownViewer a:not(.jp-InternalAnchorLink)").first.click()
+        page.get_by_role("link", name="Start →").click()
         page.wait_for_selector(".jp-NotebookPanel .jp-Notebook .jp-Cell")
         notebook = Notebook(page, lab, "00_start_here/00_start_here.ipynb")
         notebook._settle()

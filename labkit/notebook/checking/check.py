@@ -44,6 +44,7 @@ from labkit.notebook.program.exercise import CurrentProgram, current_program
 from labkit.notebook.program.not_run import mark_not_run
 from labkit.notebook.program.portability import portability_warnings
 from labkit.notebook.study.help import advice_when_stuck, hint
+from labkit.notebook.study.home_page import note_check
 
 STUCK_AFTER = 3
 """From this attempt on, a failing report suggests where to get help."""
@@ -74,6 +75,7 @@ def check(
     program = current_program(lab)
     if (report := program.cannot_run(exercise)) and exercise in lab.questions():
         answers.count(lab, "attempts", exercise)
+        note_check(lab, exercise)
         if strict:
             _fail(report)
         return report
@@ -119,6 +121,7 @@ def _record(job: Job, report: Report, *, as_expected: bool) -> Path | None:
         check_history.record_pass(job.lab, job.bundle, job.exercise)
     elif report.has_failed:
         check_history.record_failure(job.lab, job.exercise)
+    note_check(job.lab, job.exercise)
     return failures.note_latest(job.lab, job.exercise, report.verdicts)
 
 

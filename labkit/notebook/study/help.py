@@ -10,12 +10,12 @@ from textwrap import fill, indent
 from typing import Any
 
 from labkit.nodes.plain import counted
-from labkit.notebook.course.lab import CourseError, Lab, course_root, is_strict, lab_around, lab_of, load_lab
-from labkit.notebook.course.lab_files import notebooks_of
-from labkit.notebook.course.next_step import LabProgress, suggested_labs
-from labkit.notebook.course.prerequisites import Listing, read_listings
+from labkit.notebook.course.lab import CourseError, Lab, course_root, is_strict, lab_around, lab_of
+from labkit.notebook.course.places import running_notebook
 from labkit.notebook.program import answers
 from labkit.notebook.program.project import project_of
+from labkit.notebook.study.overview import Overview, labs_in, read_overview
+from labkit.notebook.study.overview_html import OverviewHtml
 from labkit.notebook.study.predictions import Text, predict
 
 __all__ = ["hint", "predict", "progress", "solution"]
@@ -106,63 +106,50 @@ def solution(exercise: str) -> Any:
 
 def progress() -> Any:
     """Show the exercises that you have passed, and suggest a next step based on the labs' prerequisites."""
-    labs = {lab.id: lab for lab in _labs_here()}
+    labs = _labs_here()
     if not labs:
         return Text("No labs found.")
-    places = {id: _places(lab) for id, lab in labs.items()}
-    listings = read_listings({id: lab.folder for id, lab in labs.items()})
-    lines, states = [], {id: _progress_in(lab, listings[id], places[id]) for id, lab in labs.items()}
-    for id, state in states.items():
-        bar = "".join("●" if one in state.passed else "○" for one in state.questions)
-        lines.append(f"{labs[id].folder.name:<32} {bar} {bar.count('●')} of {len(bar)}")
+    overview = read_overview(labs)
+    text = _as_text(overview)
+    if labs[0].is_packaged:
+        notice = f"No course folder was found in {Path.cwd()}. Change to yours to see your progress."
+        return Text(f"{notice}\n\n{text}")
+    return Text(text) if is_strict() else _Progress(text, overview)
+
+
+class _Progress(Text):
+    """Text that a notebook displays like the home page."""
+
+    def __init__(self, text: str, overview: Overview) -> None:
+        super().__init__(text)
+        self._overview = overview
+
+    def _repr_html_(self) -> str:
+        notebook = running_notebook()
+        base = notebook.parent.resolve() if notebook else Path.cwd()
+        return OverviewHtml(self._overview, base, is_page=False).render()
+
+
+def _as_text(overview: Overview) -> str:
+    lines = ["You have finished your labs.", ""]
+    if overview.suggested:
+        first = overview.suggested[0]
+        lines = [f"Next: {first.progress.next_question}, in {first.entry.name}", ""]
+    if overview.settings.title:
+        lines.append(overview.settings.title)
+    for lab in overview.labs:
+        bar = "".join("●" if has_passed else "○" for has_passed in lab.results)
+        lines.append(f"{lab.lab.folder.name:<32} {bar} {sum(lab.results)} of {len(bar)}")
+    lines += overview.grading_notes
+    if others := overview.suggested[1:]:
+        lines.append("\nOther labs that you are ready for:")
+        lines += [f"  {lab.lab.id} {lab.progress.listing.title}" for lab in others]
     lines.append("\nTo submit a lab, save its notebooks and run: from labkit import hand_in; hand_in()")
-    if any(lab.is_packaged for lab in labs.values()):
-        lines.insert(
-            0, f"No course folder was found in {Path.cwd()}. Change to yours to see your progress.\n"
-        )
-    if suggested := suggested_labs(states):
-        first, *others = suggested
-        if others:
-            lines.append("\nOther labs that you are ready for:")
-            lines += [f"  {id} {states[id].listing.title}" for id in others]
-        question = states[first].next_question
-        lines.append(f"\nNext: {question}, in {places[first][question][0]}")
-    return Text("\n".join(lines))
+    return "\n".join(lines)
 
 
 def _labs_here() -> list[Lab]:
     """Return the standalone lab that contains the working directory, or else the labs of the course."""
     if (lab := lab_around(Path.cwd())) and lab.is_standalone:
         return [lab]
-    root = course_root()
-    ids = {folder.name[:2] for folder in (root / "labs").glob("[0-9][0-9]_*/") if folder.is_dir()}
-    return [load_lab(id, root) for id in sorted(ids)]
-
-
-def _progress_in(lab: Lab, listing: Listing, places: dict[str, tuple[str, int]]) -> LabProgress:
-    def position(question: str) -> tuple[float, str, int]:
-        """Return a sort key. Order notebooks by their first exercise, since file names may have changed."""
-        notebook, offset = places[question]
-        numbers = [id.partition(".")[2] for id, (name, _) in places.items() if name == notebook]
-        return min((int(n) for n in numbers if n.isdigit()), default=float("inf")), notebook, offset
-
-    questions, passed = sorted(places, key=position), answers.kept(lab)["passed"]
-    return LabProgress(listing, questions, passed, answers.saved_at(lab))
-
-
-def _places(lab: Lab) -> dict[str, tuple[str, int]]:
-    """Map each id, such as "9.1", to the location of its check cell: (notebook name, offset in the file).
-
-    If several notebooks contain the cell, use the shortest file name, since copies have longer names.
-    """
-    texts = {}
-    for path in notebooks_of(lab.id, lab.folder):
-        with suppress(OSError):  # skip unreadable files, such as an editor's dangling lock symlink
-            texts[path.name] = path.read_text(encoding="utf-8", errors="replace")
-    places = {}
-    for id in lab.questions():
-        # Search for the cell's id, then for the check() call, whose quotes are escaped in JSON.
-        marks = f'"check-{lab.id}-{id.partition(".")[2]}"', f'check(\\"{id}\\"'
-        found = ((name, text.index(mark)) for mark in marks for name, text in texts.items() if mark in text)
-        places[id] = next(found, (lab.folder.name, 0))
-    return places
+    return labs_in(course_root())

@@ -157,7 +157,7 @@ def log_in(students, folder):
     for student in students:
         student.log_in()
     for student in students:
-        assert student.first_page().startswith("Distributed systems: the course map")
+        assert "Start →" in student.first_page()
     students[0].page.screenshot(path=folder / "first_page.png")
     text = students[0].terminal("labkit lab; echo seed=$PYTHONHASHSEED; ls ~/distributed-systems/labs")
     assert "already running on this hub" in text

@@ -81,10 +81,10 @@ def test_progress_suggests_the_question_after_the_last_passed_one(
     shutil.copy(folder / "07b_tunable.ipynb", folder / "07b_tunable-old.ipynb")
     monkeypatch.chdir(tmp_path)
     assert main(["progress"]) == 0
-    assert capsys.readouterr().out.endswith("\nNext: 0.C, in 00_start_here.ipynb\n")
+    assert capsys.readouterr().out.startswith("Next: 0.C, in 00_start_here.ipynb\n")
     answers.remember(load_lab("07", tmp_path / "distributed-systems"), "passed", "7.5", "digest")
     main(["progress"])
-    assert capsys.readouterr().out.endswith("\nNext: 7.6, in 07b_tunable.ipynb\n")
+    assert capsys.readouterr().out.startswith("Next: 7.6, in 07b_tunable.ipynb\n")
 
 
 def test_the_packaged_course_is_used_outside_a_course_folder(

@@ -59,11 +59,11 @@ def test_a_source_without_labs_removes_nothing(handout, tmp_path):
 
 def test_a_login_opens_the_first_page_of_a_private_up_to_date_folder(handout, tmp_path):
     folder = tmp_path / "mine"
-    assert prepare(folder) == folder / "labs" / "README.md"
+    assert prepare(folder) == folder / "labs" / "HOME.md"
     assert folder.stat().st_mode & 0o777 == 0o700
     assert not (folder / "labs" / UPDATES_PAGE).exists()
     release(handout, "01_messages_and_failures")
-    assert prepare(folder) == folder / "labs" / "README.md"
+    assert prepare(folder) == folder / "labs" / "HOME.md"
     assert labs_in(folder) == ["00", "01"]
     assert r"New: labs/01\_messages" in (folder / "labs" / UPDATES_PAGE).read_text()
 

@@ -270,7 +270,7 @@ def test_on_a_hub_the_course_is_copied_and_no_second_jupyterlab_is_started(
     monkeypatch.setenv("JUPYTERHUB_API_URL", "http://127.0.0.1:1")
     assert opening.main([str(tmp_path / "mine")]) == 0
     assert (tmp_path / "mine" / NOTEBOOK).exists()
-    assert f"open {tmp_path / 'mine' / 'labs' / 'README.md'}" in capsys.readouterr().out
+    assert f"open {tmp_path / 'mine' / 'labs' / 'HOME.md'}" in capsys.readouterr().out
 
 
 def test_fresh_outside_a_course_folder_copies_nothing(opened: list[Any], tmp_path: Path) -> None:

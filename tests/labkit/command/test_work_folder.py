@@ -121,7 +121,7 @@ def test_a_notebook_in_a_copied_folder_saves_its_progress_there_and_out_of_git(c
     recorder.note("from given import *", "setup-91-1")
     assert check("91.1").passed
     assert (folder / ".labkit" / ".gitignore").read_text() == "*\n"
-    assert run(folder, "progress")[1].split()[:2] == ["team", "●○"]
+    assert run(folder, "progress")[1].splitlines()[2].split()[:2] == ["team", "●○"]
 
 
 def test_a_submitted_copy_of_the_checks_does_not_count_in_strict_mode(copy, monkeypatch):
@@ -209,7 +209,7 @@ def test_a_backup_in_labs_does_not_hide_the_lab(built, copy, home, run, is_whole
         status, output = run(home, *arguments)
         assert (status, "!" in output) == (0, False)
     assert run(home, "check", f"labs/91_backup/{NOTEBOOK}")[0] == 1
-    assert run(home, "progress")[1].startswith(NAME)
+    assert run(home, "progress")[1].splitlines()[2].startswith(NAME)
 
 
 def test_a_data_set_is_found_in_a_repository_that_has_only_one_lab(copy, home, monkeypatch):

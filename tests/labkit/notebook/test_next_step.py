@@ -7,12 +7,16 @@ import pytest
 
 from labkit import load_lab, progress
 from labkit.notebook.course.next_step import LabProgress, suggested_labs
+from labkit.notebook.course.places import places_of
 from labkit.notebook.course.prerequisites import read_listing
 from labkit.notebook.program import answers
-from labkit.notebook.study.help import _places, _progress_in
 from tests.course_files import ROOT
 
 LISTINGS = {path.name[:2]: read_listing(path) for path in sorted(ROOT.glob("labs/[0-9][0-9]_*"))}
+
+
+def first_line():
+    return repr(progress()).splitlines()[0]
 
 
 def suggestions(passed, present=LISTINGS):
@@ -61,16 +65,17 @@ def test_following_any_suggestion_completes_the_course_in_a_valid_order(seed):
 def test_questions_follow_the_notebook_and_not_the_files_of_checks(tmp_path, monkeypatch):
     shutil.copytree(ROOT / "labs/21_observability", tmp_path / "labs/21_observability")
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
-    assert repr(progress()).endswith("Next: 21.1, in 21a_system_health.ipynb")
+    assert first_line().endswith("Next: 21.1, in 21a_system_health.ipynb")
     answers.remember(load_lab("21", tmp_path), "passed", "21.2", "digest")
-    assert repr(progress()).endswith("Next: 21.3, in 21a_system_health.ipynb")
+    assert first_line().endswith("Next: 21.3, in 21a_system_health.ipynb")
 
 
 @pytest.mark.slow
 def test_the_lowest_exercise_numbers_put_each_labs_notebooks_in_order():
-    for id, listing in LISTINGS.items():
-        places = _places(lab := load_lab(id, ROOT))
-        assert _progress_in(lab, listing, places).questions == sorted(places, key=places.get)
+    for id in LISTINGS:
+        places = places_of(lab := load_lab(id, ROOT))
+        assert set(places) == set(lab.questions())
+        assert list(places) == sorted(places, key=places.get)
 
 
 @pytest.fixture
@@ -85,13 +90,13 @@ def test_a_renamed_or_damaged_notebook_keeps_its_place(labs):
     folder = labs / "02_time_and_order"
     answers.remember(load_lab("02"), "passed", "2.1", "digest")
     (folder / "02a_clocks.ipynb").rename(folder / "my clocks.ipynb")
-    assert repr(progress()).endswith("Next: 2.2, in my clocks.ipynb")
-    for question, (name, _) in _places(load_lab("02")).items():
-        if name == "my clocks.ipynb":
+    assert first_line().endswith("Next: 2.2, in my clocks.ipynb")
+    for question, (path, _) in places_of(load_lab("02")).items():
+        if path.name == "my clocks.ipynb":
             answers.remember(load_lab("02"), "passed", question, "digest")
-    assert repr(progress()).endswith(", in 02b_order.ipynb")
+    assert first_line().endswith(", in 02b_order.ipynb")
     (folder / "02b_order.ipynb").write_bytes(b"\xff")
-    assert repr(progress()).endswith(", in 02_time_and_order")
+    assert first_line().endswith(", in 02_time_and_order")
 
 
 def test_copies_and_stray_files_change_nothing(labs):
@@ -108,4 +113,5 @@ def test_a_handout_without_listings_is_taken_in_numerical_order(labs):
         path.unlink()
     for question in load_lab("02").questions():
         answers.remember(load_lab("02"), "passed", question, "digest")
-    assert repr(progress()).endswith("hand_in()\n\nNext: 3.1, in 03a_gossip.ipynb")
+    assert "Other labs" not in repr(progress())
+    assert first_line().endswith("Next: 3.1, in 03a_gossip.ipynb")
