@@ -27,6 +27,8 @@ FIRST_PAGE = "README.md"
 SETTINGS = Path(__file__).with_name("jupyter_settings")
 """A Jupyter config directory that only servers started by labkit read (docs/jupyter.md)."""
 ROOT_DIR, DEFAULT_URL = "--ServerApp.root_dir", "--LabApp.default_url"
+DEFAULT_WORKSPACE = "default-37a8.jupyterlab-workspace"
+"""JupyterLab's name for the file with the open tabs. The digits are a hash of "default"."""
 ALIASES = {"--notebook-dir": ROOT_DIR}
 
 
@@ -75,9 +77,8 @@ def add_to_workspace(page: str) -> None:
     A newly opened file scrolls the file list down to its name, past the first labs. A restored one does not.
     """
     from jupyterlab.commands import get_workspaces_dir
-    from jupyterlab_server import WORKSPACE_EXTENSION, slugify
 
-    path = Path(get_workspaces_dir(), slugify("default") + WORKSPACE_EXTENSION)
+    path = Path(get_workspaces_dir(), DEFAULT_WORKSPACE)
     tab = f"markdownviewer-widget:{page}"
     with suppress(OSError, ValueError, LookupError, TypeError):
         empty = {"data": {}, "metadata": {"id": "default"}}

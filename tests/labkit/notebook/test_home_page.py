@@ -207,11 +207,13 @@ def test_the_page_is_neither_distributed_nor_tracked(root):
 
 @pytest.mark.slow
 def test_the_workspace_keeps_its_tabs(tmp_path, monkeypatch):
+    from jupyterlab_server.workspaces_handler import WorkspacesManager
+
     monkeypatch.setenv("JUPYTERLAB_WORKSPACES_DIR", str(tmp_path))
     add_to_workspace("README.md")
     add_to_workspace("HOME.md")
     (path,) = tmp_path.iterdir()
-    assert len(json.loads(path.read_bytes())["data"]) == 2
+    assert len(WorkspacesManager(str(tmp_path)).load("default")["data"]) == 2
     path.write_text("{")
     add_to_workspace("HOME.md")
     assert path.read_text() == "{"
