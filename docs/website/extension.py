@@ -14,6 +14,7 @@ from sphinx.application import Sphinx
 from docs.website import OUTPUT_ASSETS, ROOT
 
 ANIMATION = "docs/pictures/failover.svg"
+TOUR_ANCHOR = "guided-tour"
 
 
 def setup(app: Sphinx) -> None:
@@ -36,7 +37,10 @@ def adapt_links(app: Sphinx, doctree: nodes.document) -> None:
     folder = (ROOT / app.env.docname).parent
     for link in list(doctree.findall(pending_xref)):
         path = link["reftarget"].partition("#")[0]
-        if link.get("reftargetid"):
+        if link.get("reftargetid") == TOUR_ANCHOR:  # MyST resolves only the anchors of headings
+            page = app.builder.get_relative_uri(app.env.docname, link["reftarget"])
+            link.replace_self(nodes.reference("", "", *link.children, refuri=f"{page}#{TOUR_ANCHOR}"))
+        elif link.get("reftargetid"):
             link["reftargetid"] = re.sub(r"[^\w-]", "", link["reftargetid"].lower())
         elif link["refdomain"] is None and path and (folder / path).exists():
             link.replace_self(nodes.inline("", "", *link[0].children))
@@ -54,7 +58,7 @@ def anchor_first_tour(_app: Sphinx, doctree: nodes.document) -> None:
     outputs = (one for one in doctree.findall(nodes.container) if "cell_output" in one["classes"])
     for output in outputs:
         if any('data-lk-view="tour"' in html.astext() for html in output.findall(nodes.raw)):
-            output["ids"].append("guided-tour")
+            output["ids"].append(TOUR_ANCHOR)
             return
 
 

@@ -64,7 +64,7 @@ def test_the_animation_can_be_paused_and_respects_reduced_motion(browser, built_
     ("start", "links"),
     [
         ("index.html", ["Partition a network"]),
-        ("index.html", ["Read the first lab", "Play the guided tour"]),
+        ("index.html", ["Try the first lab"]),
         ("labs/README.html", ["CAP explorer"]),
         ("labs/README.html", ["00 Start here", "Play the guided tour"]),
     ],
