@@ -60,6 +60,7 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.judging.verdict import checks as checks
     from labkit.judging.verdict import dice as dice
     from labkit.judging.verdict import expect as expect
+    from labkit.judging.verdict import expect_equal as expect_equal
     from labkit.judging.verdict import seeded_random as seeded_random
     from labkit.nodes.facts import Violation as Violation
     from labkit.nodes.history import History as History
@@ -135,6 +136,7 @@ _HOME = {
     "earlier_lab": "notebook.program.earlier",
     "exercise": "notebook.program.exercise",
     "expect": "judging.verdict",
+    "expect_equal": "judging.verdict",
     "Requirement": "judging.verdict",
     "hand_in": "command.hand_in",
     "hint": "notebook.study.help",

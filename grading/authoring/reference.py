@@ -32,7 +32,7 @@ GROUPS = {
     "Test your own protocol": ("verify", "drive", "Driver", "Violation", "Bounds", "Stage"),
     "Write a lab": (
         "unwritten", "earlier_lab", "load_lab", "System", "checks", "expect", "Requirement",
-        "node_harness",
+        "expect_equal", "node_harness",
         "model_based_test",
         "walks", "Walk", "scenarios", "reach", "model_check", "linearizable",
         "seeded_random", "CheckViolation", "CheckFailed",
@@ -56,6 +56,7 @@ HELPERS = {
     "nodes.plain": "counted differences words",
     "state.declaration": "Show Snapshot",
     "state.conflicts": "Mark Moment evidence_for",
+    "state.mismatch": "mismatch",
     "state.replicas": "Replica compare",
     "state.tables": "Table Cell Comparison",
     "nodes.instrumentation": "add_effects copy_clock effect_count elapsed_ms take_effects time_ms"

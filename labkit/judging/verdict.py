@@ -33,6 +33,7 @@ from labkit.nodes.handle import Handle, origin
 from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.nodes.program import LocalProgram, MissingFunction, Program, ProgramError, Unwritten
 from labkit.nodes.streams import output_by_step
+from labkit.state.mismatch import mismatch
 
 Status = Literal["passed", "failed", "unwritten", "waits", "not exercised", "unknown"]
 
@@ -256,6 +257,25 @@ def expect(
         violation = CheckViolation(what, look_at=look_at, rule=rule)
         violation.about, violation.safety = tuple(about), safety
         raise violation
+
+
+def expect_equal(
+    actual: object,
+    expected: object,
+    what: str,
+    look_at: str = "",
+    *,
+    rule: Requirement | Check | None = None,
+    about: Iterable[Any] = (),
+    safety: bool = False,
+) -> None:
+    """Like ``expect(actual == expected, ...)``, but show both values below `what`, and mark the difference.
+
+    `what` describes the situation and names the value, without repeating it: "n1 restarted; its log differs".
+    """
+    if actual == expected:
+        return
+    expect(False, f"{what}\n{mismatch(actual, expected)}", look_at, rule=rule, about=about, safety=safety)
 
 
 def failure_of(violation: Violation, example: Counterexample | None = None) -> CheckViolation:

@@ -1,0 +1,244 @@
+"""Show an expected value above the actual one, with carets under the parts that differ."""
+
+from __future__ import annotations
+
+import unicodedata
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from enum import Enum
+from itertools import groupby, zip_longest
+from typing import Any, NamedTuple
+
+from labkit.state.text import cut, ordered, readable
+from labkit.state.values import DEPTH_MAX, MISSING, fields_of, is_same
+
+WIDTH = 68
+"""The columns for a value. With its label, it fits on one line of a report."""
+CONTEXT = 24
+"""The columns that are kept before the first difference in a long text."""
+GAP = "..."  # ASCII, so that it has the same width in every terminal
+ABSENT = "(missing)"
+
+
+class _Pair(NamedTuple):
+    """Corresponding parts of the two values. `label` precedes them, and `subscript` leads to them."""
+
+    expected: Any
+    actual: Any
+    label: str = ""
+    subscript: str = ""
+
+    @property
+    def differs(self) -> bool:
+        return not is_same(self.expected, self.actual)
+
+
+class _Group(NamedTuple):
+    """The pairs in two containers or records of the same type."""
+
+    opening: str
+    pairs: Sequence[_Pair]
+    closing: str
+
+
+class _Rows(NamedTuple):
+    """Three texts of the same length."""
+
+    expected: str
+    actual: str
+    carets: str
+
+
+def mismatch(actual: Any, expected: Any) -> str:
+    """Return lines that show `expected` above `actual`. Put them after the first line of a message.
+
+    Long values are narrowed to their first difference, and a further line says where that is.
+
+    >>> print(mismatch({"seat": 12, "owner": "Ana"}, {"seat": 12, "owner": "Ben"}))
+    expected: {'seat': 12, 'owner': 'Ben'}
+    actual:   {'seat': 12, 'owner': 'Ana'}
+                                    ^^^^^
+    """
+    whole = _Pair(expected, actual)
+    path, part, rows = _narrowed(whole)
+    lines = [f"expected: {rows.expected}", f"actual:   {rows.actual}", f"          {rows.carets}"]
+    notes = [f"at {cut(path, WIDTH)}"] if path else []
+    if part is not whole and _lengths_differ(whole):
+        notes.append(f"the length is {len(actual):,}, expected {len(expected):,}")
+    if hidden := _count(whole) - _count(part):
+        notes.append(f"{hidden:,} more {'difference' if hidden == 1 else 'differences'}")
+    if notes:
+        lines.append(f"({'; '.join(notes)})")
+    return "\n".join(line.rstrip() for line in lines)
+
+
+def _lengths_differ(pair: _Pair) -> bool:
+    return isinstance(pair.expected, list | tuple) and len(pair.expected) != len(pair.actual)
+
+
+def _narrowed(pair: _Pair) -> tuple[str, _Pair, _Rows]:
+    """Follow the first difference until a part fits. Return the path to it, the part and its rows."""
+    path = ""
+    for _ in range(DEPTH_MAX):
+        group = _group(pair)
+        if group is None:
+            break
+        rows = _aligned(pair)
+        has_positions = group.opening in ("[", "(")  # a gap would hide the position of the difference
+        if len(rows.carets) > WIDTH and not has_positions:
+            rows = _enclosed(group, _without_equal_parts(group))
+        if len(rows.carets) <= WIDTH:
+            return path, pair, rows
+        pair = next(part for part in group.pairs if part.differs)
+        path += pair.subscript
+    return path, pair, _window(*_texts(pair))
+
+
+def _count(pair: _Pair, depth: int = 0) -> int:
+    """Count the innermost parts that differ."""
+    group = _group(pair) if depth < DEPTH_MAX else None
+    if group is None:
+        return int(pair.differs)
+    return sum(_count(part, depth + 1) for part in group.pairs)
+
+
+def _group(pair: _Pair) -> _Group | None:
+    """Split two values into pairs, unless no difference lies in their parts."""
+    group = _split(pair.expected, pair.actual) if pair.differs else None
+    return group if group and any(part.differs for part in group.pairs) else None
+
+
+def _split(expected: Any, actual: Any) -> _Group | None:
+    def both_are(*kinds: type) -> bool:
+        return isinstance(expected, kinds) and isinstance(actual, kinds)
+
+    if type(expected) is type(actual) and fields_of(expected):
+        pairs = _by_key(fields_of(expected), fields_of(actual), are_fields=True)
+        return _Group(f"{type(expected).__name__}(", list(pairs), ")")
+    if both_are(dict):
+        return _Group("{", list(_by_key(expected, actual, are_fields=False)), "}")
+    if both_are(list):
+        return _Group("[", _by_position(expected, actual), "]")
+    if both_are(tuple):
+        return _Group("(", _by_position(expected, actual), ")")
+    if both_are(set, frozenset):
+        return _Group("{", list(_by_member(expected, actual)), "}")
+    return None
+
+
+def _by_key(expected: Mapping[Any, Any], actual: Mapping[Any, Any], *, are_fields: bool) -> Iterator[_Pair]:
+    for key in {**expected, **actual}:
+        label = f"{key}=" if are_fields else f"{_text(key)}: "
+        subscript = f".{key}" if are_fields else f"[{_text(key)}]"
+        yield _Pair(expected.get(key, MISSING), actual.get(key, MISSING), label, subscript)
+
+
+def _by_member(expected: Any, actual: Any) -> Iterator[_Pair]:
+    for member in ordered(expected | actual):
+        sides = [member if member in side else MISSING for side in (expected, actual)]
+        yield _Pair(sides[0], sides[1], subscript="{a member}")
+
+
+def _by_position(expected: Sequence[Any], actual: Sequence[Any]) -> list[_Pair]:
+    """Pair the items. A common end is paired from the end, so that one missing item is one difference."""
+    start = _common_length(expected, actual)
+    shared = _common_length(expected[start:][::-1], actual[start:][::-1])
+    expected_end = len(expected) - shared
+    actual_end = len(actual) - shared
+    items = list(zip_longest(expected[:expected_end], actual[:actual_end], fillvalue=MISSING))
+    items += zip(expected[expected_end:], actual[actual_end:], strict=True)
+    return [_Pair(*item, subscript=f"[{index}]") for index, item in enumerate(items)]
+
+
+def _common_length(first: Sequence[Any], second: Sequence[Any]) -> int:
+    shorter = min(len(first), len(second))
+    return next((index for index in range(shorter) if not is_same(first[index], second[index])), shorter)
+
+
+def _aligned(pair: _Pair, depth: int = 0) -> _Rows:
+    """Format both values in full, with corresponding parts in the same columns."""
+    group = _group(pair) if depth < DEPTH_MAX else None
+    if group is None:
+        return _padded(*_texts(pair), is_marked=pair.differs)
+    return _enclosed(group, (_item(part, depth + 1) for part in group.pairs))
+
+
+def _item(pair: _Pair, depth: int = 0) -> _Rows:
+    if pair.actual is MISSING:
+        return _padded(pair.label + _text(pair.expected), "", is_marked=True)
+    if pair.expected is MISSING:
+        return _padded("", pair.label + _text(pair.actual), is_marked=True)
+    return _joined([_padded(pair.label, pair.label), _aligned(pair, depth)])
+
+
+def _without_equal_parts(group: _Group) -> Iterator[_Rows]:
+    for differs, pairs in groupby(group.pairs, key=lambda pair: pair.differs):
+        if differs:
+            yield from map(_item, pairs)
+        else:
+            yield _padded(GAP, GAP)
+
+
+def _enclosed(group: _Group, items: Iterable[_Rows]) -> _Rows:
+    """Join items with commas, in brackets. Items beyond WIDTH are not formatted."""
+    body = _padded("", "")
+    for item in items:
+        comma = _padded(_comma(body.expected, item.expected), _comma(body.actual, item.actual))
+        body = _joined([body, comma, item])
+        if len(body.carets) > WIDTH:
+            break
+    return _joined([_padded(group.opening, group.opening), body, _padded(group.closing, group.closing)])
+
+
+def _comma(before: str, after: str) -> str:
+    return ", " if before.strip() and after.strip() else ""
+
+
+def _joined(parts: Iterable[_Rows]) -> _Rows:
+    return _Rows(*map("".join, zip(*parts, strict=True)))
+
+
+def _padded(expected: str, actual: str, *, is_marked: bool = False) -> _Rows:
+    width = max(len(expected), len(actual))
+    return _Rows(expected.ljust(width), actual.ljust(width), ("^" if is_marked else " ") * width)
+
+
+def _window(expected: str, actual: str) -> _Rows:
+    """Mark two short texts whole. Of long texts, show the columns around the first difference."""
+    rows = _padded(expected, actual, is_marked=expected != actual)
+    if len(rows.carets) <= WIDTH:
+        return rows
+    first = _common_length(expected, actual)
+    end = len(rows.carets) - _common_length(rows.expected[::-1], rows.actual[::-1])
+    start = max(0, first - CONTEXT)
+    carets = " " * (first - start) + "^" * (end - first)
+    return _Rows(_columns(expected, start), _columns(actual, start), carets[:WIDTH])
+
+
+def _columns(text: str, start: int) -> str:
+    shown = GAP + text[start + len(GAP) :] if start else text
+    return shown if len(shown) <= WIDTH else shown[: WIDTH - len(GAP)] + GAP
+
+
+def _texts(pair: _Pair) -> tuple[str, str]:
+    expected = _text(pair.expected)
+    actual = _text(pair.actual)
+    if expected == actual and pair.differs:
+        return (
+            f"{expected} ({type(pair.expected).__name__})",
+            f"{actual} (unequal {type(pair.actual).__name__})",
+        )
+    return expected, actual
+
+
+def _text(value: Any) -> str:
+    if value is MISSING:
+        return ABSENT
+    is_member = isinstance(value, Enum)
+    text = f"{type(value).__name__}.{value.name}" if is_member else readable(value, is_exact=True)
+    return text if text.isascii() else "".join(map(_in_single_columns, text))
+
+
+def _in_single_columns(character: str) -> str:
+    """Escape a character that is not one column wide, because it would shift the carets."""
+    is_wide = unicodedata.east_asian_width(character) in ("W", "F")
+    return ascii(character)[1:-1] if is_wide or unicodedata.combining(character) else character
