@@ -8,8 +8,8 @@ from enum import Enum
 from itertools import groupby, zip_longest
 from typing import Any, NamedTuple
 
-from labkit.state.text import cut, ordered, readable
-from labkit.state.values import DEPTH_MAX, MISSING, fields_of, is_same
+from labkit.state.text import LEVELS_MAX, cut, ordered, readable
+from labkit.state.values import MISSING, Text, fields_of, is_same
 
 WIDTH = 68
 """The columns for a value. With its label, it fits on one line of a report."""
@@ -78,7 +78,7 @@ def _lengths_differ(pair: _Pair) -> bool:
 def _narrowed(pair: _Pair) -> tuple[str, _Pair, _Rows]:
     """Follow the first difference until a part fits. Return the path to it, the part and its rows."""
     path = ""
-    for _ in range(DEPTH_MAX):
+    for _ in range(LEVELS_MAX):
         group = _group(pair)
         if group is None:
             break
@@ -95,7 +95,7 @@ def _narrowed(pair: _Pair) -> tuple[str, _Pair, _Rows]:
 
 def _count(pair: _Pair, depth: int = 0) -> int:
     """Count the innermost parts that differ."""
-    group = _group(pair) if depth < DEPTH_MAX else None
+    group = _group(pair) if depth < LEVELS_MAX else None
     if group is None:
         return int(pair.differs)
     return sum(_count(part, depth + 1) for part in group.pairs)
@@ -112,10 +112,10 @@ def _split(expected: Any, actual: Any) -> _Group | None:
         return isinstance(expected, kinds) and isinstance(actual, kinds)
 
     if type(expected) is type(actual) and fields_of(expected):
-        pairs = _by_key(fields_of(expected), fields_of(actual), are_fields=True)
+        pairs = _by_field(expected, actual)
         return _Group(f"{type(expected).__name__}(", list(pairs), ")")
     if both_are(dict):
-        return _Group("{", list(_by_key(expected, actual, are_fields=False)), "}")
+        return _Group("{", list(_by_key(expected, actual)), "}")
     if both_are(list):
         return _Group("[", _by_position(expected, actual), "]")
     if both_are(tuple):
@@ -125,17 +125,32 @@ def _split(expected: Any, actual: Any) -> _Group | None:
     return None
 
 
-def _by_key(expected: Mapping[Any, Any], actual: Mapping[Any, Any], *, are_fields: bool) -> Iterator[_Pair]:
-    for key in {**expected, **actual}:
-        label = f"{key}=" if are_fields else f"{_text(key)}: "
-        subscript = f".{key}" if are_fields else f"[{_text(key)}]"
-        yield _Pair(expected.get(key, MISSING), actual.get(key, MISSING), label, subscript)
+def _by_field(expected: Any, actual: Any) -> Iterator[_Pair]:
+    for name, value in fields_of(expected).items():
+        yield _Pair(value, fields_of(actual).get(name, MISSING), f"{name}=", f".{name}")
+
+
+def _by_key(expected: Mapping[Any, Any], actual: Mapping[Any, Any]) -> Iterator[_Pair]:
+    """Pair the values of common keys, and then the missing items with the extra ones."""
+    for key, value in expected.items():
+        if key in actual:
+            yield _Pair(value, actual[key], f"{_text(key)}: ", f"[{_text(key)}]")
+    yield from _unmatched(_items_outside(expected, actual), _items_outside(actual, expected))
+
+
+def _items_outside(items: Mapping[Any, Any], other: Mapping[Any, Any]) -> list[str]:
+    return [f"{_text(key)}: {_text(value)}" for key, value in items.items() if key not in other]
 
 
 def _by_member(expected: Any, actual: Any) -> Iterator[_Pair]:
-    for member in ordered(expected | actual):
-        sides = [member if member in side else MISSING for side in (expected, actual)]
-        yield _Pair(sides[0], sides[1], subscript="{a member}")
+    for member in ordered(expected & actual):
+        yield _Pair(member, member)
+    yield from _unmatched(map(_text, ordered(expected - actual)), map(_text, ordered(actual - expected)))
+
+
+def _unmatched(missing: Iterable[str], extra: Iterable[str]) -> Iterator[_Pair]:
+    for expected, actual in zip_longest(map(Text, missing), map(Text, extra), fillvalue=MISSING):
+        yield _Pair(expected, actual)
 
 
 def _by_position(expected: Sequence[Any], actual: Sequence[Any]) -> list[_Pair]:
@@ -156,7 +171,7 @@ def _common_length(first: Sequence[Any], second: Sequence[Any]) -> int:
 
 def _aligned(pair: _Pair, depth: int = 0) -> _Rows:
     """Format both values in full, with corresponding parts in the same columns."""
-    group = _group(pair) if depth < DEPTH_MAX else None
+    group = _group(pair) if depth < LEVELS_MAX else None
     if group is None:
         return _padded(*_texts(pair), is_marked=pair.differs)
     return _enclosed(group, (_item(part, depth + 1) for part in group.pairs))
