@@ -13,7 +13,7 @@ from typing import Any
 from labkit.nodes.views import view
 from labkit.state.declaration import FIELDS_MAX, NAME_MAX, Field, Show, Snapshot
 from labkit.state.text import cut, printable, readable
-from labkit.state.values import DEPTH_MAX, Instance, Text, fields_of
+from labkit.state.values import DEPTH_MAX, Extended, Instance, Text, contents, extended, fields_of
 
 VALUES_MAX, TEXT_MAX = 100_000, 2_000
 """The maximum number of values in a snapshot, and the maximum length of a value that is sent as text."""
@@ -55,6 +55,8 @@ def _encoded(value: Any, budget: _Budget, depth: int) -> Any:
     def parts(items: Iterable[Any]) -> list[Any]:
         return [_encoded(item, budget, depth + 1) for item in items]
 
+    if isinstance(value, Extended):
+        return "extended", _encoded(contents(value), budget, depth), _encoded(value.attributes, budget, depth)
     if isinstance(value, Instance):
         names = (value.class_name, tuple(sorted(value.private)))
         return "object", *names, *parts(chain.from_iterable(value.items()))
@@ -98,6 +100,8 @@ def _decoded(raw: Any, budget: _Budget, depth: int) -> Any:
         case "object", class_name, tuple(private), *items:
             fields = zip(map(_name, items[::2]), parts(items[1::2]), strict=True)
             return Instance(fields, _name(class_name), frozenset(map(_name, private)))
+        case "extended", ("list" | "dict" | "set", *_) as container, ("object", *_) as attributes:
+            return extended(_decoded(container, budget, depth), _decoded(attributes, budget, depth))
         case "dict", *items:
             return dict(zip(map(_hashable, parts(items[::2])), parts(items[1::2]), strict=True))
         case "list" | "tuple" as kind, *items:

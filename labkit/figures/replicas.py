@@ -10,7 +10,7 @@ from labkit.figures.assets import NO_MATH, stylesheet
 from labkit.figures.theme import clean
 from labkit.nodes.message import NodeId
 from labkit.nodes.node_state import RULES, observed_snapshot, snapshot_of
-from labkit.state.replicas import Replica, compare
+from labkit.state.replicas import Replica, compare, unknown_declarations
 from labkit.state.tables import Cell, Comparison, Table
 from labkit.state.values import snapshot
 
@@ -60,6 +60,8 @@ def compare_replicas(source: Any, *names: str, around: Any = None) -> Replicas:
     errors = [
         f"{id}'s __display__ raised {one.display.error}" for id, one in replicas.items() if one.display.error
     ]
+    if missing := unknown_declarations(replicas):
+        errors.append(f"__display__ declares {', '.join(map(repr, missing))}, which no node's state contains")
     return Replicas(Comparison(": ".join(["Replicas", *errors[:1]]), tables))
 
 

@@ -12,7 +12,7 @@ from labkit.state.declaration import LOG, Field
 from labkit.state.diff import changed_keys
 from labkit.state.tables import GAP, Cell, Table
 from labkit.state.text import brief, cut, readable, short_form_of
-from labkit.state.values import MISSING, entries, fields_of, is_same
+from labkit.state.values import MISSING, entries, fields_of, is_same, is_unchanged
 
 TABLE_WIDTH, VALUE_WIDTH, KEY_WIDTH, DETAIL_MAX = 108, 40, 24, 400
 """Limits in characters, which make a table fit a notebook in a window of 1,280 pixels."""
@@ -71,7 +71,7 @@ def _value_table(columns: Sequence[Column], ids: Sequence[str]) -> Table:
 
 
 def _cell(text: str, value: Any, old: Any, is_conflict: bool) -> Cell:
-    is_changed = not is_same(value, old)
+    is_changed = not is_unchanged(value, old)
     details = [] if value is MISSING else [_detail(value)]
     if is_changed and old is not MISSING:
         details.append(f"was {_detail(old)}")

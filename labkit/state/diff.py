@@ -9,7 +9,19 @@ from typing import Any, NamedTuple
 
 from labkit.state.declaration import LOG, Field, Snapshot
 from labkit.state.text import MESSAGE_MAX, SHORT_MAX, VALUE_MAX, fits, listed, ordered, readable, text
-from labkit.state.values import MISSING, Instance, Path, entries, is_message, is_same
+from labkit.state.values import (
+    MISSING,
+    Attribute,
+    Extended,
+    Instance,
+    Path,
+    contents,
+    entries,
+    is_message,
+    is_named_tuple,
+    is_same_type,
+    is_unchanged,
+)
 
 DEPTH_MAX = 8
 IN_PLACE_MAX = 3
@@ -45,6 +57,10 @@ class Change(NamedTuple):
 
 def subscript(container: Any, key: Any) -> str:
     """Return the Python syntax that accesses `key` in `container`: ``[3]`` or ``.term``."""
+    if isinstance(key, Attribute):
+        return f".{key.name}"
+    if is_named_tuple(container):
+        return f".{container._fields[key]}"
     has_fields = isinstance(container, Instance) or is_message(container)
     return f".{key}" if has_fields else f"[{readable(key, VALUE_MAX)}]"
 
@@ -59,36 +75,49 @@ def differences(before: Snapshot, after: Snapshot) -> list[Change]:
     changes: list[Change] = []
     for name in changed_keys(old, new):
         values = old.get(name, MISSING), new.get(name, MISSING)
-        with suppress(Exception):  # a key or a set's member may have an __eq__ or a __hash__ that raises
-            changes += differ.compare((name,), name, *values)
+        changes += differ.compare((name,), name, *values)
     return changes
 
 
 def changed_keys(old: Mapping[Any, Any], new: Mapping[Any, Any]) -> list[Any]:
     """Return the keys that were added, changed or removed."""
     keys = {**new, **old} if old is not new else ()
-    return [key for key in keys if not is_same(old.get(key, MISSING), new.get(key, MISSING))]
+    return [key for key in keys if not is_unchanged(old.get(key, MISSING), new.get(key, MISSING))]
 
 
 class _Differ:
     def __init__(self, before: Snapshot, after: Snapshot) -> None:
         logs = (field for field in after.display.fields.values() if field.kind == LOG)
-        self._logs = {log.path: (before.display.fields.get(log.name, log), log) for log in logs}
+        self._logs = {log.name: (before.display.fields.get(log.name, log), log) for log in logs}
 
     def compare(self, path: Path, name: str, old: Any, new: Any) -> Iterable[Change]:
-        if is_same(old, new):
+        if is_unchanged(old, new):
             return []
-        if type(old) is not type(new) or len(path) > DEPTH_MAX:
-            return [Change(path, name, old, new)]
-        if path in self._logs and isinstance(new, list | tuple):
-            return _log_changes(*self._logs[path], old, new)
-        if isinstance(new, set | frozenset):
+        inner: list[Change] = []
+        if is_same_type(old, new) and len(path) <= DEPTH_MAX:
+            with suppress(Exception):  # a key or a set's member may have an __eq__ or a __hash__ that raises
+                inner = list(self._inside(path, name, old, new))
+        return inner or [Change(path, name, old, new)]
+
+    def _inside(self, path: Path, name: str, old: Any, new: Any) -> Iterable[Change]:
+        """Compare the parts of two values. If this finds nothing, the values are shown whole."""
+        if isinstance(new, Extended):
+            return self._extended(path, name, old, new)
+        if name in self._logs and isinstance(new, list | tuple):
+            return _log_changes(path, *self._logs[name], old, new)
+        if isinstance(new, set | frozenset) and old != new:
             return [Change(path, name, ordered(old - new), ordered(new - old), is_items=True)]
         if _is_clearer_whole(old, new):
-            return [Change(path, name, old, new)]
-        if isinstance(new, list | tuple):
+            return []
+        if isinstance(new, list | tuple) and not is_named_tuple(new):
             return self._sequences(path, name, old, new)
         return self._parts(path, name, old, new, changed_keys(entries(old), entries(new)))
+
+    def _extended(self, path: Path, name: str, old: Extended, new: Extended) -> Iterator[Change]:
+        yield from self.compare(path, name, contents(old), contents(new))
+        for key in changed_keys(old.attributes, new.attributes):
+            values = old.attributes.get(key, MISSING), new.attributes.get(key, MISSING)
+            yield from self.compare((*path, Attribute(key)), f"{name}.{key}", *values)
 
     def _parts(self, path: Path, name: str, old: Any, new: Any, keys: Iterable[Any]) -> Iterator[Change]:
         before, after = entries(old), entries(new)
@@ -121,7 +150,7 @@ def _is_clearer_whole(old: Any, new: Any) -> bool:
     return is_message(new) and fits(new, MESSAGE_MAX) and len(changed_keys(entries(old), entries(new))) > 1
 
 
-def _log_changes(earlier: Field, log: Field, old: Any, new: Any) -> Iterator[Change]:
+def _log_changes(path: Path, earlier: Field, log: Field, old: Any, new: Any) -> Iterator[Change]:
     """Compare a log by index. Consecutive entries that were all added, or all removed, are one change."""
     before, after = earlier.entries(old), log.entries(new)
     changed = sorted(changed_keys(before, after))
@@ -129,16 +158,16 @@ def _log_changes(earlier: Field, log: Field, old: Any, new: Any) -> Iterator[Cha
         indexes = list(run)
         if len(indexes) == 1 or (was_there and is_there):
             for index in indexes:
-                path = (*log.path, index - (log.first_index or 0)) if is_there else log.path
+                place = (*path, index - (log.first_index or 0)) if is_there else path
                 values = before.get(index, MISSING), after.get(index, MISSING)
-                yield Change(path, f"{log.name}[{index}]", *values)
+                yield Change(place, f"{log.name}[{index}]", *values)
         else:
             removed, added = ([some[index] for index in indexes if index in some] for some in (before, after))
-            yield Change(log.path, f"{log.name}[{indexes[0]}..{indexes[-1]}]", removed, added, is_items=True)
+            yield Change(path, f"{log.name}[{indexes[0]}..{indexes[-1]}]", removed, added, is_items=True)
 
 
 def _common_prefix(one: Any, other: Any) -> int:
     shorter = min(len(one), len(other))
-    if is_same(one[:shorter], other[:shorter]):
+    if is_unchanged(one[:shorter], other[:shorter]):
         return shorter
-    return next((place for place in range(shorter) if not is_same(one[place], other[place])), shorter)
+    return next((place for place in range(shorter) if not is_unchanged(one[place], other[place])), shorter)

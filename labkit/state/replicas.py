@@ -12,7 +12,18 @@ from labkit.state.conflicts import Conflict, Evidence
 from labkit.state.declaration import LOG, TABLE, VALUE, Display, Field, Snapshot
 from labkit.state.tables import Comparison, Table
 from labkit.state.text import SHORT_MAX, fits
-from labkit.state.values import MISSING, Instance, is_message, is_same, lookup, public
+from labkit.state.values import (
+    MISSING,
+    Extended,
+    Instance,
+    contents,
+    fields_of,
+    is_message,
+    is_named_tuple,
+    is_same,
+    lookup,
+    public,
+)
 
 TABLES_MAX, ROWS_MAX, FIELDS_MAX = 16, 9, 80
 SAVED = "saved "
@@ -108,10 +119,10 @@ def _other_fields(replicas: Mapping[str, Replica], declared: Mapping[str, Field]
     """Yield the undeclared attributes, and then the saved values that no attribute shows."""
     values: dict[str, list[Any]] = {}
     for replica in replicas.values():
-        for name, value in _named_values(replica):
+        for name, value in _named_values(replica, declared):
             values.setdefault(name, []).append(value)
     for name in sorted(values, key=lambda name: name.startswith(SAVED)):
-        if name in declared or name.partition(".")[0] in declared:
+        if name in declared:
             continue
         original = declared.get(name.removeprefix(SAVED))
         if original is None:
@@ -121,17 +132,37 @@ def _other_fields(replicas: Mapping[str, Replica], declared: Mapping[str, Field]
             yield original._replace(name=name, label=SAVED + original.label, kind=kind)
 
 
-def _named_values(replica: Replica) -> Iterator[tuple[str, Any]]:
+def _named_values(replica: Replica, declared: Mapping[str, Field]) -> Iterator[tuple[str, Any]]:
     """Yield the attributes, with each object replaced by its fields, and the saved values that differ."""
     state = replica.attributes or replica.storage
     for name, value in public(state).items():
-        if isinstance(value, Instance):
-            yield from ((f"{name}.{field}", part) for field, part in public(value).items())
+        if isinstance(value, Extended):
+            yield name, contents(value)
+            yield from _fields_by_path(name, value.attributes)
+        elif isinstance(value, Instance) or is_named_tuple(value):
+            yield from _fields_by_path(name, value) if name not in declared else ()
         else:
             yield name, value
     for name, saved in replica.storage.items():
         if not is_saved(state.get(name, MISSING), saved):
             yield SAVED + name, saved
+
+
+def _fields_by_path(name: str, record: Any) -> Iterator[tuple[str, Any]]:
+    return ((f"{name}.{field}", part) for field, part in fields_of(record).items())
+
+
+def unknown_declarations(replicas: Mapping[str, Replica]) -> list[str]:
+    """Return the declared names that no replica has. They are misspelt, or not set yet."""
+    fields = {name: field for replica in replicas.values() for name, field in replica.display.fields.items()}
+    states = [{**replica.storage, **replica.attributes} for replica in replicas.values()]
+    return [name for name, field in fields.items() if not _is_known(field, states)]
+
+
+def _is_known(field: Field, states: Sequence[Mapping[str, Any]]) -> bool:
+    """Whether a state has the field, or has None in place of the object that would hold it."""
+    has_value = any(lookup(state, field.path) is not MISSING for state in states)
+    return has_value or all(lookup(state, field.path[:-1]) is None for state in states)
 
 
 def _undeclared(name: str, values: Sequence[Any], replicas: Mapping[str, Replica]) -> Field:

@@ -13,7 +13,7 @@ from dataclasses import fields
 from enum import Enum
 from typing import Any, NamedTuple
 
-from labkit.state.values import Instance, as_text, is_message, public
+from labkit.state.values import Extended, Instance, as_text, contents, fields_of, is_message, is_named_tuple
 
 VALUE_MAX, MESSAGE_MAX, SHORT_MAX, FIELD_MIN = 64, 140, 24, 12
 UNLIMITED, LEVELS_MAX = 1 << 30, 100
@@ -33,6 +33,26 @@ def cut(text: str, limit: int) -> str:
     """Shorten `text` to at most `limit` characters by replacing its middle with an ellipsis."""
     end = (limit - 1) // 2
     return text if len(text) <= limit else f"{text[: limit - 1 - end]}…{text[len(text) - end :]}"
+
+
+def cut_message(message: str, limit: int) -> str:
+    """Shorten a message's first line to `limit` characters, and its further lines to about as many.
+
+    Those are a table, a comparison or a traceback, so whole lines are omitted from their middle, and counted.
+    """
+    first, *rows = (cut(line, limit) for line in message.split("\n"))
+    kept = 0
+    room = limit
+    while kept < len(rows):
+        room -= len(rows[-1 - kept // 2] if kept % 2 else rows[kept // 2]) + 1  # from each end in turn
+        if room < 0 and kept >= 2:
+            break
+        kept += 1
+    omitted = len(rows) - kept
+    if omitted > 1:
+        start = kept - kept // 2
+        rows[start : start + omitted] = [f"… {omitted:,} more lines"]
+    return "\n".join([first, *rows])
 
 
 def brief(value: Any, limit: int | None = None) -> str:
@@ -152,7 +172,19 @@ def _group(value: Any, *, is_exact: bool = False) -> _Group | None:
     if is_message(value):
         return _record(type(value).__name__, _shown_fields(value, is_exact))
     if isinstance(value, Instance):
-        return _record(value.class_name, [(f"{name}=", part) for name, part in public(value).items()])
+        return _record(value.class_name, _labelled(value))
+    if isinstance(value, Extended):
+        return _record(value.attributes.class_name, [("", contents(value)), *_labelled(value.attributes)])
+    if is_named_tuple(value):
+        return _record(type(value).__name__, _labelled(value))
+    return _container(value)
+
+
+def _labelled(record: Any) -> list[tuple[str, Any]]:
+    return [(f"{name}=", part) for name, part in fields_of(record).items()]
+
+
+def _container(value: Any) -> _Group | None:
     if isinstance(value, tuple):
         return _Group("(", value, ",)" if len(value) == 1 else ")")
     if isinstance(value, list):

@@ -1,16 +1,19 @@
 """Typed snapshots of arbitrary values.
 
 A snapshot is a deep copy made of dicts, lists, tuples, sets and immutable values, such as messages. An object
-becomes an ``Instance``, and anything else becomes ``Text``.
+becomes an ``Instance``, a container with attributes becomes ``Extended``, and anything else becomes ``Text``.
 """
 
 from __future__ import annotations
 
 import re
-from collections import OrderedDict, deque
-from collections.abc import Callable, Iterator, Mapping
+from collections import OrderedDict, defaultdict, deque
+from collections.abc import Callable, Collection, Iterator, Mapping
+from dataclasses import dataclass
 from enum import Enum
 from functools import lru_cache
+from itertools import compress, count
+from operator import is_not
 from random import Random
 from types import MemberDescriptorType, ModuleType
 from typing import Any, NamedTuple
@@ -53,6 +56,46 @@ class Instance(dict[str, Any]):
         return f"{self.class_name}({', '.join(f'{name}={value!r}' for name, value in public(self).items())})"
 
 
+class Extended:
+    """A snapshot of a container that also has `attributes`, such as a list subclass with an offset."""
+
+    attributes: Instance
+
+
+class _ExtendedList(Extended, list[Any]):
+    pass
+
+
+class _ExtendedDict(Extended, dict[Any, Any]):
+    pass
+
+
+class _ExtendedSet(Extended, set[Any]):
+    pass
+
+
+_EXTENDED: dict[type, type] = {list: _ExtendedList, dict: _ExtendedDict, set: _ExtendedSet}
+
+
+@dataclass(frozen=True)
+class Attribute:
+    """In a path, an attribute of an ``Extended`` container, which may have a key of the same name."""
+
+    name: str
+
+
+def extended(items: Any, attributes: Instance) -> Any:
+    """Return a copy of a list, a dict or a set that also has `attributes`."""
+    container = _EXTENDED[type(items)](items)
+    container.attributes = attributes
+    return container
+
+
+def contents(container: Extended) -> Any:
+    """Return a container without its attributes."""
+    return next(kind(container) for kind in _EXTENDED if isinstance(container, kind))
+
+
 class Rules(NamedTuple):
     """The classes that a snapshot only names, those that it need not copy, and their private fields."""
 
@@ -64,6 +107,11 @@ class Rules(NamedTuple):
 def is_message(value: object) -> bool:
     """Whether `value` is an instance of a class decorated with ``@message``."""
     return hasattr(type(value), "__message_fields__")
+
+
+def is_named_tuple(value: object) -> bool:
+    """Whether `value` is a tuple whose items have names."""
+    return isinstance(value, tuple) and hasattr(value, "_fields")
 
 
 def public(fields: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -79,7 +127,7 @@ def fields_of(value: Any) -> Mapping[str, Any]:
         return public(value)
     if is_message(value):
         return {name: getattr(value, name) for name in value.__message_fields__}
-    if isinstance(value, tuple) and hasattr(value, "_fields"):
+    if is_named_tuple(value):
         return dict(zip(value._fields, value, strict=True))
     return {}
 
@@ -93,16 +141,31 @@ def entries(value: Any, first: int = 0) -> Mapping[Any, Any]:
     return fields_of(value)
 
 
+def parts_of(value: Any) -> Mapping[Any, Any]:
+    """Like ``entries``, but include the attributes of a container."""
+    if not isinstance(value, Extended):
+        return entries(value)
+    return {**entries(value), **{Attribute(name): part for name, part in value.attributes.items()}}
+
+
 def lookup(value: Any, path: Path) -> Any:
     """Return the part of `value` at `path`, or MISSING. Looking up a set's member returns that member."""
     for key in path:
-        if isinstance(value, list | tuple):
-            value = value[key] if isinstance(key, int) and -len(value) <= key < len(value) else MISSING
-        elif isinstance(value, set | frozenset):
-            value = key if key in value else MISSING
-        else:
-            value = entries(value).get(key, MISSING)
+        part = _part(value, key)
+        if part is MISSING and isinstance(value, Extended):
+            part = value.attributes.get(key.name if isinstance(key, Attribute) else key, MISSING)
+        value = part
     return value
+
+
+def _part(value: Any, key: Any) -> Any:
+    if isinstance(value, list | tuple):
+        if not isinstance(key, int):
+            return fields_of(value).get(key, MISSING)
+        return value[key] if -len(value) <= key < len(value) else MISSING
+    if isinstance(value, set | frozenset):
+        return key if key in value else MISSING
+    return entries(value).get(key, MISSING)
 
 
 def is_private(value: Any, path: Path) -> bool:
@@ -122,6 +185,61 @@ def is_same(one: Any, other: Any) -> bool:
         return (one == other) is True
     except Exception:
         return False
+
+
+def is_unchanged(new: Any, old: Any) -> bool:
+    """Like ``is_same``, but types count at every level (1 is not True), and so does the order of a dict."""
+    try:
+        return _is_unchanged(new, old)
+    except Exception:  # a key's __hash__ may raise
+        return False
+
+
+def _is_unchanged(new: Any, old: Any) -> bool:
+    if new is old:
+        return True
+    if not is_same_type(new, old):
+        return False
+    if isinstance(new, Extended) and not _is_unchanged(new.attributes, old.attributes):
+        return False
+    if isinstance(new, list | tuple):
+        return _are_unchanged(new, old)
+    if isinstance(new, dict):
+        return _has_same_items(new, old)
+    if isinstance(new, set | frozenset):
+        return _has_same_members(new, old)
+    if is_message(new):
+        return _are_unchanged(fields_of(new).values(), fields_of(old).values())
+    return is_same(new, old)
+
+
+def is_same_type(new: Any, old: Any) -> bool:
+    """Whether two values have the same type. A named tuple's class may have been loaded twice."""
+    if type(new) is type(old):
+        return True
+    return is_named_tuple(new) and is_named_tuple(old) and type(new).__name__ == type(old).__name__
+
+
+def _are_unchanged(new: Collection[Any], old: Collection[Any]) -> bool:
+    if len(new) != len(old):
+        return False
+    # Snapshots share most items, which this skips without a Python call for each.
+    distinct = compress(zip(new, old, strict=True), map(is_not, new, old))
+    return all(_is_unchanged(*pair) for pair in distinct)
+
+
+def _has_same_items(new: dict[Any, Any], old: Any) -> bool:
+    if isinstance(new, Instance):  # the order of attributes means nothing
+        is_alike = new.class_name == old.class_name and new.keys() == old.keys()
+        return is_alike and _are_unchanged(new.values(), [old[name] for name in new])
+    return _are_unchanged(new, old) and _are_unchanged(new.values(), old.values())
+
+
+def _has_same_members(new: Collection[Any], old: Collection[Any]) -> bool:
+    if new != old:
+        return False
+    earlier = dict(zip(old, old, strict=True))
+    return _are_unchanged(new, list(map(earlier.get, new)))
 
 
 def as_text(value: Any) -> Text:
@@ -154,7 +272,7 @@ class _Copier:
         kind: type = type(value)
         if kind in SCALARS or is_message(value) or issubclass(kind, self._immutable):
             return value
-        if kind in _CONTAINERS and _is_unchanged(value, previous):
+        if kind in _CONTAINERS and is_unchanged(value, previous):
             return previous
         if depth > DEPTH_MAX:
             return OMITTED
@@ -169,24 +287,43 @@ class _Copier:
     def _new_copy(self, value: Any, previous: Any, depth: int) -> Any:
         if isinstance(value, Instance):
             made = Instance(self._items(value, previous, depth), value.class_name, value.private)
-            is_unchanged = _is_unchanged(made, previous) and made.class_name == previous.class_name
-            return previous if is_unchanged else made
-        if isinstance(value, dict):
-            return self._items(value, previous, depth)
-        if isinstance(value, set | frozenset):
-            return set(value) if isinstance(value, set) else value
-        if isinstance(value, list | deque):
-            return self._sequence(list(value), previous, depth)
+            return previous if is_unchanged(made, previous) else made
+        if isinstance(value, dict | list | deque | set):
+            return self._container(value, previous, depth)
+        if isinstance(value, frozenset):
+            return value
         if isinstance(value, tuple):
-            return getattr(value, "_make", tuple)(self._sequence(list(value), previous, depth))
+            return self._tuple(value, previous, depth)
         if isinstance(value, bytearray):
             return bytes(value)
         return self._object(value, previous, depth)
 
+    def _container(self, value: Any, previous: Any, depth: int) -> Any:
+        items: Any
+        if isinstance(value, dict):
+            items = self._items(value, previous, depth)
+        elif isinstance(value, set):
+            items = set(value)
+        else:
+            items = self._sequence(list(value), previous, depth)
+        if type(value) in _CONTAINERS:
+            return items
+        attributes = value.attributes if isinstance(value, Extended) else self._attributes(value)
+        if not attributes:
+            return items
+        made = extended(items, self._new_copy(attributes, getattr(previous, "attributes", MISSING), depth))
+        return previous if is_unchanged(made, previous) else made
+
+    def _tuple(self, value: tuple[Any, ...], previous: Any, depth: int) -> Any:
+        items = self._sequence(list(value), previous, depth)
+        is_standard = type(value) is tuple or is_named_tuple(value)
+        if is_standard and not any(map(is_not, items, value)):
+            return value  # it is immutable throughout
+        return getattr(value, "_make", tuple)(items)
+
     def _items(self, value: dict[Any, Any], previous: Any, depth: int) -> dict[Any, Any]:
         old = previous if isinstance(previous, dict) else {}
-        is_standard = type(value) in (dict, OrderedDict)  # reading a subclass, such as a cache, may change it
-        items = dict(value if is_standard else dict.items(value))
+        items = _plain_dict(value)
         for key, item in items.items():
             # A snapshot shares only immutable values with the original, so an identical one needs no copy.
             if type(item) not in SCALARS and item is not (before := old.get(key, MISSING)):
@@ -195,30 +332,39 @@ class _Copier:
 
     def _sequence(self, items: list[Any], previous: Any, depth: int) -> list[Any]:
         old = list(previous) if isinstance(previous, list | tuple) else []
-        if is_same(items[: len(old)], old):  # fast path: items were only appended
+        if is_unchanged(items[: len(old)], old):  # fast path: items were only appended
             return old + [self.copy(item, MISSING, depth) for item in items[len(old) :]]
         old += [MISSING] * (len(items) - len(old))
         return [self.copy(item, before, depth) for item, before in zip(items, old, strict=False)]
 
     def _object(self, value: Any, previous: Any, depth: int) -> Any:
         kind: type = type(value)
+        if isinstance(value, count):  # the only iterator whose repr shows its position
+            return as_text(value)
         if callable(value) or isinstance(value, (Random, Iterator, ModuleType, *self._rules.opaque)):
             return Text(f"<{getattr(value, '__name__', kind.__name__)}>")
+        attributes = self._attributes(value)
+        if not attributes or kind.__module__.partition(".")[0] in _LIBRARIES:
+            return as_text(value)
+        return self._new_copy(attributes, previous, depth)
+
+    def _attributes(self, value: Any) -> Instance:
+        """Return an object's attributes, which are not copied yet."""
+        kind: type = type(value)
         slots = {name: getattr(value, name) for name in _slots(kind) if hasattr(value, name)}
         fields = slots | getattr(value, "__dict__", {})
-        if not fields or kind.__module__.partition(".")[0] in _LIBRARIES:
-            return as_text(value)
-        live = Instance(fields, kind.__name__, self._rules.private_names(kind))
-        return self._new_copy(live, previous, depth)
+        fields.pop("__orig_class__", None)  # set by a call such as Counter[str]()
+        return Instance(fields, kind.__name__, self._rules.private_names(kind) if fields else frozenset())
 
 
-def _is_unchanged(value: Any, previous: Any) -> bool:
-    """Whether a container equals its previous snapshot. The order of a dict counts."""
-    is_equal = type(value) is type(previous) and is_same(value, previous)
-    return is_equal and (not isinstance(value, dict) or list(value) == list(previous))
+def _plain_dict(value: dict[Any, Any]) -> dict[Any, Any]:
+    """Copy a dict without calling the methods of a subclass. Reading a cache, for example, may change it."""
+    if isinstance(value, OrderedDict):
+        return {key: dict.__getitem__(value, key) for key in OrderedDict.__iter__(value)}
+    return dict(value if type(value) is dict else dict.items(value))
 
 
 @lru_cache(maxsize=256)
 def _slots(kind: type) -> tuple[str, ...]:
-    members = (item for base in kind.__mro__ for item in vars(base).items())
+    members = (item for base in kind.__mro__ if base is not defaultdict for item in vars(base).items())
     return tuple(name for name, one in members if isinstance(one, MemberDescriptorType) and name[:2] != "__")

@@ -121,7 +121,7 @@ def test_a_short_value_is_shown_whole(before, after, text):
         ({"x": None}, {}, "s['x'] = (removed)"),
         ({}, {"x": None}, "s['x'] = None"),
         (Store({"a', (": '}:"\\', "b": 1}), Store({"a', (": '}:"\\', "b": 2}), "s._data['b'] 1→2"),
-        (Store({"a": 1, "b": 2}), Store({"b": 2, "a": 1}), ""),
+        (Store({"a": 1, "b": 2}), Store({"b": 2, "a": 1}), "s._data = {'b': 2, 'a': 1}"),
     ],
 )
 def test_only_the_changed_part_is_shown(before, after, text):
