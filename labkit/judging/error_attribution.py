@@ -17,6 +17,8 @@ from labkit.nodes.plain import is_message
 from labkit.nodes.source_files import label_of
 
 ODD_FORM = "your code produced a value that this check cannot interpret"
+COPY_NOTE = "the check sees a copy, in which lists and dicts are tuples, and sets are frozensets"
+"""Add this to a message that shows a learner's value as having the wrong type."""
 
 _KIT = str(Path(__file__).parents[1])
 _CODE = (ModuleType, type, FunctionType, MethodType, BuiltinFunctionType)
@@ -24,6 +26,8 @@ _BAD_ARGUMENTS = re.compile(
     r"\(\) (takes |missing \d|got an unexpected|got multiple|got some positional)|invalid keyword argument"
 )
 """Matches Python's messages for a call with wrong arguments. No field of TypeError identifies this case."""
+_COPIED_TYPE = re.compile(r"\b(tuple|frozenset)\b")
+"""Matches the type of a copy in one of Python's own messages."""
 
 
 def own_fault(error: Exception) -> str:
@@ -41,8 +45,12 @@ def own_fault(error: Exception) -> str:
 def odd_form(error: Exception) -> str:
     """Return the failure message for an answer whose result has an unexpected type or shape."""
     if isinstance(error, AttributeError) and error.name:
-        return f"{ODD_FORM}: got {brief(error.obj)}, expected an object with the attribute {error.name!r}"
-    return f"{ODD_FORM}: {_named(error)} ({_location(error)})"
+        problem = f"got {brief(error.obj)}, expected an object with the attribute {error.name!r}"
+        is_copy = isinstance(error.obj, tuple)
+    else:
+        problem = f"{_named(error)} ({_location(error)})"
+        is_copy = bool(_COPIED_TYPE.search(str(error)))
+    return f"{ODD_FORM}: {problem}; {COPY_NOTE}" if is_copy else f"{ODD_FORM}: {problem}"
 
 
 def _is_missing_api(error: Exception) -> bool:

@@ -34,6 +34,7 @@ from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.nodes.program import LocalProgram, MissingFunction, Program, ProgramError, Unwritten
 from labkit.nodes.streams import output_by_step
 from labkit.state.mismatch import mismatch
+from labkit.state.text import cut_message
 
 Status = Literal["passed", "failed", "unwritten", "waits", "not exercised", "unknown"]
 
@@ -66,7 +67,7 @@ class CheckViolation(AssertionError):
         rule: Requirement | Check | None = None,
     ) -> None:
         if len(what) > WHAT_MAX:
-            what = f"{what[: WHAT_MAX // 2]} ... {what[-WHAT_MAX // 2 :]}"
+            what = cut_message(what, WHAT_MAX // 2)
         super().__init__(what)
         self.about: tuple[Any, ...] = ()
         self.safety = False
@@ -204,6 +205,10 @@ class Trial:
         """Scale a number of runs to the budget. The result is at least 1."""
         return max(1, round(wanted * BUDGETS[self.budget]))
 
+    def end_steps_at(self, count: int) -> None:
+        """Report only the first `count` steps in ``taken``. Call it before failing for an earlier step."""
+        del self.taken[count:]
+
 
 _trial: ContextVar[Trial] = ContextVar("trial")
 
@@ -276,6 +281,22 @@ def expect_equal(
     if actual == expected:
         return
     expect(False, f"{what}\n{mismatch(actual, expected)}", look_at, rule=rule, about=about, safety=safety)
+
+
+def monitored(condition: Callable[[], object], items: Iterable[Any]) -> Iterator[Any]:
+    """Yield `items` to a loop that drives a ``node_harness``, and after which the check expects `condition`.
+
+    If `condition` is false after the loop, the reported steps end with the iteration that made it false.
+    """
+    steps = None
+    for item in items:
+        yield item
+        if condition():
+            steps = None
+        elif steps is None:
+            steps = len(trial().taken)
+    if steps is not None:
+        trial().end_steps_at(steps)
 
 
 def failure_of(violation: Violation, example: Counterexample | None = None) -> CheckViolation:

@@ -18,7 +18,6 @@ from labkit.judging.verdict import Verdict
 from labkit.judging.watchdog import watched
 from labkit.loading.bundle import Bundle
 from labkit.nodes.counterexample import Counterexample
-from labkit.nodes.formatting import cut
 from labkit.nodes.node import Client, Node
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import failures, saved_tests
@@ -26,6 +25,7 @@ from labkit.notebook.checking.project_module import latest_bundle
 from labkit.notebook.course.lab import CourseError, Lab, lab_of
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
+from labkit.state.text import cut_message
 
 WHAT_MAX = 400
 HIDDEN = "This run is from a hidden check, so only your nodes' own invariants are checked here."
@@ -79,7 +79,7 @@ def debug_failure(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> Debugg
     if timeline.setup and timeline.failed_at is None and (is_hidden or example.setup.get("kind") == "run"):
         timeline.setup = replace(timeline.setup, unchecked=UNCHECKED, is_hidden=is_hidden)
     if failing.verdict is None:
-        timeline.note += f" {HIDDEN} The original failure: {cut(example.what, WHAT_MAX)}"
+        timeline.note += f" {HIDDEN} The original failure: {cut_message(example.what, WHAT_MAX)}"
     elif failing.verdict.status != "failed":
         timeline.note += f" {_outcome(failing.verdict)}"
     is_own = path.parent == failures.folder(lab)
@@ -103,7 +103,7 @@ def _debug_test(path: Path) -> Debugger:
         timeline = record(failing.run, None, failing.violation)
     if timeline.failed_at is None:
         timeline.setup = timeline.setup and replace(timeline.setup, unchecked=UNCHECKED, is_hidden=True)
-        timeline.note += f" {OWN_TEST} The original failure: {cut(example.what, WHAT_MAX)}"
+        timeline.note += f" {OWN_TEST} The original failure: {cut_message(example.what, WHAT_MAX)}"
     position, line = timeline.index_of_event(failing.focus), f"debug(file={str(path)!r})"
     return Debugger(timeline, position, opened_by=line, reload=_with_classes, guard=watched)
 
@@ -115,7 +115,7 @@ def _outcome(verdict: Verdict | None) -> str:
     if verdict.passed:
         return "With your current code, the check passes this scenario. Run the check to try all the others."
     result = "fails" if verdict.status == "failed" else "gives no verdict on"
-    return f"With your current code, the check {result} this scenario: {cut(verdict.what, WHAT_MAX)}"
+    return f"With your current code, the check {result} this scenario: {cut_message(verdict.what, WHAT_MAX)}"
 
 
 def _reproduced(

@@ -10,7 +10,6 @@ from labkit.figures.assets import stylesheet
 from labkit.figures.failure import failure_html, folded
 from labkit.judging.explanation import broken_rule
 from labkit.judging.verdict import Verdict
-from labkit.nodes.formatting import cut
 from labkit.nodes.plain import counted
 from labkit.notebook.display.outline import (
     BROKEN_RULE,
@@ -24,6 +23,7 @@ from labkit.notebook.display.outline import (
     command,
     evidence_of,
 )
+from labkit.state.text import cut_message
 
 TONES = {"✓": "lk-pass", "✗": "lk-fail", "?": "lk-warning", "○": "lk-hint"}
 FIELD_CLASSES = {
@@ -86,9 +86,9 @@ def _rule(title: str) -> str:
 
 def _message(text: str, *, is_whole: bool = False) -> str:
     """Format a message. Its further lines are a traceback or a table, so they keep their alignment."""
-    shown = text if is_whole else cut(text, WHAT_MAX)
+    shown = text if is_whole else cut_message(text, WHAT_MAX)
     first, _, rest = shown.partition("\n")
-    html = escape(first) + (f"<pre>{escape(rest)}</pre>" if rest else "")
+    html = escape(first) + (f'<pre class="lk-aligned" tabindex="0">{escape(rest)}</pre>' if rest else "")
     return html if shown == text else html + folded("The whole message", f"<pre>{escape(text)}</pre>")
 
 

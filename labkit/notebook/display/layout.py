@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from labkit.judging.explanation import broken_rule
 from labkit.nodes.counterexample import DETAILS_MAX, FAULTS, FINAL_STATE, MINIMIZED, Counterexample
 from labkit.nodes.counterexample_summary import SHOWN
-from labkit.nodes.formatting import cut
 from labkit.notebook.display.outline import MARKS, WHAT_MAX, Outline, evidence_of
+from labkit.state.text import cut_message
 
 TEXT_COLUMNS, LABEL_COLUMNS = 96, 16
 LINES_MAX = 60
@@ -44,7 +44,7 @@ def _above_steps(report: Outline) -> Iterator[str]:
     yield from (f"! {warning}" for warning in report.first_warnings)
     yield f"{report.mark} {report.result}"
     for label, text in (*report.explanation, *report.commands):
-        yield _wrapped(_head(label), text if report.whole else cut(text, WHAT_MAX))
+        yield _wrapped(_head(label), text if report.whole else cut_message(text, WHAT_MAX))
     if example := report.example:
         yield from _summary(example, is_before_steps=True)
         yield from _replicas(example, brief=not report.whole and len(example.ranking) > SHOWN)
@@ -59,7 +59,7 @@ def _below_steps(report: Outline) -> Iterator[str]:
         option = f"  (-k {verdict.check.name})" if verdict.check.name in report.collapsed else ""
         yield f"  {MARKS[verdict.status]} {broken_rule(verdict)}{option}"
         if verdict.status != "failed":
-            yield _wrapped("    ", cut(verdict.what, WHAT_MAX))
+            yield _wrapped("    ", cut_message(verdict.what, WHAT_MAX))
     yield from (_wrapped("  ", note) for note in report.footnotes)
     yield from (f"! {warning}" for warning in report.other_warnings)
     if printed := report.printed:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from labkit.figures.guide import listed
 from labkit.nodes.facts import RAISED, Violation
 from labkit.state.conflicts import Mark
-from labkit.state.text import cut
+from labkit.state.text import cut_message
 
 ERROR_MAX = 400
 NAMED_MAX = 4
@@ -35,14 +35,14 @@ class Stopped(StepFailed):
 
 def raised(error: str) -> StepFailed:
     """Return the failure for an exception in a handler."""
-    return StepFailed(f"A handler raised an exception. {cut(error, ERROR_MAX)}")
+    return StepFailed(f"A handler raised an exception. {cut_message(error, ERROR_MAX)}")
 
 
 def violated(violation: Violation) -> StepFailed:
     """Return the failure for a violation that the script does not explain in its own words."""
     if violation.rule == RAISED:
         return raised(violation.what)
-    what = cut(violation.what, ERROR_MAX)
+    what = cut_message(violation.what, ERROR_MAX)
     if violation.is_unwritten:
         return StepFailed(what)
     return StepFailed(f"An invariant was violated: {what}", marks=violation.marks)
