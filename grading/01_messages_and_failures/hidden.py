@@ -7,7 +7,19 @@ from __future__ import annotations
 
 from given import RETRY_MS, TRIES_MAX, Echo, EchoReply, NewId, NewIdReply, Reply, Request
 
-from labkit import Link, System, Walk, by_hand, check_linearizable, checks, dice, expect, scenarios, walks
+from labkit import (
+    Link,
+    System,
+    Walk,
+    by_hand,
+    check_linearizable,
+    checks,
+    dice,
+    expect,
+    expect_equal,
+    scenarios,
+    walks,
+)
 from labkit.consistency.models import KeyValue
 from labkit.nodes.facts import Violation
 
@@ -126,7 +138,7 @@ def _mixture(program, role, draw, *, restarts):
         node.deliver(session, request)
         replies = node.all_sent_to(session, Reply)[before:]
         due = [Reply(session, request.number, wanted)] if request is old[-1][0] else []
-        expect(replies == due, f"at step {step + 1}, {request} got the replies {replies}, expected {due}")
+        expect_equal(replies, due, f"at step {step + 1}, {request} did not get the expected replies")
 
 
 class Tabs(KeyValue):

@@ -8,7 +8,7 @@ from random import Random
 
 from given import BALANCE, Ack, Marker, Post, Request, Transfer
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, expect_equal, scenarios, walks
 from labkit.nodes.facts import Violation
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
@@ -740,6 +740,11 @@ def sends_markers_first(program):
             )
 
 
+def as_lists(channels):
+    """Undo the observation's conversion of each channel's list to a tuple."""
+    return {peer: list(items) if isinstance(items, tuple) else items for peer, items in channels.items()}
+
+
 @checks("2.8", "self.open is the set of all peers, and each peer has its own empty list in self.channels", points=1)
 def opens_all_channels(program):
     node = branch(program, count=4)
@@ -753,16 +758,15 @@ def opens_all_channels(program):
     recorded = dict(seen["channels"])
     expect(
         recorded == {"n2": (), "n3": (), "n4": ()},
-        f"no transfer has arrived yet, and self.channels is {recorded}; expected an empty list for each peer",
+        f"no transfer has arrived yet, and self.channels is {as_lists(recorded)}; expected an empty list for each peer",
     )
-    kind = "a set" if isinstance(seen["open"], frozenset) else f"a {type(seen['open']).__name__}"
-    expect(kind == "a set", f"self.open is {kind}, expected a set: exercise 2.9 removes peers from it")
+    expect(isinstance(seen["open"], frozenset), "self.open is not a set: exercise 2.9 removes peers from it")
     with suppress(Unwritten):  # without exercise 2.10 nothing is noted
         Numbered(node)("n2", Transfer, 7)
         recorded = dict(node.observe()["channels"])
         expect(
             recorded == {"n2": (7,), "n3": (), "n4": ()},
-            f"a transfer of 7 arrived from n2, and self.channels is {recorded}; expected it only in "
+            f"a transfer of 7 arrived from n2, and self.channels is {as_lists(recorded)}; expected it only in "
             "n2's list, so each peer needs a separate list",
         )
 
@@ -1000,10 +1004,11 @@ def records_nothing_else(program):
                 if peer in still:
                     wanted[peer] = (*wanted.get(peer, ()), amount)
                 got = {peer: amounts for peer, amounts in node.observe()["channels"] if amounts}
-                expect(
-                    got == wanted,
-                    f"n1 is recording the channels from {sorted(still)} and received {amount} from {peer}; "
-                    f"it has recorded {got}, expected {wanted}",
+                expect_equal(
+                    got,
+                    wanted,
+                    f"n1 is recording the channels from {sorted(still)} and received {amount} from {peer}; the "
+                    "recorded transfers are wrong",
                     rule=CHANNEL_STATE,
                 )
             tell(closing, Marker)

@@ -26,7 +26,7 @@ from given import (
     star,
 )
 
-from labkit import Link, Requirement, System, by_hand, checks, expect, scenarios
+from labkit import Link, Requirement, System, by_hand, checks, expect, expect_equal, scenarios
 from labkit.nodes.facts import Violation
 from labkit.nodes.plain import counted as count_of
 from labkit.nodes.plain import differences
@@ -360,9 +360,10 @@ def expect_reconciled(node):
                 expect(sent == lacking, f"{says}; n5's response {differences(sent, lacking)}")
                 pulls = not is_answer and any(upto > own.get(origin, 0) for origin, upto in have.items())
                 wanted = [Digest(tuple(sorted(own.items())), is_answer=True)] if pulls else []
-                expect(
-                    got == wanted,
-                    f"{says}; n5 sent {got or 'no digest'}, expected {wanted or 'none'}",
+                expect_equal(
+                    got,
+                    wanted,
+                    f"{says}; n5 did not send the expected messages",
                     rule=lacking_is_pulled if pulls else answers_end_it if is_answer else equal_books_are_silent,
                 )
                 expect(
@@ -382,10 +383,11 @@ def answers_end_it(program):
         f"n5 responded to a digest marked is_answer with {digests}; two nodes could continue like that "
         "forever",
     )
-    expect(
-        news == [seen("n1", 1)],
-        f"n5 has one update, from n1, which n9's digest (marked is_answer) does not cover; n5 sent n9 the batches "
-        f"{news}, expected {[seen('n1', 1)]}",
+    expect_equal(
+        news,
+        [seen("n1", 1)],
+        "n5 has one update, from n1, which n9's digest (marked is_answer) does not cover; n5 sent n9 the wrong "
+        "batches",
         look_at="whether you send the missing updates to source, even if digest.is_answer",
         rule=lacking_is_pushed,
     )
@@ -982,8 +984,8 @@ def counts_are_answered(program):
         is_behind = any(count > counts.get(id, 0) for id, count in known.items())
         got, wanted = counts_sent(node, before), [(source, known)] if is_behind else []
         merged = {id: count for id, count in dict(node.observe()["counts"]).items() if count}
-        expect(merged == known, f"{what}; it now has {merged}, expected {known}", rule=merge_is_a_maximum)
-        expect(got == wanted, f"{what}; it sent {got or 'nothing'}, expected {wanted or 'nothing'}")
+        expect_equal(merged, known, f"{what}; its state is wrong", rule=merge_is_a_maximum)
+        expect_equal(got, wanted, f"{what}; it did not send the expected messages")
     for seed, peers in enumerate((("n1",), ("n1", "n10", "n3"), (*NINE[2:], "n1", "n10"))):
         node = by_hand(program, "Counter", "n2", peers=peers, clients=("c1",))
         expect_counter_follows_model(node, peers, Random(seed))
@@ -1016,7 +1018,7 @@ def expect_counter_follows_model(node, peers, random):
         stored = dict(node.observe()["counts"])
         may_respond = stored.keys() > counts.keys()  # passing on a 0 ends only if the receiver stores it
         merged = {id: count for id, count in stored.items() if count}
-        expect(merged == positive, f"{what}; it now has {merged}, expected {positive}", rule=merge_is_a_maximum)
+        expect_equal(merged, positive, f"{what}; its state is wrong", rule=merge_is_a_maximum)
         expect(
             got == wanted or (may_respond and got == [(source, positive)]),
             f"{what}; it sent {got or 'nothing'} (entries of 0 not shown), expected {wanted or 'nothing'}",

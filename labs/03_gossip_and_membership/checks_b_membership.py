@@ -28,7 +28,7 @@ from given import (
     messages_between_nodes,
 )
 
-from labkit import Link, Requirement, System, by_hand, checks, expect, scenarios
+from labkit import Link, Requirement, System, by_hand, checks, expect, expect_equal, scenarios
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.nemesis import LINKS, NODES, calm, swarm
@@ -52,7 +52,7 @@ def suspects(node):
     found = node.observe()["suspected"]
     expect(
         isinstance(found, frozenset),
-        f"self.suspected is not a set; its contents are {found}",
+        "self.suspected is not a set",
         rule=Requirement("self.suspected is a set"),
     )
     return set(found)
@@ -956,10 +956,10 @@ def helpers_hear_of_themselves(program):
         for to, request in asked:
             asked_ever.add(to)
             wanted = (suspicion,) if to == "n4" else ()
-            expect(
-                request.updates == wanted,
-                f"n1 suspects n4 and has no other updates; its request to {to} carries "
-                f"{request.updates}, expected {wanted}",
+            expect_equal(
+                request.updates,
+                wanted,
+                f"n1 suspects n4 and has no other updates; its request to {to} carries the wrong updates",
             )
         answer_it(node, target, number)
     expect(

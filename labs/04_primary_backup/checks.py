@@ -24,6 +24,7 @@ from given import (
 )
 
 from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, questions, scenarios, walks
+from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.plain import counted, differences
 from labkit.nodes.program import Unwritten
@@ -139,12 +140,12 @@ def async_ships_writes(program):
     before = len(shipped(node))
     for number in range(10, 40):
         ask(node, "c1", number, "append", "busy", "x")
-    expect(
-        len(shipped(node)) == before,
-        "n1 received 30 more writes and shipped some of them before its timer fired",
-        look_at="what on_request sends",
-        rule=async_ships_by_timer,
-    )
+        expect(
+            len(shipped(node)) == before,
+            "n1 received another write, and shipped writes before its timer fired",
+            look_at="what on_request sends",
+            rule=async_ships_by_timer,
+        )
     writes += [Request("c1", number, "append", "busy", "x") for number in range(10, 40)]
     again = next(write for write in writes if write.f == "append")  # whoever executes a copy ships it
     node.deliver("c1", again)
@@ -346,7 +347,8 @@ class Monitored:
     def __init__(self, program, role):
         self.node, self.silent, self.view = hearing(program, role), {}, NO_VIEW
         self.acknowledged = 0 if role == "ViewService" else None
-        self.first, self.is_latest = None, False
+        self.first = None
+        self.steps_to_first = 0
 
     def __getattr__(self, name):
         return getattr(self.node, name)
@@ -371,8 +373,8 @@ class Monitored:
         self.silent = {member: 0 for member in (self.view.primary, self.view.backup) if member}
 
     def _compare(self):
-        self.is_latest = self.first is None
-        if self.is_latest:
+        if self.first is None:
+            self.steps_to_first = len(trial().taken)
             newest = dict(sorted(self.silent))
             living = [(id, life) for id, life in newest.items() if self.silent[id, life] < DEAD_TICKS]
             got = self.node.observe()["view"]
@@ -380,9 +382,9 @@ class Monitored:
 
     def expect(self, condition, what, rule=None):
         """Like ``expect``, but report the first wrong view if there was one."""
-        if self.first is not None:
-            cause, rule = self.first
-            what = cause if self.is_latest else f"at an earlier step, {cause}"
+        if not condition and self.first is not None:
+            what, rule = self.first
+            trial().end_steps_at(self.steps_to_first)
         expect(condition, what, rule=rule)
 
 

@@ -21,7 +21,19 @@ from given import (
     members,
 )
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, linearizable, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    by_hand,
+    checks,
+    expect,
+    expect_equal,
+    linearizable,
+    scenarios,
+    walks,
+)
 from labkit.consistency.models import KeyValue
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
@@ -276,15 +288,17 @@ def alone_answers(program):
     for number in (1, 2, 3):
         got = take(node, request("c1", number))
         wanted = [("c1", Reply("c1", number, None))]
-        expect(
-            got == wanted,
-            f"n1 has no backup; for request {number} of c1 it replied {got or 'nothing'}, expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"n1 has no backup; for request {number} of c1 it did not reply as expected",
             look_at="the case in which self.view.backup is None",
         )
     got = take(node, request("c1", 3))
-    expect(
-        got == wanted,
-        f"n1 has no backup; for a retry of request 3 it replied {got or 'nothing'}, expected {wanted}",
+    expect_equal(
+        got,
+        wanted,
+        "n1 has no backup; for a retry of request 3 it did not reply as expected",
         rule=RETRY_ANSWERED,
     )
     got = take(node, request("c2", 1, "get"))
@@ -324,10 +338,11 @@ def expect_index_after_deposal(program, backup_id, asked):
     seen = node.observe()
     got = seen["executed"], dict(seen["waiting"])
     wanted = (0, {1: (asked.session, asked)}) if backup_id else (1, {})
-    expect(
-        got == wanted,
+    expect_equal(
+        got,
+        wanted,
         f"n1 was deposed and dropped the pending requests of c1 and c2; as primary again (backup: {backup_id}), "
-        f"it received {asked}; self.executed and self.waiting are {got}, expected {wanted}",
+        f"it received {asked}; self.executed and self.waiting are wrong",
         look_at="any state other than self.executed and self.waiting: a view change does not reset it",
     )
 
@@ -408,10 +423,10 @@ def passes_on(program):
     tell(node, 2, "n1", "n2")
     node.deliver("c2", request("ann", 1))
     got, wanted = dict(node.observe()["waiting"]), {4: ("c2", request("ann", 1))}
-    expect(
-        got == wanted,
-        f"n1 executed three requests, and then c2 sent one in session 'ann'; self.waiting is {got}, "
-        f"expected {wanted}",
+    expect_equal(
+        got,
+        wanted,
+        "n1 executed three requests, and then c2 sent one in session 'ann'; self.waiting is wrong",
         rule=PENDING,
     )
     replies = take(node, request("c1", 3))
@@ -497,10 +512,11 @@ def backup_takes_the_new(program):
         node.deliver("n1", State(executed, executed, (), ()))
         got = node.deliver("n1", Forward(executed, executed, (request("c1", executed),)))
         wanted = [ForwardReply(executed, executed + 1)]
-        expect(
-            got == wanted,
-            f"n2 received a State with {executed} executed requests, and then request {executed + 1}; it "
-            f"sent {got}, expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"n2 received a State with {executed} executed requests, and then request {executed + 1}; it did "
+            "not send the expected messages",
             rule=AFTER_TRANSFER,
         )
     node.deliver("n1", Forward(5, 6, (request("c1", 6), request("c1", 7))))
@@ -613,10 +629,11 @@ def backup_remembers_replies(program):
     node = backup(program)
     passed(node, 1, request("c1", 1))
     got = passed(node, 2, request("c1", 1))
-    expect(
-        got == [ForwardReply(2, 2)],
-        f"c1 retried, so the primary forwarded its request at indexes 1 and 2; the backup sent {got}, "
-        f"expected {[ForwardReply(2, 2)]}",
+    expect_equal(
+        got,
+        [ForwardReply(2, 2)],
+        "c1 retried, so the primary forwarded its request at indexes 1 and 2; the backup did not send the "
+        "expected messages",
         look_at="client retries: each one has its own index, which self.perform must record",
         rule=EVERY_INDEX,
     )
@@ -692,9 +709,11 @@ def answers_confirmed(program):
     got = take(node, request("c3", 2, "get"))
     got = got or confirm(node, 6)
     wanted = [("c3", Reply("c3", 2, "c1.1;c2.1;c1.2;c2.2;"))]
-    expect(
-        got == wanted,
-        f"the backup acknowledged all five requests and then a get from c3; n1 sent {got}, expected {wanted}",
+    expect_equal(
+        got,
+        wanted,
+        "the backup acknowledged all five requests and then a get from c3; n1 did not send the expected "
+        "messages",
         look_at="whether a completed request leaves self.waiting, as it does with self.settle",
     )
     take(node, request("c1", 3))
@@ -702,10 +721,11 @@ def answers_confirmed(program):
     tell(node, 4, "n1", "n3")
     take(node, request("c2", 3), request("c1", 4))
     got, wanted = confirm(node, 8, 4, "n3"), [("c2", Reply("c2", 3, None))]
-    expect(
-        got == wanted,
-        f"n1 completed request 7 without a backup; requests 8 and 9 are pending, and the new backup "
-        f"acknowledged index 8; n1 sent {got}, expected {wanted}",
+    expect_equal(
+        got,
+        wanted,
+        "n1 completed request 7 without a backup; requests 8 and 9 are pending, and the new backup "
+        "acknowledged index 8; n1 did not send the expected messages",
     )
 
 
@@ -816,13 +836,9 @@ def expect_entered(node, number, primary, backup_id):
     pending = waits_on if transfers else alone_settles if completes else nobody_waits
     rules = {"view": NEW_VIEW, "settled": acknowledges_after_state if transfers else SETTLES}
     for name, value in wanted.items():
-        expect(
-            after[name] == value,
-            f"{when}; self.{name} is {after[name]}, expected {value}",
-            rule=rules.get(name, pending),
-        )
+        expect_equal(after[name], value, f"{when}; self.{name} is wrong", rule=rules.get(name, pending))
     got, kept = dict(after["waiting"]), waiting if transfers else {}
-    expect(got == kept, f"{when}; self.waiting is {got}, expected {kept}", rule=pending)
+    expect_equal(got, kept, f"{when}; self.waiting is wrong", rule=pending)
     got = {(to, type(message).__name__) for to, message in node.sent[since:] if to != VIEW_SERVICE}
     sent = {(backup_id, "State")} if transfers else {("c1", "Reply")} if completes and waiting else set()
     expect(

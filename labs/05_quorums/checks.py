@@ -8,7 +8,20 @@ from itertools import combinations, permutations
 
 from given import NO_TAG, REPAIR, TRIES_MAX, Query, QueryReply, Update, UpdateReply
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, questions, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    by_hand,
+    checks,
+    expect,
+    expect_equal,
+    questions,
+    scenarios,
+    walks,
+)
+from labkit.judging.verdict import monitored
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
@@ -226,17 +239,14 @@ def write_waits_for_w(program):
 def confirmations_are_replicas(program):
     node = store_of(program, "OneR1W3", 5)
     operation = node.invoke("write", None, "value")
-    confirm(node, "n4", "n4", "n2", "n4", "n2")
+    for sender in monitored(lambda: node.outcome(operation) is None, ("n4", "n4", "n2", "n4", "n2")):
+        confirm(node, sender)
     expect(
         node.outcome(operation) is None,
-        "W = 3: the write completed after three acknowledgements from n4 and two from n2",
+        "W = 3: the write completed before three different replicas had acknowledged it",
     )
     got, wanted = dict(node.observe()["replies"]), dict.fromkeys(("n2", "n4"), UpdateReply(1))
-    expect(
-        got == wanted,
-        f"n4 and n2 acknowledged the write; self.replies is {got}, expected {wanted}",
-        rule=STORES_REPLIES,
-    )
+    expect_equal(got, wanted, "n4 and n2 acknowledged the write; self.replies is wrong", rule=STORES_REPLIES)
     confirm(node, "n1")
     expect(
         node.outcome(operation) == ("ok", None),
@@ -472,10 +482,12 @@ def tag_outbids_its_own(program):
     for turn in range(4):
         node.invoke("write", None, f"value {turn}")
         used.append(written(node, n3=OLD).tag)
+        if used != sorted(set(used)):
+            break
         node.fire()  # nobody confirms: unknown, and only some replica may have it
     expect(
         used == sorted(set(used)),
-        f"each of c1's writes timed out, and it chose the tags {used}; expected each tag to be higher than "
+        f"c1's earlier writes timed out, and it chose the tags {used}; expected each tag to be higher than "
         "the previous one",
     )
     node.invoke("write", None, "next")

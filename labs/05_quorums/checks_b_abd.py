@@ -408,11 +408,13 @@ def replies_during_attempt(program, attempt):
 def copies_count_once(program):
     node = writer_of(program, 5)
     operation = node.invoke("write", None, "value")
-    answer(node, "n4", "n4", "n4", "n2", "n4", "n2")
-    expect(
-        node.outcome(operation) is None,
-        "c1 treated four replies from n4 and two from n2 as a majority of 5 replicas",
-    )
+    senders = ("n4", "n4", "n4", "n2", "n4", "n2")
+    for count, sender in enumerate(senders, 1):
+        answer(node, sender)
+        expect(
+            node.outcome(operation) is None,
+            f"c1 treated the replies from {', '.join(senders[:count])} as a majority of 5 replicas",
+        )
     expect(node.timers, "c1 cancelled its timer after replies from only 2 of 5 replicas", rule=KEEPS_TIMER)
     answer(node, "n1")
     expect(

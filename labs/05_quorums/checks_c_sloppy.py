@@ -20,7 +20,19 @@ from given import (
     UpdateReply,
 )
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, questions, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    by_hand,
+    checks,
+    expect,
+    expect_equal,
+    questions,
+    scenarios,
+    walks,
+)
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
@@ -192,6 +204,11 @@ def stand_ins_run_out(program):
         )
 
 
+def sent_again(node, down):
+    """Return the first (receiver, message) that was sent twice to a node in `down`, or None."""
+    return next((sent for sent in node.sent if sent[0] in down and node.sent.count(sent) > 1), None)
+
+
 def chosen(program, count, down, node=None):
     """Where a client that wants N confirmations writes when these stay silent: {replica: owner or None}."""
     node = node or by_hand(program, "SafeStore", "c1", peers=shelves(count))
@@ -206,7 +223,9 @@ def chosen(program, count, down, node=None):
         if node.outcome(operation):
             break
         node.fire()
-    again = next((one for one in node.sent if one[0] in down and node.sent.count(one) > 1), None)
+        if sent_again(node, down):
+            break
+    again = sent_again(node, down)
     expect(
         again is None,
         f"{again and again[0]} timed out and is in self.suspects, but c1 sent it the request again",
@@ -269,11 +288,7 @@ class Hints:
     def send_home(self, _draw):
         """The timer fires, if it is set: it must be while there are hints."""
         got = handed_off(self.node)
-        expect(
-            got == self.hints,
-            f"n4 handed off {got or 'nothing'}, expected {self.hints or 'nothing'}",
-            rule=HANDS_OFF,
-        )
+        expect_equal(got, self.hints, "n4 did not hand off the expected hints", rule=HANDS_OFF)
         self.sent += [(owner, tag) for owner, (tag, _) in got.items()]
 
     send_home_again = send_home
@@ -330,10 +345,11 @@ def hints_are_apart(program):
         )
     got = handed_off(node)
     wanted = {"n1": ((9, "c1"), "for n1"), "n2": ((3, "c1"), "for n2")}
-    expect(
-        got == wanted,
-        "n4, whose own tag is (5, 'c1'), received hints for n1 and n2; when its timer fired, it handed off "
-        f"{got}, expected {wanted}",
+    expect_equal(
+        got,
+        wanted,
+        "n4, whose own tag is (5, 'c1'), received hints for n1 and n2; when its timer fired, it did not hand "
+        "off the expected hints",
         rule=HINT_PER_OWNER,
     )
     node, write = stand_in(program), ((5, "c1"), "one write")
@@ -357,9 +373,10 @@ def newer_hints_stay(program):
         for number in numbers:
             node.deliver("c1", HintedUpdate(number, (number, "c1"), values[number], "n2"))
         got, wanted = handed_off(node), {"n2": ((max(numbers), "c1"), values[max(numbers)])}
-        expect(
-            got == wanted,
-            f"n4 received hints for n2 with the numbers {numbers}; it handed off {got}, expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"n4 received hints for n2 with the numbers {numbers}; it did not hand off the expected hints",
         )
     for writers in (("c2", "c1"), ("c1", "c2")):
         node = stand_in(program)
@@ -375,10 +392,11 @@ def newer_hints_stay(program):
     for owner, number, value in (("n1", 5, "tea"), ("n2", 9, "cake"), ("n1", 7, "")):
         node.deliver("c1", HintedUpdate(1, (number, "c1"), value, owner))
     got, wanted = handed_off(node), {"n1": ((7, "c1"), ""), "n2": ((9, "c1"), "cake")}
-    expect(
-        got == wanted,
-        "n4 received hint 5 for n1, hint 9 for n2, and hint 7 for n1 with an empty string; it handed off "
-        f"{got}, expected {wanted}",
+    expect_equal(
+        got,
+        wanted,
+        "n4 received hint 5 for n1, hint 9 for n2, and hint 7 for n1 with an empty string; it did not hand off "
+        "the expected hints",
         look_at="which tag you compare the update with, and the empty string, which is a valid value",
     )
 
@@ -484,10 +502,11 @@ def hints_survive(program):
         was_held = dict(node.observe()["hints"]) == wanted
         node.restart()
         got = handed_off(node)
-        expect(
-            got == wanted,
-            f"n4 acknowledged a hint for {owner} with tag {tag} and restarted; it handed off {got}, expected "
-            f"{wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"n4 acknowledged a hint for {owner} with tag {tag} and restarted; it did not hand off the expected "
+            "hints",
             look_at="whether you save after every change" if was_held else "",
             rule=None if was_held else HINT_PER_OWNER,
         )

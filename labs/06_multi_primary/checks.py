@@ -20,7 +20,7 @@ from given import (
     joined,
 )
 
-from labkit import Link, Requirement, System, Walk, checks, dice, expect, scenarios, walks
+from labkit import Link, Requirement, System, Walk, checks, dice, expect, expect_equal, scenarios, walks
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 from labkit.runs.network import Stream
@@ -508,10 +508,10 @@ def history_of_puts(program, draw, steps):
 def dotted_histories(program):
     for number in range(trial().count(20)):
         for id, state, wanted in history_of_puts(program, dice(number), 14):
-            expect(
-                sorted(state.values()) == wanted,
-                f"after a sequence of writes and merges, {id} has {sorted(state.values())}, expected "
-                f"{wanted}",
+            expect_equal(
+                sorted(state.values()),
+                wanted,
+                f"after a sequence of writes and merges, {id}'s state is wrong",
             )
 
 

@@ -24,6 +24,7 @@ from given import (
 )
 
 from labkit import Link, Requirement, System, by_hand, checks, dice, expect, scenarios
+from labkit.judging.error_attribution import COPY_NOTE
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.plain import counted
@@ -232,7 +233,7 @@ def shelf_of(count, **changes):
 def tree(program, shelf):
     got = program.call("call_method", shelf, "tree")
     is_nested = isinstance(got, tuple) and all(isinstance(level, tuple) for level in got)
-    expect(is_nested, f"tree returned {str(got)[:150]}, expected a tuple of tuples of hashes", rule=TREE_SHAPE)
+    expect(is_nested, f"tree returned {str(got)[:150]}, expected a tuple of tuples of hashes ({COPY_NOTE})", rule=TREE_SHAPE)
     shape = [len(level) for level in got]
     expect(
         shape == [2**level for level in range(DEPTH + 1)],

@@ -29,6 +29,7 @@ from given import (
 from labkit import Link, Operation, Requirement, System, check_linearizable, checks, expect, scenarios
 from labkit.consistency import check_causal, check_convergence, check_sequential, check_sessions
 from labkit.consistency.models import Register
+from labkit.judging.error_attribution import COPY_NOTE
 from labkit.judging.verdict import trial
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
@@ -62,7 +63,7 @@ def workload_of(program, clients, keys, each):
     expect(
         is_dict and {id for id, _ in made} == set(clients),
         f"make_workload({clients}, {keys}, {each}) must return a dict with one entry per client, "
-        f"but returned {str(made)[:90]}",
+        f"but returned {str(made)[:90]} ({COPY_NOTE})",
         rule=Requirement("make_workload returns a dict with one entry per client"),
     )
     for id, calls in made:
@@ -70,7 +71,7 @@ def workload_of(program, clients, keys, each):
         expect(
             fits,
             f"the operations of {id} must be a list of ('read', key) or ('write', key, value), "
-            f"but are {str(calls)[:90]}",
+            f"but are {str(calls)[:90]} ({COPY_NOTE})",
             rule=calls_have_their_form,
         )
     work = {id: [(*call, None)[:3] for call in calls] for id, calls in made}

@@ -27,6 +27,7 @@ from labkit import (
     by_hand,
     checks,
     expect,
+    expect_equal,
     linearizable,
     questions,
     scenarios,
@@ -511,8 +512,11 @@ def tags_only_grow(program):
             node.invoke("write ONE", "tea", value)
             found(node, n1=OLD)
             tags.append(node.sent_to("n1", Keep).tag)
+            expect(
+                tags == sorted(set(tags)),
+                f"c1's earlier writes timed out in the update phase, and it chose the tags {tags}; expected increasing tags",
+            )
             node.fire("patience")
-        expect(tags == sorted(set(tags)), f"three writes of c1 timed out in the update phase, with the tags {tags}; expected increasing tags")
         repeated_writes(client_of(program, count=3))
 
 
@@ -802,9 +806,10 @@ class SeenTags(Operations):
         super()._expect_success(pair, result)
         seen = dict(self.node.observe()["seen"])
         got, wanted = ({key: tag for key, tag in tags.items() if tag != NO_TAG} for tags in (seen, self.seen))
-        expect(
-            got == wanted,
-            f"{self.about} and completed with the tag {pair[0]}; self.seen is {got}, expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"{self.about} and completed with the tag {pair[0]}; self.seen is wrong",
             rule=Requirement("self.seen holds the highest tag that the session has read or written for each key"),
         )
 

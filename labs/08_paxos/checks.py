@@ -7,7 +7,6 @@ Simple (2001). The scenarios with a deaf proposer and changing partitions follow
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import fields
 from itertools import permutations, product
 from random import Random
 
@@ -33,13 +32,14 @@ from labkit import (
     by_hand,
     checks,
     expect,
+    expect_equal,
     linearizable,
     questions,
     scenarios,
     walks,
 )
 from labkit.consistency.models import Model
-from labkit.judging.verdict import CheckViolation
+from labkit.judging.verdict import CheckViolation, monitored
 from labkit.nodes.facts import Violation
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
@@ -130,12 +130,6 @@ def answer_to(node, source, request):
     return sent[0][1]
 
 
-def differences(got, wanted):
-    """Name the fields in which two messages of one class differ, with both values."""
-    values = [(one.name, getattr(got, one.name), getattr(wanted, one.name)) for one in fields(wanted)]
-    return "; ".join(f"{name} is {has!r}, expected {wants!r}" for name, has, wants in values if has != wants)
-
-
 def expect_answer(node, source, request, wanted, why, look_at="", rule=None):
     """Expect the reply `wanted`. `look_at` and `rule` explain a reply of another class."""
     got = answer_to(node, source, request)
@@ -143,7 +137,7 @@ def expect_answer(node, source, request, wanted, why, look_at="", rule=None):
     expect(type(got) is type(wanted), f"{what}, expected {wanted}", look_at, rule=rule)
     misreports = isinstance(got, Promise) and got.ballot == wanted.ballot
     rule = LAST_ACCEPTED if misreports else REPLY_FIELDS
-    expect(got == wanted, f"{what}, in which {differences(got, wanted)}", rule=rule)
+    expect_equal(got, wanted, f"{why}; its reply to {request} is wrong", rule=rule)
 
 
 def rule_for(request):
@@ -565,9 +559,10 @@ class Office:
             return  # lost: what p1 still knows of a call that is over is its own affair
         sent = self.node.deliver(acceptor, reply)
         wanted, ended = self._next(acceptor, reply)
-        expect(
-            sent == wanted,
-            f"{self._said(acceptor, reply)} and p1 sent {sent or 'nothing'}, expected {wanted or 'nothing'}",
+        expect_equal(
+            sent,
+            wanted,
+            f"{self._said(acceptor, reply)} and p1 did not send the expected messages",
             rule=rule_for_sending(reply, sent, wanted),
         )
         if self.operation is not None:
@@ -747,11 +742,11 @@ def counts_present_promises(program):
         f"p1 sent an Accept for the old ballot {old} after starting {ballot_of(node)}",
         look_at="promise.ballot",
     )
-    for acceptor in ("a3", "a3", "a5", "a3", "a5"):
+    for acceptor in monitored(lambda: not proposals(node, 5), ("a3", "a3", "a5", "a3", "a5")):
         promises_from(node, **{acceptor: None})
     expect(
         not proposals(node, 5),
-        "p1 counted duplicate promises from a3 and a5 as a majority of 5",
+        "p1 counted promises from at most two acceptors as a majority of 5",
         look_at="whether you count messages or acceptors",
     )
     node.deliver("a3", Promise(old, (1, "p2"), "Ben"))
@@ -775,13 +770,14 @@ def one_value_a_ballot(program):
     node = proposer_of(program, 5)
     promises_from(node, a1=None, a2=None, a3=None)
     first = proposals(node, 5)
-    promises_from(node, a4=((7, "p2"), "Ben"), a5=((8, "p3"), "Zoe"), a1=((1, "p1"), "Ana"))
-    sent = [accept.value for accept in proposals(node, 5).get("a1", ())]
-    expect(
-        proposals(node, 5) == first,
-        f"p1 had proposed Ana in ballot {ballot_of(node)} when more promises arrived, and it has now "
-        f"sent {sent} to a1 in that ballot, expected only the first Accept",
-    )
+    for acceptor, accepted in (("a4", ((7, "p2"), "Ben")), ("a5", ((8, "p3"), "Zoe")), ("a1", ((1, "p1"), "Ana"))):
+        promises_from(node, **{acceptor: accepted})
+        sent = [accept.value for accept in proposals(node, 5).get("a1", ())]
+        expect(
+            proposals(node, 5) == first,
+            f"p1 had proposed Ana in ballot {ballot_of(node)} when more promises arrived, and it has now "
+            f"sent {sent} to a1 in that ballot, expected only the first Accept",
+        )
     expect_proposed(node, "Ana", "a1, a2 and a3 promised, and none had accepted a value", 5)
     value = node.observe()["value"]
     expect(
@@ -805,13 +801,13 @@ def promises_after_the_end(program):
         )
     idle = by_hand(program, "Proposer", "p2", peers=desks(3))
     for acceptor in desks(3):
-        idle.deliver(acceptor, Promise((4, "p2"), NO_BALLOT, None))
-        idle.deliver(acceptor, Promise(NO_BALLOT, NO_BALLOT, None))
-    expect(
-        not idle.sent,
-        "p2 restarted and has no pending operation, but promises from before the crash made it send "
-        f"{idle.sent}",
-    )
+        for ballot in ((4, "p2"), NO_BALLOT):
+            idle.deliver(acceptor, Promise(ballot, NO_BALLOT, None))
+            expect(
+                not idle.sent,
+                "p2 restarted and has no pending operation, but promises from before the crash made it send "
+                f"{idle.sent}",
+            )
     with suppress(Unwritten):  # needs exercise 8.4
         first = ballot_of(node)
         node.fire("retry")
@@ -957,10 +953,11 @@ def majority_chooses(program):
 def counts_one_ballot(program):
     node = proposer_of(program, 5)
     first = ballot_of(node)
-    accepted_by(node, first, "Ana", "a1", "a1", "a2", "a1", "a2")
+    for acceptor in monitored(lambda: node.outcome(node.operation) is None, ("a1", "a1", "a2", "a1", "a2")):
+        accepted_by(node, first, "Ana", acceptor)
     expect(
         node.outcome(node.operation) is None,
-        "p1 counted duplicate Accepted messages from a1 and a2 as a majority of 5",
+        "p1 counted Accepted messages from at most two acceptors as a majority of 5",
         look_at="whether you count messages or acceptors",
     )
     node.fire("retry")
@@ -1003,7 +1000,8 @@ def ends_once(program):
     ballot = ballot_of(node)
     accepted_by(node, ballot, "Ben", "a1", "a2")
     before = len(node.sent)
-    accepted_by(node, ballot, "Ben", "a3", "a2", "a1")
+    for acceptor in monitored(lambda: len(node.sent) == before and not node.timers, ("a3", "a2", "a1")):
+        accepted_by(node, ballot, "Ben", acceptor)
     expect(
         len(node.sent) == before and not node.timers,
         "a reply that arrived after the decision made p1 send a message or set a timer",

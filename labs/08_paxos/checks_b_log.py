@@ -41,6 +41,7 @@ from labkit import (
     by_hand,
     checks,
     expect,
+    expect_equal,
     linearizable,
     scenarios,
     walks,
@@ -436,7 +437,7 @@ class Follower:
             expect(got == sorted(slots), f"{why}; self.{name} has slots {got}, expected {sorted(slots)}", rule=log_rule)
         for slot, got in dict(seen["chosen"]).items():
             wanted = self.commands[slot - 1]
-            expect(got == wanted, f"{why}; self.chosen[{slot}] is {got}, expected {wanted}", rule=CHOSEN_COMMAND)
+            expect_equal(got, wanted, f"{why}; self.chosen[{slot}] is wrong", rule=CHOSEN_COMMAND)
 
 
 def expect_follower(program, *events):
@@ -592,10 +593,11 @@ def keeps_the_chosen(program):
     for slot, command in ((1, C), (3, B)):
         node.deliver("n2", Chosen(slot, command))
     kept = dict(node.observe()["chosen"])
-    expect(
-        kept == {1: C, 3: B},
-        "n1 voted for c1's command in slot 1, but c3's was chosen there, and c2's in slot 3; "
-        f"self.chosen is {kept}, expected { {1: C, 3: B} }",
+    expect_equal(
+        kept,
+        {1: C, 3: B},
+        "n1 voted for c1's command in slot 1, but c3's was chosen there, and c2's in slot 3; self.chosen is "
+        "wrong",
         rule=CHOSEN_COMMAND,
     )
     kept = sorted(dict(node.observe()["accepted"]))
@@ -786,10 +788,11 @@ def proposes_in_next_slot(program):
         node.deliver("n2", PromiseAll(ballot_of(node), ()))
         node.deliver("c1", Request(A))
         got, wanted = proposed(node), [(1, B), (2, C), (3, A)]
-        expect(
-            got == wanted,
-            "n3 used slots 1 and 2; then n1 became leader again, and c1 retried its command; n1 "
-            f"proposed {got}, expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            "n3 used slots 1 and 2; then n1 became leader again, and c1 retried its command; n1 did not "
+            "propose as expected",
             rule=NEW_COMMAND if got == wanted[:2] else None,
         )
     for count in (2, 4, 7):
@@ -847,10 +850,11 @@ def answers_again(program):
         for source, (number, wanted) in product(("c1", "n3"), ((10, [("c1", Reply(10, None))]), (9, []))):
             before = len(node.sent)
             node.deliver(source, Request(append(number)))
-            expect(
-                node.sent[before:] == wanted,
-                f"n1 is {state} and has executed c1's command 10; {source} sent it c1's command {number}, "
-                f"and it sent {node.sent[before:] or 'nothing'}, expected {wanted or 'nothing'}",
+            expect_equal(
+                node.sent[before:],
+                wanted,
+                f"n1 is {state} and has executed c1's command 10; {source} sent it c1's command {number}, and "
+                "it did not send the expected messages",
             )
 
 
@@ -1200,9 +1204,10 @@ def expect_stepped_down(node, source, ballot, why):
         expect(got == value, what, rule=rules.get(name, KEEPS_STATE))
     for name in ("promised", "accepted"):
         got = node.storage.get(name)
-        expect(
-            got == stored[name],
-            f"{why}; {name!r} on its disk is {got}, expected {stored[name]}",
+        expect_equal(
+            got,
+            stored[name],
+            f"{why}; {name!r} on its disk is wrong",
             rule=outbid_is_saved if name == "promised" else outbid_keeps_votes,
         )
     expect(not sent, f"{why}; it sent {sent}, expected nothing", rule=STEPS_DOWN_SILENTLY)

@@ -14,7 +14,6 @@ from checks import (
     STABLE_STORAGE,
     TIMEOUT_MS,
     calm_down,
-    differences,
     entry_count,
     expect_fields,
     leader_in,
@@ -52,7 +51,7 @@ from given import (
     one_crash,
 )
 
-from labkit import Link, Requirement, Walk, by_hand, checks, expect, walks
+from labkit import Link, Requirement, Walk, by_hand, checks, expect, expect_equal, walks
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
@@ -233,7 +232,7 @@ def writes_once(program):
         got = [effect[2] for effect in node.effects if effect[:2] == ("send", peer)]
         expect(len(got) == 1, f"n1 had one message for {peer}, but sent {len(got)}", rule=SENT_ONCE)
         wanted = AppendEntries(4, "n1", 2, 2, node.observe()["log"][2:], 0)
-        expect(got[0] == wanted, f"n1 sent {peer} {differences(got[0], wanted)}", rule=SENT_ONCE)
+        expect_equal(got[0], wanted, f"n1 sent {peer} a wrong message", rule=SENT_ONCE)
     kinds = [effect[0] for effect in node.effects]
     saves = kinds[: kinds.index("send")].count("save")
     expect(

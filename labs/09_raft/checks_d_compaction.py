@@ -16,7 +16,6 @@ from checks import (
     CALM,
     TIMEOUT_MS,
     asks,
-    differences,
     elected_properly,
     entry_count,
     expect_state,
@@ -41,7 +40,6 @@ from checks_b_log import (
     sold,
     submit,
     tell,
-    unlike,
     what_leaders_send,
 )
 from checks_c_persistence import crash_leaders, mend
@@ -60,7 +58,7 @@ from given import (
     SubmitReply,
 )
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, expect_equal, scenarios, walks
 from labkit.judging.verdict import Broken, trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
@@ -321,15 +319,16 @@ def cuts_the_log(program):
         prev = (turn - 1) * FULL
         tell(node, "n3", AppendEntries(9, "n3", prev, 9 if prev else 0, pair * (FULL // 2), turn * FULL))
         got, wanted = sorted(node.observe()["snapshot"].book), [("jam", turn * FULL // 2), ("tea", turn * FULL)]
-        expect(
-            got == wanted,
-            f"n1 has applied {turn * FULL} commands, alternately ('tea', 2) and ('jam', 1); the snapshot's "
-            f"book is {got}, expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"n1 has applied {turn * FULL} commands, alternately ('tea', 2) and ('jam', 1); the snapshot's book "
+            "is wrong",
             rule=WHOLE_STATE,
         )
     seen, _, story = snapshot_of_repeated_commands(program)
     got, wanted = sorted(seen["snapshot"].book), [("jam", FULL - 3), ("tar", -1), ("tea", 0)]
-    expect(got == wanted, f"{story}; the snapshot's book is {got}, expected {wanted}", rule=WHOLE_STATE)
+    expect_equal(got, wanted, f"{story}; the snapshot's book is wrong", rule=WHOLE_STATE)
 
 
 @checks(
@@ -512,9 +511,9 @@ def expect_news(got, wanted, story):
         rule=sends_the_snapshot if needs_snapshot else sends_entries_if_it_can,
     )
     if needs_snapshot:
-        expect(got == wanted, f"{story}; n1 sent {differences(got, wanted)}", rule=sends_the_newest)
+        expect_equal(got, wanted, f"{story}; n1 sent a wrong message", rule=sends_the_newest)
     else:
-        expect(got == wanted, f"{story}; n1's AppendEntries has {unlike(got, wanted)}", rule=USUAL_REQUEST)
+        expect_equal(got, wanted, f"{story}; n1's AppendEntries is wrong", rule=USUAL_REQUEST)
 
 
 @checks(
@@ -975,7 +974,7 @@ def stands_after_compaction(program):
         node = compacted(program, 6, base, terms)
         node.fire("election")
         got, wanted = node.sent_to("n2"), RequestVote(7, "n1", base + len(terms), (2, *terms)[-1])
-        expect(got == wanted, f"{after_compaction(base, terms)}; it sent {got}, expected {wanted}")
+        expect_equal(got, wanted, f"{after_compaction(base, terms)}; it did not send the expected messages")
 
 
 def follows_after_compaction(program, *, commits=False):
@@ -993,7 +992,7 @@ def sends_after_compaction(program):
         node = compacted_leader(program, base, terms)
         got, wanted = news(node, "n3"), AppendEntries(6, "n1", base + len(terms), (2, *terms)[-1], (), base)
         story = f"{after_compaction(base, terms)}; it has just been elected"
-        expect(got == wanted, f"{story}, and sent {unlike(got, wanted)}")
+        expect_equal(got, wanted, f"{story}, and sent a wrong message")
         submit(node, "tea", "tea")
         terms = (*terms, 6, 6)
         for index in range(base + len(terms) - 1, base, -1):
@@ -1003,7 +1002,7 @@ def sends_after_compaction(program):
             got = news(node, "n3")
             wanted = AppendEntries(6, "n1", prev, (2, *terms)[prev - base], seen["log"][prev - base :], base)
             story = f"{after_compaction(base, terms)}; next_index for n3 is {prev + 1}"
-            expect(got == wanted, f"{story}, and n1 sent {unlike(got, wanted)}")
+            expect_equal(got, wanted, f"{story}, and n1 sent a wrong message")
 
 
 def tracks_after_compaction(program):

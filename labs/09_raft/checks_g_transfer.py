@@ -10,7 +10,6 @@ from checks import (
     CALM,
     TIMEOUT_MS,
     calm_down,
-    differences,
     entry_count,
     expect_fields,
     expect_no_effects,
@@ -50,7 +49,7 @@ from given import (
     TransferLeadership,
 )
 
-from labkit import Requirement, System, Walk, checks, expect, scenarios, walks
+from labkit import Requirement, System, Walk, checks, expect, expect_equal, scenarios, walks
 from labkit.judging.verdict import Broken
 from labkit.nodes.plain import counted
 from labkit.runs.network import Stream
@@ -360,9 +359,10 @@ def up_to_date_is_told(program):
         expect_told(node, target, 1, story, if_fewer=None)
         got = told(node, target)[0]
         wanted = TimeoutNow(5, "n1")
-        expect(
-            got == wanted,
-            f"{story}; n1 sent {differences(got, wanted)}",
+        expect_equal(
+            got,
+            wanted,
+            f"{story}; n1 sent a wrong message",
             rule=Requirement("a TimeoutNow carries the sender's term and id"),
         )
         expect_transfer(node, target, f"{story}; n1 has sent TimeoutNow", rule=SENDS_ONLY)
@@ -504,11 +504,7 @@ def told_again(program):
 def expect_timeouts(node, wanted, story):
     """The last handler sent exactly these (peer, TimeoutNow) pairs."""
     got = [effect[1:] for effect in node.effects if effect[0] == "send" and isinstance(effect[2], TimeoutNow)]
-    expect(
-        got == wanted,
-        f"{story}; n1 sent {got or 'no TimeoutNow'}, expected {wanted or 'no TimeoutNow'}",
-        rule=ONE_ATTEMPT,
-    )
+    expect_equal(got, wanted, f"{story}; n1 did not send the expected messages", rule=ONE_ATTEMPT)
 
 
 # -- 9.22 Standing at once --------------------------------------------------------------------------

@@ -8,7 +8,7 @@ tested.
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import fields, replace
+from dataclasses import replace
 
 from given import (
     NOOP,
@@ -31,6 +31,7 @@ from labkit import (
     by_hand,
     checks,
     expect,
+    expect_equal,
     linearizable,
     questions,
     scenarios,
@@ -106,13 +107,7 @@ def told(commands):
 
 def holds(node, data, story, look_at="", rule=None):
     got = dict(node.observe()["data"])
-    expect(got == data, f"{story}: n1's data is {got}, expected {data}", look_at, rule=rule)
-
-
-def differences(got, wanted):
-    """Name the fields in which two messages of one class differ, with both values."""
-    values = [(one.name, getattr(got, one.name), getattr(wanted, one.name)) for one in fields(wanted)]
-    return "; ".join(f"{name} is {has!r}, expected {wants!r}" for name, has, wants in values if has != wants)
+    expect_equal(got, data, f"{story}: n1's data is wrong", look_at, rule=rule)
 
 
 def expect_received(got, wanted, story, client="c1", look_at="", rule=None):
@@ -120,9 +115,9 @@ def expect_received(got, wanted, story, client="c1", look_at="", rule=None):
     what = f"{story}; {client} received {got or 'nothing'}"
     expect(len(got) == len(wanted), f"{what}, expected {wanted or 'nothing'}", look_at, rule=rule)
     for reply, expected in zip(got, wanted, strict=True):
-        detail = f"{what}{', in which' if len(got) == 1 else f'. In {reply},'} {differences(reply, expected)}"
-        expect(replace(reply, leader_id=expected.leader_id) == expected, detail, look_at, rule=rule)
-        expect(reply == expected, detail, rule=LEADER_HINT)
+        if replace(reply, leader_id=expected.leader_id) != expected:
+            expect_equal(reply, expected, f"{story}; {client} received a wrong reply", look_at, rule=rule)
+        expect_equal(reply, expected, f"{story}; {client} received a wrong reply", rule=LEADER_HINT)
 
 
 def expect_results(node, *steps):
@@ -306,11 +301,7 @@ def older_copies_change_nothing(program):
         node = replica(program, "CountingStore")
         commit(node, first)
         table, wanted = dict(node.observe()["sessions"]), {"c1": (1, None)}
-        expect(
-            table == wanted,
-            f"the log contains {told([first])}; self.sessions is {table}, expected {wanted}",
-            rule=keeps_the_table,
-        )
+        expect_equal(table, wanted, f"the log contains {told([first])}; self.sessions is wrong", rule=keeps_the_table)
         book = ("data", (("x", "abc"),)), ("sessions", (("c1", 5, None),))
         node.deliver("n3", lab09.InstallSnapshot(1, "n3", lab09.Snapshot(3, 1, book)))
         node.deliver("n3", AppendEntries(1, "n3", 3, 1, (LogEntry(1, fifth),), 4))
@@ -349,10 +340,11 @@ def keeps_the_table(program):
     node = replica(program)
     commit(node, ("c1", 1, "put", "x", "a"), ("c2", 4, "cas", "x", ("a", "b")), ("c1", 2, "get", "x", None), ("c1", 1, "put", "x", "q"))
     got, wanted = dict(node.observe()["sessions"]), {"c1": (2, "b"), "c2": (4, True)}
-    expect(
-        got == wanted,
-        "c1's latest command is #2, a get that returned b, and c2's is #4, a successful cas; "
-        f"self.sessions is {got}, expected {wanted}",
+    expect_equal(
+        got,
+        wanted,
+        "c1's latest command is #2, a get that returned b, and c2's is #4, a successful cas; self.sessions is "
+        "wrong",
     )
     node, commands = replica(program), (("c1", 1, "append", "x", "a"), ("c1", 2, "append", "x", "b"))
     commit(node, *commands, commands[1])
@@ -490,7 +482,7 @@ def lost_lead_is_no_answer(program):
         wanted = [(request[0], Reply(request[1], is_done, result, "n4"))]
         story = f"n1 appended {told([request])} at index {index}, and the next leader, n4, committed {told([command])} there"
         rule = kept_entry_is_an_answer if is_done else None
-        expect(got == wanted, f"{story}; n1 sent {got or 'no reply'}, expected {wanted}", rule=rule)
+        expect_equal(got, wanted, f"{story}; n1 did not send the expected messages", rule=rule)
         left, wanted = sorted(dict(node.observe()["waiting"])), [*range(index + 1, len(steps) + 1)]
         expect(
             left == wanted,
@@ -529,7 +521,7 @@ def answers_both_copies(program):
         node.deliver("c1", Request(3, "cas", "x", (None, "a")))
     agree(node, 2)
     got, wanted = replies(node), [Reply(3, True, True, "n1")] * 2
-    expect(got == wanted, f"c1's successful cas is in the log twice; c1 received {got}, expected {wanted}")
+    expect_equal(got, wanted, "c1's successful cas is in the log twice; c1 did not receive the expected replies")
 
 
 # -- 10.3 The client -----------------------------------------------------------------------------

@@ -16,7 +16,6 @@ from checks import (
     PROGRESS,
     RULES,
     agree,
-    differences,
     done,
     expect_all_done,
     expect_done,
@@ -48,7 +47,7 @@ from given import (
     Role,
 )
 
-from labkit import Requirement, System, Walk, by_hand, checks, expect, walks
+from labkit import Requirement, System, Walk, by_hand, checks, expect, expect_equal, walks
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Link, Stream
@@ -141,10 +140,11 @@ def appends_a_noop(program):
         node = elected(program, log=log, known=known)
         got = tuple(node.observe()["log"])
         wanted = (*(LogEntry(1, command) for command in log), LogEntry(2, NOOP))
-        expect(
-            got == wanted,
-            f"n1 was elected in term 2 with a log of length {len(log)} and commit index {known}; "
-            f"its log is {got}, expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"n1 was elected in term 2 with a log of length {len(log)} and commit index {known}; its log is "
+            "wrong",
         )
         node.fire("heartbeat")
         expect(tuple(node.observe()["log"]) == wanted, "n1's log changed when it sent heartbeats")
@@ -300,12 +300,12 @@ def expect_appended(got, before, wanted, story):
 
 def expect_read(read, wanted, story):
     """Compare a Read with `wanted`, and name the rule for the field that differs."""
-    what = f"{story}; n1 recorded {read}, in which {differences(read, wanted)}"
+    what = f"{story}; n1 recorded a wrong Read"
     if replace(read, round=wanted.round) == wanted:
-        expect(read == wanted, what, rule=Requirement("a read waits for the round that was started for it"))
+        expect_equal(read, wanted, what, rule=Requirement("a read waits for the round that was started for it"))
     if replace(read, index=wanted.index) == wanted and isinstance(read.index, int):
-        expect(read == wanted, what, rule=FRESH_INDEX if read.index < wanted.index else NO_NEEDLESS_WAIT)
-    expect(read == wanted, what, rule=READ_FIELDS)
+        expect_equal(read, wanted, what, rule=FRESH_INDEX if read.index < wanted.index else NO_NEEDLESS_WAIT)
+    expect_equal(read, wanted, what, rule=READ_FIELDS)
 
 
 def expect_remembered(node):
@@ -573,15 +573,16 @@ def waits_until_applied(program):
     node.deliver("n2", Pong(2, ask(node, 5)))
     story = "read #4 has read index 4, read #5 has read index 5, and both rounds are confirmed"
     wanted = [Reply(4, True, "c", "n1"), Reply(5, True, "d", "n1")]
-    expect(
-        replies(node)[3:] == wanted[:1],
-        f"{story}. Entry 5 is committed but not applied; the client received {replies(node)[3:]}, expected "
-        f"{wanted[:1]}",
+    expect_equal(
+        replies(node)[3:],
+        wanted[:1],
+        f"{story}. Entry 5 is committed but not applied; the client did not receive the expected replies",
     )
     node.fire("apply")
-    expect(
-        replies(node)[3:] == wanted,
-        f"{story}. Entry 5 was then applied; the client received {replies(node)[3:]}, expected {wanted}",
+    expect_equal(
+        replies(node)[3:],
+        wanted,
+        f"{story}. Entry 5 was then applied; the client did not receive the expected replies",
     )
 
 
@@ -765,9 +766,10 @@ def expect_local(node, number, value, story):
     node.deliver("c1", Request(number, "get", "x"))
     sent = node.sent[before:]
     is_served = len(sent) == 1 and isinstance(sent[0][1], Reply) and sent[0][1].done
-    expect(
-        sent == wanted,
-        f"{story}; for a get of x, it sent {sent or 'nothing'}, expected {wanted}",
+    expect_equal(
+        sent,
+        wanted,
+        f"{story}; for a get of x, it did not send the expected messages",
         rule=READ_REPLY if is_served else reads_on_the_lease,
     )
 

@@ -49,7 +49,7 @@ from given import (
     size_of,
 )
 
-from labkit import Requirement, System, Walk, by_hand, checks, expect, walks
+from labkit import Requirement, System, Walk, by_hand, checks, expect, expect_equal, walks
 from labkit.nodes.program import Unwritten
 
 InstallSnapshot, Snapshot = lab09.InstallSnapshot, lab09.Snapshot
@@ -120,13 +120,6 @@ AFTER = {"x": "ab", "y": "m", "z": ""}
 TABLE = {"c1": (3, None), "c2": (4, "ab"), "c3": (2, True), "c4": (1, False)}
 
 
-def unlike(got, wanted):
-    """Where two dicts differ, key by key."""
-    keys = [key for key in {**wanted, **got} if (key in got, got.get(key)) != (key in wanted, wanted.get(key))]
-    has, wants = ({key: repr(value) for key, value in one.items()} for one in (got, wanted))
-    return ", ".join(f"{has.get(key, 'nothing')} for {key}, expected {wants.get(key, 'nothing')}" for key in keys)
-
-
 @Requirement("state() returns the two tuples in the form that the docstring specifies")
 def in_snapshot(node):
     """The two lines of the node's snapshot, as dicts; the check fails if they have another form."""
@@ -154,7 +147,7 @@ def keeps_the_data(program):
     node = replica(program, "CountingStore")
     hear(node, *DAY)
     data, _ = in_snapshot(node)
-    expect(data == AFTER, f"the snapshot's data has {unlike(data, AFTER)}; the log contained {told(DAY)}")
+    expect_equal(data, AFTER, f"the log contained {told(DAY)}; the snapshot's data is wrong")
 
 
 @checks(
@@ -167,32 +160,21 @@ def keeps_the_sessions(program):
     node = replica(program, "CountingStore")
     hear(node, *DAY)
     _, sessions = in_snapshot(node)
-    expect(
-        sessions == TABLE,
-        f"the snapshot's sessions have (number, result) = {unlike(sessions, TABLE)}; the log contained "
-        f"{told(DAY)}",
-    )
+    expect_equal(sessions, TABLE, f"the log contained {told(DAY)}; a session's (number, result) in the snapshot is wrong")
 
 
 @checks("10.9", "taking a snapshot leaves the store unchanged", points=1, look_at="whether state() modifies anything")
 def changes_nothing(program):
     node = replica(program, "CountingStore")
     hear(node, *DAY)
-    expect(
-        held(node) == (AFTER, TABLE),
-        f"after n1 took a snapshot, its data and sessions are {held(node)}, expected {(AFTER, TABLE)}",
-    )
+    expect_equal(held(node), (AFTER, TABLE), "after n1 took a snapshot, its data and sessions are wrong")
     more = [("c1", 4 + n, "append", "z", "d") for n in range(FULL)]
     hear(node, *more)
     wanted = AFTER | {"z": FULL * "d"}, TABLE | {"c1": (3 + FULL, None)}
     got = in_snapshot(node)
-    data, sessions = (unlike(*pair) for pair in zip(got, wanted, strict=True))
-    expect(
-        got == wanted,
-        f"n1 took a snapshot, c1 appended to z {FULL} times, and n1 took another; "
-        f"{f'its data has {data}' if data else f'its sessions have {sessions}'}",
-        rule=COMPLETE,
-    )
+    story = f"n1 took a snapshot, c1 appended to z {FULL} times, and n1 took another"
+    expect_equal(got[0], wanted[0], f"{story}; its data is wrong", rule=COMPLETE)
+    expect_equal(got[1], wanted[1], f"{story}; its sessions are wrong", rule=COMPLETE)
     node = leader(program, "CountingStore")
     for number in range(1, FULL + 2):
         node.deliver("c1", Request(number, "append", "z", "d"))
@@ -213,9 +195,10 @@ def changes_nothing(program):
         data |= {"put": {key: value}, "cas": {key: None}}.get(f, {})
         table |= dict.fromkeys(clients, (turn + 1, result))
         for name, got, wanted in zip(("data", "sessions"), in_snapshot(node), (data, table), strict=True):
-            expect(
-                got == wanted,
-                f"n1 took snapshot number {turn + 1} after {told(commands)}; its {name!r} has {unlike(got, wanted)}",
+            expect_equal(
+                got,
+                wanted,
+                f"n1 took snapshot number {turn + 1} after {told(commands)}; its {name!r} is wrong",
                 rule=COMPLETE,
             )
 
@@ -228,9 +211,10 @@ def boots_from_a_snapshot(program):
     for data, table in ((AFTER, TABLE), ({"x": "q"}, {"c2": (7, "p")}), ({}, {"c1": (1, None)})):
         node = replica(program, "CountingStore", {"snapshot": snapshot(8, data, table), "log": ()})
         got_data, got_table = held(node)
-        expect(
-            got_data == data,
-            f"n1 restarted from a snapshot; self.data is {got_data}, expected {data}",
+        expect_equal(
+            got_data,
+            data,
+            "n1 restarted from a snapshot; self.data is wrong",
             look_at="how you build self.data",
         )
         wrong = next((client for client in {**table, **got_table} if table.get(client) != got_table.get(client)), None)
@@ -261,11 +245,7 @@ def copies_do_not_come_back(program):
         for command, result in ((copy, True), (old, None)):
             hear(node, command)
             got = node.observe()["last_result"]
-            expect(
-                held(node)[0] == AFTER,
-                f"{story}. After a duplicate of {told([command])}, the data is {held(node)[0]}, "
-                f"expected {AFTER}",
-            )
+            expect_equal(held(node)[0], AFTER, f"{story}. After a duplicate of {told([command])}, the data is wrong")
             expect(
                 got == result,
                 f"{story}. For a duplicate of {told([command])}, execute returned {got!r}, expected {result}",
@@ -287,10 +267,10 @@ def leaders_snapshot_replaces(program):
     node = replica(program, "CountingStore")
     hear(node, ("c1", 1, "put", "x", "old"), ("c2", 1, "put", "y", "old"))
     node.deliver("n3", InstallSnapshot(1, "n3", snapshot(8, AFTER, TABLE)))
-    expect(
-        held(node) == (AFTER, TABLE),
-        "n1 had old values for x and y when it installed a snapshot; its data and sessions are "
-        f"{held(node)}, expected {(AFTER, TABLE)}",
+    expect_equal(
+        held(node),
+        (AFTER, TABLE),
+        "n1 had old values for x and y when it installed a snapshot; its data and sessions are wrong",
     )
     many = {f"c{n}": (10, "") for n in range(1, 13)}
     for index, data, table in (
@@ -300,10 +280,11 @@ def leaders_snapshot_replaces(program):
     ):
         node.deliver("n3", InstallSnapshot(1, "n3", snapshot(index, data, table)))
         for name, got, wanted in zip(("data", "sessions"), held(node), (data, table), strict=True):
-            expect(
-                got == wanted,
+            expect_equal(
+                got,
+                wanted,
                 f"n1 had already installed a snapshot when it installed one up to index {index}; "
-                f"self.{name} has {unlike(got, wanted)}",
+                f"self.{name} is wrong",
             )
     with suppress(Unwritten):  # exercise 10.12 looks at who waits
         node = leader(program, "CountingStore")
@@ -346,7 +327,7 @@ class Committed:
 
     def expect_in(self, node, story):
         for name, got, wanted in zip(("data", "sessions"), held(node), (self.data, self.sessions), strict=True):
-            expect(got == wanted, f"{story}; self.{name} has {unlike(got, wanted)}")
+            expect_equal(got, wanted, f"{story}; self.{name} is wrong")
 
 
 def expect_restored_repeatedly(program, draw):
@@ -373,11 +354,7 @@ def expect_restored_repeatedly(program, draw):
         model.expect_in(node, story)
         got = {index: one for index, one in dict(node.observe()["waiting"]).items() if index > model.index}
         wanted = {index: one for index, one in waiting.items() if index > model.index}
-        expect(
-            got == wanted,
-            f"{story}; the requests that wait for later indexes are now {got}, expected {wanted}",
-            rule=KEEPS_WAITING,
-        )
+        expect_equal(got, wanted, f"{story}; the requests that wait for later indexes are wrong", rule=KEEPS_WAITING)
         sent = [(client, reply) for client, reply in node.sent[before:] if isinstance(reply, Reply)]
         covered = len(waiting) - len(wanted)
         expect(
@@ -668,10 +645,11 @@ def later_ones_wait(program):
     again.deliver("c1", Request(5, "cas", "x", (None, "a")))
     again.deliver("n3", InstallSnapshot(5, "n3", snapshot(9, {"x": "a"}, {"c1": (5, True)}, 5)))
     got = replies(again)[1:]
-    expect(
-        got == [Reply(5, True, True, "n3")],
-        "c1 #5 was refused after one snapshot, retried at n1, and then covered by a second snapshot; "
-        f"c1 received {got or 'nothing'}, expected {[Reply(5, True, True, 'n3')]}",
+    expect_equal(
+        got,
+        [Reply(5, True, True, "n3")],
+        "c1 #5 was refused after one snapshot, retried at n1, and then covered by a second snapshot; c1 did "
+        "not receive the expected replies",
         rule=ONE_REPLY_EACH if len(got) != 1 else RIGHT_REPLY,
     )
     left = sorted(dict(node.observe()["waiting"]))

@@ -5,7 +5,6 @@ Section numbers refer to Castro and Liskov, "Practical Byzantine Fault Tolerance
 
 from __future__ import annotations
 
-from dataclasses import fields
 from random import Random
 
 from given import (
@@ -34,12 +33,13 @@ from labkit import (
     checks,
     dice,
     expect,
+    expect_equal,
     linearizable,
     scenarios,
     walks,
 )
 from labkit.consistency.models import Model
-from labkit.judging.verdict import Broken
+from labkit.judging.verdict import Broken, monitored
 from labkit.nodes.plain import counted
 from labkit.runs.byzantine import Byzantine
 from labkit.runs.search import Bounds
@@ -79,12 +79,6 @@ INVARIANTS = {
     "there is one log entry": Requirement("all correct replicas execute the same request at each log position"),
     "the log is linearizable": Requirement("the log is linearizable"),
 }
-
-
-def differences(got, wanted):
-    """Name the fields in which two messages of one class differ, with both values."""
-    values = [(one.name, getattr(got, one.name), getattr(wanted, one.name)) for one in fields(wanted)]
-    return "; ".join(f"{name} is {has!r}, expected {wants!r}" for name, has, wants in values if has != wants)
 
 
 # -- 11.1 How many ----------------------------------------------------------------------------------
@@ -159,9 +153,10 @@ def expect_prepare(sent, wanted, story):
     """Expect the list of Prepares `sent` to consist of `wanted`."""
     expect(len(sent) == 1, f"{story} {sent or 'no Prepare'}, expected {wanted}", rule=SENDS_PREPARE)
     only_seal = (sent[0].view, sent[0].number, sent[0].digest) == (wanted.view, wanted.number, wanted.digest)
-    expect(
-        sent[0] == wanted,
-        f"{story} a Prepare in which {differences(sent[0], wanted)}",
+    expect_equal(
+        sent[0],
+        wanted,
+        f"{story} a wrong Prepare",
         "the arguments of self.seal" if only_seal else "",
         rule=PREPARE_FIELDS,
     )
@@ -355,7 +350,7 @@ def follows_the_window(program, role, count):
                 rule = has_a_horizon
             else:
                 rule = ACCEPTS if is_new else no_second_thoughts
-            expect(got == wanted, f"{story}; self.orders is {got}, expected {wanted}", rule=rule)
+            expect_equal(got, wanted, f"{story}; self.orders is wrong", rule=rule)
             own = [prepare("n4", wanted[number], view, number)] if is_valid else []
             if is_new:
                 expect_prepare(sent, own[0], f"{story}; n4 sent")
@@ -427,11 +422,11 @@ def prepares_at_the_quorum(program, count, id, view, primary_votes):
         is_prepared = 1 in dict(node.observe()["prepared"])
         for peer in peers:
             sent = node.all_sent_to(peer, Commit)
-            expect(
-                sent == wanted,
+            expect_equal(
+                sent,
+                wanted,
                 f"the quorum size is {enough} of {count}, and the primary of view {view} is {primary}; "
-                f"{', '.join(sorted(agreed))} agree on x; {id} has sent {peer} {sent or 'no Commit'}, "
-                f"expected {wanted or 'none yet'}",
+                f"{', '.join(sorted(agreed))} agree on x; {id} has not sent {peer} the expected messages",
                 rule=SENDS_COMMIT if wanted and (sent or is_prepared) else None,
             )
     got = dict(node.observe()["prepared"]).get(1)
@@ -840,7 +835,7 @@ def believes_the_present(program):
         deliver_reply(node, node.operation, name, Reply(1, 5))
     expect_outcome(node.outcome(node.operation), ("ok", 5), "three of four replicas replied with result 5")
     again = node.invoke("write", None, "again")
-    for name in ("n1", "n2", "n3", "n4"):
+    for name in monitored(lambda: node.outcome(again) is None, ("n1", "n2", "n3", "n4")):
         node.deliver(name, Reply(1, 5))
     expect(node.outcome(again) is None,
            f"late replies to request 1 made request 2 end as {node.outcome(again)}")  # fmt: skip

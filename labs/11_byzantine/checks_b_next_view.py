@@ -14,7 +14,6 @@ from checks import (
     beside,
     commit,
     committed,
-    differences,
     in_views_to,
     lines,
     names,
@@ -47,6 +46,7 @@ from labkit import (
     checks,
     dice,
     expect,
+    expect_equal,
     linearizable,
     scenarios,
     walks,
@@ -130,9 +130,10 @@ def expect_change(sent, wanted, story):
     """Expect the list of ViewChanges `sent` to consist of `wanted`."""
     expect(len(sent) == 1, f"{story} {counted(len(sent), 'ViewChange')}, expected 1", rule=SENDS_CHANGE)
     only_seal = (sent[0].view, sent[0].stable, sent[0].prepared) == (wanted.view, wanted.stable, wanted.prepared)
-    expect(
-        sent[0] == wanted,
-        f"{story} a ViewChange in which {differences(sent[0], wanted)}",
+    expect_equal(
+        sent[0],
+        wanted,
+        f"{story} a wrong ViewChange",
         "the arguments of self.seal" if only_seal else "",
         rule=CHANGE_FIELDS,
     )
@@ -452,10 +453,12 @@ def counts_these_calls(program):
         for by in ("n1", "n3", "n4"):
             node.deliver(by, change(by, *proofs, view=view))
         got = node.sent_to("n1", NewView).orders
-        expect(got == wanted,
-               f"the three ViewChanges for view {view} have "
-               f"{'a certificate for x' if proofs else 'no certificates'}; n2 proposed {got}, expected "
-               f"{wanted}")  # fmt: skip
+        expect_equal(
+            got,
+            wanted,
+            f"the three ViewChanges for view {view} have "
+            f"{'a certificate for x' if proofs else 'no certificates'}; n2 did not propose as expected",
+        )
     node = replica(program, "Veteran")
     for by in ("n1", "n3", "n4"):
         node.deliver(by, change(by, proof(X), view=5))

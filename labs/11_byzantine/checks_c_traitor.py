@@ -8,7 +8,7 @@ from checks import INVARIANTS, PROGRESS, X, Y, commit, lines, names, order, prep
 from checks_b_next_view import change
 from given import CHECKPOINT, WINDOW, Checkpoint, Commit, NewView, Prepare, PrePrepare, Seal, Stable, digest
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, expect_equal, scenarios, walks
 from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.facts import RAISED
 from labkit.nodes.program import Unwritten
@@ -196,7 +196,7 @@ def prunes_in_any_order(program, count):
                 rule=stable_by_quorum,
             )
             got = {key: set(dict(seals)) for key, seals in seen["marks"]}
-            expect(got == marks, f"{story}; the senders in self.marks are {got}, expected {marks}", rule=MARKS)
+            expect_equal(got, marks, f"{story}; the senders in self.marks are wrong", rule=MARKS)
             for name, entries in collectable(node).items():
                 kept = {key: entry for key, entry in wanted[name].items() if entry[0] > low}
                 expect(

@@ -17,6 +17,7 @@ from labkit import (
     checks,
     dice,
     expect,
+    expect_equal,
     linearizable,
     scenarios,
     walks,
@@ -192,11 +193,7 @@ def expect_sent(sent, wanted, story, look_at=""):
     expect(sent, f"{story}; s1 did not send it shard {wanted.number}", look_at)
     for copy in sent:
         expect(copy.number == wanted.number, f"{story}; s1 sent it shard {copy.number}, expected {wanted.number}")
-        for name in ("plan", "entries", "answered"):
-            got, expected = getattr(copy, name), getattr(wanted, name)
-            expect(got == expected,
-                   f"{story}; in the copy of shard {copy.number} that s1 sent, `{name}` is {got}, expected {expected}",
-                   rule=WHOLE_SHARD)  # fmt: skip
+        expect_equal(copy, wanted, f"{story}; s1 sent a wrong copy of shard {copy.number}", rule=WHOLE_SHARD)
 
 
 @checks("12.2", "a server stops serving exactly the shards that are assigned elsewhere", points=2,
@@ -212,6 +209,18 @@ def stops_serving(program):
     node = server(program, "s2", plan=Plan(2, owned("s2")), home=[full(0, plan=2)])
     node.deliver("r1", Plan(3, owned("s1")))
     expect(served(node, 0) is None, "configuration 3 moves shard 0 from s2 to s1, but s2 still serves it")
+
+
+def fail_for_older_plan(program, plan):
+    """Fail because `plan` moved shard 1. If that also happens without the other shards, report that case."""
+    steps = len(trial().taken)
+    node = server(program, plan=Plan(3, owned()), home=[full(1, plan=9)])
+    node.deliver("r1", plan)
+    if not (copies(node, "s2", fire=False) or copies(node, "s2")):
+        trial().end_steps_at(steps)
+    expect(False,
+           "shard 1 arrived at s1 under configuration 9, but s1 handed it off because of the older configuration 7",
+           look_at="shard.plan, the configuration that last moved the shard", rule=ignores_the_past)  # fmt: skip
 
 
 @checks("12.2", "each shard that moves is sent to its new owner until it is acknowledged", points=3)
@@ -242,9 +251,8 @@ def sends_copies(program):
     for to, numbers in (("s2", (2, 4)), ("s3", (0, 5))):
         sent = copies(node, to)
         got = sorted({copy.number for copy in sent})
-        expect(1 not in got,
-               "shard 1 arrived at s1 under configuration 9, but s1 handed it off because of the older configuration 7",
-               look_at="shard.plan, the configuration that last moved the shard", rule=ignores_the_past)  # fmt: skip
+        if 1 in got:
+            fail_for_older_plan(program, plan)
         expect(got == list(numbers),
                "s1 had all six shards: shard 1 arrived under configuration 9, and shard 2 is empty. "
                f"After {plan}, s1 sent {to} the shards {got}, expected {list(numbers)}")  # fmt: skip
@@ -329,8 +337,12 @@ def ignores_the_past(program):
         got = node.observe()["plan"]
         story = f"s1 had configuration 10, which keeps shard 0 on s1, when configuration {plan.number} arrived"
         story = "s1 received configuration 10, which keeps shard 0 on s1" if plan is newest else story
-        expect(got == newest, f"{story}; self.plan is {got}, expected {newest}",
-               rule=Requirement("self.plan is the newest configuration that the server has seen"))  # fmt: skip
+        expect_equal(
+            got,
+            newest,
+            f"{story}; self.plan is wrong",
+            rule=Requirement("self.plan is the newest configuration that the server has seen"),
+        )
         expect(served(node, 0) == "abc", f"{story}; s1 no longer serves shard 0")
 
 
@@ -392,8 +404,7 @@ def takes_in(program):
         got, sent = dict(node.observe()["home"]).get(4), node.all_sent_to("s1", Confirmed)
         story = ("s2 received shard 4 under configuration 2 and is still handing it off to s3, when s1 returns it "
                  f"under configuration 8{'' if shard.entries else ', empty'}")  # fmt: skip
-        expect(got == shard, f"{story}; self.home[4] is {got}, expected {shard}",
-               rule=taken_in_once if got is None else None)  # fmt: skip
+        expect_equal(got, shard, f"{story}; self.home[4] is wrong", rule=taken_in_once if got is None else None)
         expect(set(sent) == {Confirmed(8, 4)},
                f"{story}; s2 responded with {sent or 'nothing'}, expected {Confirmed(8, 4)}", rule=confirms)
 

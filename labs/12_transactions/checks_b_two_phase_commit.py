@@ -17,6 +17,7 @@ from labkit import (
     checks,
     dice,
     expect,
+    expect_equal,
     scenarios,
     walks,
 )
@@ -94,8 +95,13 @@ def expect_state(node, story, *, rules=(None, None), **wanted):
         seen = node.observe()
         for name, contents in wanted.items():
             got = {key: value for key, value in seen[name] if value != ()}
-            expect(got == contents, f"{story}{after}; self.{name} is {got}, expected {contents}",
-                   look_at="whether you call self.keep(), and when" if after else "", rule=rule)  # fmt: skip
+            expect_equal(
+                got,
+                contents,
+                f"{story}{after}; self.{name} is wrong",
+                look_at="whether you call self.keep(), and when" if after else "",
+                rule=rule,
+            )
 
 
 @checks("12.4", "a yes vote needs every written key to be free, and a no vote leaves no locks", points=2)
@@ -245,10 +251,12 @@ def decides_once(program):
                 node.restart()
             node.deliver("k1", Decision("k1/c1.1", time))
             got = {key: value for key, value in versions(node).items() if value}
-            expect(got == wanted,
-                   f"k1/c1.1 appends 6 and 5 to ana and 7 to ben; it {decision}{after}; self.versions is "
-                   f"{got}, expected {wanted}",
-                   rule=WRITES_ONCE if time else Requirement("an aborted transaction writes nothing"))  # fmt: skip
+            expect_equal(
+                got,
+                wanted,
+                f"k1/c1.1 appends 6 and 5 to ana and 7 to ben; it {decision}{after}; self.versions is wrong",
+                rule=WRITES_ONCE if time else Requirement("an aborted transaction writes nothing"),
+            )
         got = vote(node, "k1/c2.1", ("ana", 1), ("ben", 1))
         expect_vote(got, True, f"k1/c1.1 has {decision}, so its locks are free; k1/c2.1 writes ana and ben",
                     look_at="on_decision: what it leaves in self.locks and self.prepared")  # fmt: skip

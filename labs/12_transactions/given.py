@@ -62,6 +62,11 @@ class Shard:
     entries: tuple[tuple[str, str], ...]
     answered: tuple[tuple[str, Reply], ...]
 
+    def short_form(self) -> str:
+        values = [repr(value) for _, value in self.entries] or ["empty"]
+        requests = [f"{client}#{reply.number}" for client, reply in self.answered]
+        return f"Shard {self.number} (plan {self.plan}, {', '.join(values + requests)})"
+
 
 @message
 class Confirmed:

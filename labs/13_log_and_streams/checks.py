@@ -19,6 +19,7 @@ from given import (
 )
 
 from labkit import Link, Requirement, System, all_orders, by_hand, checks, dice, expect, questions, scenarios
+from labkit.judging.verdict import monitored
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.nemesis import calm
@@ -662,12 +663,16 @@ def copies_for_long(program):
 
 # -- 13.4 Who is in sync -----------------------------------------------------------------------------
 
-def wait(node, intervals, *heard, offset=None):
-    """So many fetch intervals pass, in which these followers fetch from the end, or from `offset`."""
-    for _ in range(intervals):
-        for name in heard:
+def wait(node, intervals, *heard, offset=None, expecting=lambda _: True):
+    """So many fetch intervals pass, in which these followers fetch from the end, or from `offset`.
+
+    `expecting` is the condition that the check asserts next. The reported steps end where it became false.
+    """
+    for name in monitored(lambda: expecting(node), [*heard, None] * intervals):
+        if name is None:
+            node.fire("tick")
+        else:
             fetches(node, name, len(node.observe()["log"]) if offset is None else offset)
-        node.fire("tick")
 
 
 def proposals(node, since=0):
@@ -741,7 +746,7 @@ def drops_the_silent(program):
     node = broker(program, version=4, epoch=2)
     for offset in (0, None):
         produce(node, 2)
-        wait(node, 8, "b2", "b3", offset=offset)
+        wait(node, 8, "b2", "b3", offset=offset, expecting=lambda node: not proposals(node))
         late = "" if offset is None else ", although they make no progress"
         expect(not proposals(node),
                f"b2 and b3 fetch in every interval{late}; b1 proposed "
@@ -778,7 +783,7 @@ def waits_for_the_controller(program):
     for answer in (PAIR, BROKERS):
         node = broker(program)
         produce(node, 1)
-        wait(node, MANY + 1, "b2")
+        wait(node, MANY + 1, "b2", expecting=lambda node: safe(node) == 0)
         expect(safe(node) == 0,
                f"b1 proposed {some(PAIR)} and committed offset 0 before the controller responded; b3 lacks "
             "that record and can still be elected",
@@ -1015,7 +1020,7 @@ def lets_in_who_has_all(program):
     wait(node, MANY, "b2")
     before = len(proposals(node))
     agree(node, PAIR, 3)
-    wait(node, MANY, "b2")
+    wait(node, MANY, "b2", expecting=lambda node: BROKERS not in proposals(node, before))
     expect(BROKERS not in proposals(node, before),
            f"b3 had caught up but has not fetched for at least {MANY} intervals, yet b1 proposed to add it",
            rule=SILENT_STAYS_OUT)  # fmt: skip

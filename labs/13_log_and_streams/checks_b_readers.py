@@ -16,10 +16,12 @@ from labkit import (
     checks,
     dice,
     expect,
+    expect_equal,
     questions,
     scenarios,
     walks,
 )
+from labkit.judging.error_attribution import COPY_NOTE
 from labkit.judging.verdict import trial
 from labkit.runs.nemesis import calm
 from labkit.runs.search import Bounds
@@ -132,7 +134,11 @@ def writes_once(program):
         for _ in range(2):
             node.deliver("c1", Produce("c1", 1, number, value, "all"))
         got = log(node)
-        expect(got == wanted, f"c1 sent the value {value!r} twice, with sequence number {number}; b1's log is {got}, expected {wanted}")
+        expect_equal(
+            got,
+            wanted,
+            f"c1 sent the value {value!r} twice, with sequence number {number}; b1's log is wrong",
+        )
 
 
 @checks("13.5", "an out-of-order record is neither appended nor acknowledged", points=2, source=ONCE,
@@ -415,7 +421,7 @@ def assigned(program, partitions, members, before):
     got = program.call("dealt", tuple(partitions), tuple(members), tuple(before.items()))
     is_map = isinstance(got, tuple) and all(isinstance(pair, tuple) and len(pair) == 2 for pair in got)
     asked = f"assign({list(partitions)}, {list(members)}, {before})"
-    expect(is_map, f"{asked} returned {got!r}, expected a dict from partition to member")
+    expect(is_map, f"{asked} returned {got!r}, expected a dict from partition to member ({COPY_NOTE})")
     turns = dict(got)
     expect(
         set(turns) == set(partitions),
@@ -690,10 +696,12 @@ def counts_once(program):
         wanted[town] = position, ("p9", "p2", "p9")
         view = node.observe()
         got = {name: (at, dict(view["bill"])[name]) for name, at in view["positions"] if at}
-        expect(got == wanted,
-               f"accounts1 sent one transaction for each of {list(wanted)}; the positions and bills are {got}, "
-               f"expected {wanted}",
-               rule=COMMITS)  # fmt: skip
+        expect_equal(
+            got,
+            wanted,
+            f"accounts1 sent one transaction for each of {list(wanted)}; the positions and bills are wrong",
+            rule=COMMITS,
+        )
 
 
 @checks("13.7", "a transaction from an old generation is rejected", points=3, look_at="transaction.generation")

@@ -24,7 +24,19 @@ from given_c_windows import (
     work_of,
 )
 
-from labkit import Link, Requirement, System, all_orders, by_hand, checks, dice, expect, questions, scenarios
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    all_orders,
+    by_hand,
+    checks,
+    dice,
+    expect,
+    expect_equal,
+    questions,
+    scenarios,
+)
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.plain import counted
@@ -305,9 +317,10 @@ def corrects_for_the_late(program):
     expect(windows in ({90: 9, 120: 6}, {120: 6}),
            f"{what}. windows is {windows}, expected { ({90: 9, 120: 6}) }",
            look_at="any totals that you keep outside self.windows", rule=TOTALS)  # fmt: skip
-    expect(
-        published == {90: (5, 7, 9)},
-        f"{what}. published is {published}, expected { ({90: (5, 7, 9)}) }",
+    expect_equal(
+        published,
+        {90: (5, 7, 9)},
+        f"{what}. published is wrong",
         look_at="any record of published windows that you keep outside self.published",
     )
 
@@ -395,10 +408,12 @@ class Night:
         read = [scan for depot in self.depots for scan in self.lists[depot][: positions.get(depot, 0)]]
         got, wanted = result(self.node.observe()), batch_result(read)
         where = " and ".join(f"{offset} scans from {depot}" for depot, offset in positions.items())
-        expect(got == wanted,
-               f"{after}. According to its positions, t1 has read {where}; its totals are {got}, expected "
-            f"{wanted}",
-               rule=COUNTED_ONCE)  # fmt: skip
+        expect_equal(
+            got,
+            wanted,
+            f"{after}. According to its positions, t1 has read {where}; its totals are wrong",
+            rule=COUNTED_ONCE,
+        )
 
 
 class AnyNight:

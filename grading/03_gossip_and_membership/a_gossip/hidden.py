@@ -37,7 +37,7 @@ from given import (
     messages_between_nodes,
 )
 
-from labkit import Link, System, by_hand, checks, dice, expect, scenarios
+from labkit import Link, System, by_hand, checks, dice, expect, expect_equal, scenarios
 from labkit.runs.nemesis import LINKS, NODES, calm, swarm
 from labkit.runs.network import Stream
 
@@ -202,7 +202,7 @@ def merge_is_a_join(program):
             lacks = any(count > theirs.get(t, 0) for t, count in known.items())
             wanted = [("n2", tuple(sorted(known.items())))] if lacks else []
             got = [(to, tuple(sorted(p for p in m.counts if p[1]))) for to, m in node.sent[before:]]
-            expect(got == wanted, f"n4 received {theirs} and sent {got}, expected {wanted}")
+            expect_equal(got, wanted, f"n4 received {theirs} and did not send the expected messages")
             expect(
                 total_of(node) == sum(known.values()),
                 f"n4's total is {total_of(node)}, expected the sum of {known}",

@@ -8,7 +8,8 @@ from __future__ import annotations
 from checks import alive, ask, async_store, mend, ping, shipped, view_of, views_follow_rules
 from given import DEAD_TICKS, NO_VIEW, VIEW_SERVICE, Reply, Request, apply, members
 
-from labkit import Link, System, Walk, by_hand, checks, dice, expect, scenarios, walks
+from labkit import Link, System, Walk, by_hand, checks, dice, expect, expect_equal, scenarios, walks
+from labkit.judging.verdict import trial
 from labkit.runs.nemesis import LINKS, NODES, swarm
 from labkit.runs.network import Stream
 
@@ -21,7 +22,7 @@ def async_any_requests(program):
         request = Request("c1", number, f, key, value if f != "get" else None)
         wanted = [Reply("c1", number, apply(data, request))]
         got = ask(node, "c1", number, f, key, request.value)
-        expect(got == wanted, f"{request} got {got}, expected {wanted}")
+        expect_equal(got, wanted, f"{request} did not get the expected replies")
         writes += [] if f == "get" else [request]
         if draw.random() < 0.2:
             node.fire("ship")
@@ -105,13 +106,16 @@ def deciding_changes_nothing(program):
     ping(node, "n1")
     ping(node, "n2")
     view = view_of(node)
+    changed = []
     for _ in range(2 * DEAD_TICKS):
         ping(node, "n2")
         node.fire("tick")
-    expect(
-        view_of(node) == view,
-        f"n1 died without acknowledging {view}, but calling next_view changed the view to {view_of(node)}",
-    )
+        if view_of(node) != view:
+            changed.append((len(trial().taken), view_of(node)))
+    if view_of(node) != view:
+        steps, got = changed[0]
+        trial().end_steps_at(steps)
+        expect(False, f"n1 died without acknowledging {view}, but calling next_view changed the view to {got}")
 
 
 @checks("4.4", "only the backup of an acknowledged view is promoted", points=3)

@@ -23,7 +23,7 @@ from checks_b_replication import (
 )
 from given import VIEW_SERVICE, Forward, ForwardReply, Reply, Request, State, StateReply, apply, members
 
-from labkit import Link, System, Walk, checks, dice, expect, scenarios, walks
+from labkit import Link, System, Walk, checks, dice, expect, expect_equal, scenarios, walks
 from labkit.runs.nemesis import LINKS, NODES, calm, swarm
 from labkit.runs.network import Stream
 
@@ -41,9 +41,7 @@ def any_requests(program):
             made = Request(client, number, f, key, None if f == "get" else f"{step};")
             last[client] = Reply(client, number, apply(data, made))
         if number >= before.number:
-            expect(
-                got == last[client], f"request {number} of {client} ({f}) got {got}, expected {last[client]}"
-            )
+            expect_equal(got, last[client], f"request {number} of {client} ({f}) did not get the expected replies")
 
 
 @checks("4.7", "the backup handles random batches in any order", points=3)
@@ -87,9 +85,10 @@ def any_confirmations(program):
             got = confirm(node, index)
             wanted = [(r.session, Reply(r.session, r.number, None)) for r in taken[answered:index]]
             answered = max(answered, index)
-        expect(
-            got == wanted,
-            f"{answered} of {len(taken)} requests are acknowledged; n1 sent {got}, expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"{answered} of {len(taken)} requests are acknowledged; n1 did not send the expected messages",
         )
         before = len(node.sent)
         node.fire("ping")
@@ -115,9 +114,10 @@ def any_views(program):
             wanted, waiting = [(r.session, Reply(r.session, r.number, None)) for r in waiting], []
             executed += len(wanted)
         waiting = waiting if primary == "n1" else []
-        expect(
-            replies == wanted,
-            f"on entering view {turn} = ({primary}, {other}), n1 sent {replies}, expected {wanted}",
+        expect_equal(
+            replies,
+            wanted,
+            f"on entering view {turn} = ({primary}, {other}), n1 did not send the expected messages",
         )
         if primary == "n1" and other:
             state = node.sent_to(other, State)

@@ -16,7 +16,7 @@ from checks_c_sloppy import (
 )
 from given import HANDOFF_MS, HOMES, NO_TAG, HandoffReply, HintedUpdate, Query, QueryReply, Update
 
-from labkit import Link, Requirement, Walk, checks, dice, expect, scenarios, walks
+from labkit import Link, Requirement, Walk, checks, dice, expect, expect_equal, scenarios, walks
 from labkit.runs.network import Stream
 
 
@@ -73,7 +73,7 @@ def any_hints(program):
             rule=Requirement("hints are stored separately from the replica's own value"),
         )
         got = handed_off(node)
-        expect(got == model, f"at step {step}, n4 handed off {got}, expected {model}")
+        expect_equal(got, model, f"at step {step}, n4 did not hand off the expected hints")
 
 
 @checks("5.13", "hints are deleted correctly through random acknowledgements and restarts", points=3)
@@ -99,7 +99,7 @@ def any_confirmations_of_hints(program):
             node.restart()
         got = handed_off(node)
         sent += [(to, pair[0]) for to, pair in got.items()]
-        expect(got == model, f"at step {step}, n4 handed off {got}, expected {model}")
+        expect_equal(got, model, f"at step {step}, n4 did not hand off the expected hints")
 
 
 @checks("5.14", "a query returns the newest of random values and hints", points=2)
@@ -114,10 +114,7 @@ def any_newest(program):
             node.deliver("c1", HintedUpdate(step, *pairs[-1], owner) if owner else Update(step, *pairs[-1]))
         node.deliver("c2", Query(3))
         reply, wanted = node.sent_to("c2", QueryReply), max(pairs, key=lambda pair: pair[0])
-        expect(
-            (reply.tag, reply.value) == wanted,
-            f"n4 received {pairs[1:]} and replied {(reply.tag, reply.value)}, expected {wanted}",
-        )
+        expect_equal((reply.tag, reply.value), wanted, f"n4 received {pairs[1:]} and did not reply as expected")
 
 
 @checks(

@@ -23,7 +23,7 @@ from checks import (
 )
 from given import Stamped, as_pairs
 
-from labkit import Link, System, Walk, checks, dice, expect, scenarios, walks
+from labkit import Link, System, Walk, checks, dice, expect, expect_equal, scenarios, walks
 from labkit.judging.verdict import trial
 from labkit.runs.network import Stream
 
@@ -39,7 +39,7 @@ def any_stamps(program):
         one, two = draw.choice(pool), draw.choice(pool)
         wanted = max(one, two, key=lambda stamped: (stamped.time_ms, stamped.writer))
         got = call(program, one, "merge", two)
-        expect(got == wanted, f"merging {one} with {two} gave {got}, expected {wanted}")
+        expect_equal(got, wanted, f"merging {one} with {two} gave a wrong result")
     expect_laws(program, pool, 20)
 
 
@@ -57,10 +57,10 @@ def any_siblings(program):
 def any_puts(program):
     for number in range(trial().count(12)):
         for id, state, wanted in history_of_puts(program, dice(number), 40):
-            expect(
-                sorted(state.values()) == wanted,
-                f"after a sequence of writes and merges, {id} has {sorted(state.values())}, expected "
-                f"{wanted}",
+            expect_equal(
+                sorted(state.values()),
+                wanted,
+                f"after a sequence of writes and merges, {id}'s state is wrong",
             )
             dots = [(version.replica, version.number) for version in state.versions]
             expect(len(set(dots)) == len(dots), f"{id} has two versions with the same dot: {sorted(dots)}")

@@ -21,7 +21,7 @@ from checks_b_tunable import (
 )
 from given import LEVELS, NO_TAG, Keep, majority
 
-from labkit import Link, checks, expect, scenarios
+from labkit import Link, checks, expect, expect_equal, scenarios
 from labkit.judging.verdict import trial
 from labkit.runs.network import Stream
 
@@ -82,7 +82,7 @@ def any_memory(program):
         read_one(node, key, (tag, f"{tag}"), draw.choice(replicas(5)))
         newest[key] = max(tag, newest.get(key, NO_TAG))
         told = {key: seen_by(node, key) for key in newest}
-        expect(told == newest, f"self.seen is {told}, expected {newest}")
+        expect_equal(told, newest, "self.seen is wrong")
 
 
 @checks("7.8", "a session handles random replies", points=2)

@@ -38,7 +38,7 @@ from given import (
     majority,
 )
 
-from labkit import Walk, checks, dice, expect, scenarios, walks
+from labkit import Walk, checks, dice, expect, expect_equal, scenarios, walks
 from labkit.runs.nemesis import swarm
 from labkit.runs.network import Stream
 
@@ -80,10 +80,11 @@ def expect_rule(node, applied, heard, count):
         wanted.append((slot, max(here, key=lambda vote: vote.ballot).command if here else NO_OP))
     for peer in replicas(count)[1:]:
         got = proposed(node, peer)
-        expect(
-            got == wanted,
-            f"slots up to {applied} are applied, and the votes are {heard}; n1 asked {peer} to accept "
-            f"{got}, expected {wanted}",
+        expect_equal(
+            got,
+            wanted,
+            f"slots up to {applied} are applied, and the votes are {heard}; n1 asked {peer} to accept the wrong "
+            "commands",
         )
     got = node.observe()["next_slot"]
     expect(got == last + 1, f"self.next_slot is {got}, expected {last + 1}, the first free slot")
@@ -130,10 +131,11 @@ def requests_by_the_rule(program):
             node.deliver(source, Request(command))
             wanted = sorted(((peer, AcceptSlot(ballot_of(node), slot, command)) for peer in replicas(count)[1:]), key=str)
             sent = sorted(node.sent[before:], key=str)
-            expect(
-                sent == wanted,
-                f"{source} sent {command} to the leader, whose next free slot is {slot}; it sent "
-                f"{sent}, expected {wanted}",
+            expect_equal(
+                sent,
+                wanted,
+                f"{source} sent {command} to the leader, whose next free slot is {slot}; it did not send the "
+                "expected messages",
             )
             slot += 1
         owner = draw.choice(replicas(count)[1:])
@@ -147,10 +149,11 @@ def requests_by_the_rule(program):
                 wanted = [("c5", Reply(7, "seven"))] if number == 7 else []
             else:
                 wanted = [(owner, Request(append(number, client)))] if source in ("c1", "c5") else []
-            expect(
-                node.sent[before:] == wanted,
-                f"n1 follows {owner}, and {source} sent it command {number} of {client}; n1 sent "
-                f"{node.sent[before:]}, expected {wanted}",
+            expect_equal(
+                node.sent[before:],
+                wanted,
+                f"n1 follows {owner}, and {source} sent it command {number} of {client}; n1 did not send the "
+                "expected messages",
             )
 
 

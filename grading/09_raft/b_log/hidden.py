@@ -5,7 +5,7 @@ Each step check holds the node against a few lines of its own, which say what fi
 
 from __future__ import annotations
 
-from checks import differences, leader_in
+from checks import leader_in
 from checks_b_log import (
     CONVERGENCE,
     INVARIANTS,
@@ -32,9 +32,10 @@ from checks_b_log import (
 )
 from given import BATCH_MAX, AppendEntries, AppendEntriesReply
 
-from labkit import Walk, checks, dice, expect, walks
+from labkit import Walk, checks, dice, expect, expect_equal, walks
 from labkit.runs.nemesis import LINKS, recovers, swarm
 from labkit.runs.network import Stream
+from labkit.state.mismatch import mismatch
 
 
 def terms_up_to(draw, term, length):
@@ -94,7 +95,8 @@ def any_requests(program):
                 f"n1's log started with terms {mine}, and it received {terms} after index {prev}, term "
                 f"{prev_term}"
             )
-            expect(is_reply(reply, wanted, tuple(book.terms)), f"{story}; it replied {differences(reply, wanted)}")
+            if not is_reply(reply, wanted, tuple(book.terms)):
+                expect(False, f"{story}; its reply is wrong\n{mismatch(reply, wanted)}")
             expect(log == tuple(book.terms), f"{story}; its log is {log}, expected {book.terms}")
 
 
@@ -150,10 +152,11 @@ def any_answers_of_followers(program):
             if term == 9:
                 known[peer] = got[peer] if got[peer] in allowed else allowed[0]
             least[peer] = min(least[peer], known[peer][1])
-            expect(
-                got == known,
-                f"n1 leads term 9 with {length} entries, and {peer} replied {reply}; (match_index, "
-                f"next_index) per peer is {got}, expected {known}",
+            expect_equal(
+                got,
+                known,
+                f"n1 leads term 9 with {length} entries, and {peer} replied {reply}; (match_index, next_index) "
+                "per peer is wrong",
             )
 
 

@@ -21,7 +21,7 @@ from checks import (
 )
 from given import NOOP, AppendEntries, LogEntry, Reply, Request
 
-from labkit import Walk, checks, dice, expect, walks
+from labkit import Walk, checks, dice, expect, expect_equal, walks
 from labkit.judging.portfolio import Liveness, Small, portfolio
 
 
@@ -77,10 +77,7 @@ def any_log(program):
             )
         holds(node, model.data, f"the log contains {told(said)}")
         table = {client: tuple(pair) for client, pair in dict(node.observe()["sessions"]).items()}
-        expect(
-            table == model.best,
-            f"the log contains {told(said)}; self.sessions is {table}, expected {model.best}",
-        )
+        expect_equal(table, model.best, f"the log contains {told(said)}; self.sessions is wrong")
 
 
 @checks("10.2", "clients get the right replies wherever leadership is lost", points=3)

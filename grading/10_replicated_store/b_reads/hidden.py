@@ -19,7 +19,7 @@ from checks import (
 from checks_b_reads import LEASE_MS, MODES, PUT, ask, beat, elected, lease_is, newsroom, reads, ready
 from given import NOOP, LogEntry, Ping, Pong, Reply, Request
 
-from labkit import Walk, checks, dice, expect, walks
+from labkit import Walk, checks, dice, expect, expect_equal, walks
 from labkit.runs.network import Stream
 
 
@@ -109,10 +109,11 @@ def any_moment(program):
         node.pass_ms(after)
         node.deliver("c1", Request(4, "get", "x"))
         wanted = [Reply(4, True, "a", "n1")] if after < LEASE_MS else []
-        expect(
-            replies(node) == wanted,
-            f"a get arrived {after} ms after the last confirmed pings were sent; the client received "
-            f"{replies(node)}, expected {wanted}",
+        expect_equal(
+            replies(node),
+            wanted,
+            f"a get arrived {after} ms after the last confirmed pings were sent; the client did not receive the "
+            "expected replies",
         )
         expect(
             len(reads(node)) == (not wanted),

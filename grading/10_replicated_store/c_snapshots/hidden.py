@@ -40,7 +40,7 @@ from checks_c_snapshots import (
 from given import GROWTH, LOG_BYTES, AppendEntries, LogEntry
 from hidden import OneStore, any_command
 
-from labkit import System, Walk, checks, dice, expect, walks
+from labkit import System, Walk, checks, dice, expect, expect_equal, walks
 
 
 def any_day(draw, count, clients):
@@ -67,7 +67,7 @@ def any_state(program):
         node = replica(program, "CountingStore")
         hear(node, *said)
         wanted, got = (model.data, model.best), in_snapshot(node)
-        expect(got == wanted, f"the log contained {told(said)}; the snapshot has {got}, expected {wanted}")
+        expect_equal(got, wanted, f"the log contained {told(said)}; the snapshot is wrong")
 
 
 @checks("10.10", "a restored store detects random duplicates", points=3)
@@ -86,10 +86,7 @@ def any_restore(program):
                 f"{told([command])}"
             )
             expect(got == wanted, f"{story}; execute returned {got!r}, expected {wanted!r}")
-            expect(
-                held(node) == (model.data, model.best),
-                f"{story}; its data and sessions are {held(node)}, expected {(model.data, model.best)}",
-            )
+            expect_equal(held(node), (model.data, model.best), f"{story}; its data and sessions are wrong")
 
 
 @checks("10.11", "is_due is correct for random log and snapshot sizes", points=3)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from checks import INVARIANTS, asker, beside, book, committed, names, ordered, prepare, replica
 from given import Commit, PrePrepare, Reply, asked, digest, faulty
 
-from labkit import System, Walk, checks, dice, expect, walks
+from labkit import System, Walk, checks, dice, expect, expect_equal, walks
 
 
 @checks("11.1", "the quorum size is safe and live for 4 to 59 replicas", points=1)
@@ -31,9 +31,12 @@ def any_orders(program):
             node.deliver(source, PrePrepare(view, number, request))
             if source == "n1" and view == 0 and number > 0:
                 wanted.setdefault(number, request)
-            expect(ordered(node) == wanted,
-                   f"{source} pre-prepared {request.text} at sequence number {number} in view {view}; n3's "
-                   f"self.orders is {ordered(node)}, expected {wanted}")  # fmt: skip
+            expect_equal(
+                ordered(node),
+                wanted,
+                f"{source} pre-prepared {request.text} at sequence number {number} in view {view}; n3's "
+                "self.orders is wrong",
+            )
 
 
 @checks("11.3", "votes in random order: requests are prepared and executed at the right moment", points=3)
@@ -64,7 +67,7 @@ def any_votes(program):
             got = {n for n in requests if committed(node, n)}
             expect(got == prepared,
                    f"{said}, n2 has sent Commits for {sorted(got)}, expected {sorted(prepared)}")  # fmt: skip
-            expect(book(node) == done, f"{said}, n2's log is {book(node)}, expected {done}")
+            expect_equal(book(node), done, f"{said}, n2's log is wrong")
 
 
 @checks("11.4", "random replies: a result is accepted after exactly f+1 matching ones", points=2)

@@ -9,7 +9,7 @@ from checks import INVARIANTS, beside, names
 from checks_b_next_view import change, first_orders, proof
 from given import NOTHING, asked
 
-from labkit import System, Walk, checks, dice, expect, walks
+from labkit import System, Walk, checks, dice, expect_equal, walks
 
 
 @checks("11.6", "for random certificates, orders_for returns the requests that the docstring specifies", points=3)
@@ -29,9 +29,11 @@ def any_proofs(program):
         wanted = {number: best[number][1] if number in best else NOTHING for number in range(1, max(best, default=0) + 1)}
         calls = [(by, change(by, *proofs, view=5)) for by, proofs in zip(("n1", "n3", "n4"), told, strict=True)]
         got = first_orders(program, calls)
-        expect(got == wanted,
-               f"the ViewChanges have the certificates {told}; the new primary proposed {got}, expected "
-               f"{wanted}")  # fmt: skip
+        expect_equal(
+            got,
+            wanted,
+            f"the ViewChanges have the certificates {told}; the new primary did not propose as expected",
+        )
 
 
 @checks("11.V", "the logs agree across many view changes", points=3, invariants=INVARIANTS)

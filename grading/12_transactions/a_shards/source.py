@@ -15,6 +15,7 @@
 from labkit import check, check_linearizable, exercise, hint, history_figure
 from labkit import predict, replay, reveal, show_source, simulate, solution
 from labkit import spacetime
+from labkit.judging.verdict import trial
 from given import *
 
 # %% [markdown]
@@ -168,6 +169,7 @@ show_source(Plan, Shard, Confirmed)
 #
 # Like every message, a `Shard` is **frozen**: assigning to `shard.plan` raises `FrozenInstanceError`.
 # To change a field, build a new `Shard` from all four values.
+# Reports write a shard as `Shard 0 (plan 2, 'abc', c1#7)`: it holds the value `'abc'`, and the reply to request 7 of `c1`.
 #
 # To keep things simple, a client sends each request to all servers, and retries until the owner of the shard replies.
 # Each value is a string, and a request either reads it or appends to it.

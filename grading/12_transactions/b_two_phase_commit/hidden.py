@@ -24,7 +24,7 @@ from checks_b_two_phase_commit import (
 )
 from given import Ask, Decision
 
-from labkit import Walk, checks, dice, expect, walks
+from labkit import Walk, checks, dice, expect, expect_equal, walks
 
 
 @checks("12.4", "random Prepares, decisions, duplicates and crashes: votes and versions are correct",
@@ -69,9 +69,11 @@ def any_transactions(program):
                     lists[key] = (*lists.get(key, ()), (decided[name], value))
             node.deliver("k1", Decision(name, decided[name]))
             got = {key: value for key, value in versions(node).items() if value}
-            expect(got == lists,
-                   f"after {name} {'committed' if decided[name] else 'aborted'}, self.versions is {got}, "
-                   f"expected {lists}")  # fmt: skip
+            expect_equal(
+                got,
+                lists,
+                f"after {name} {'committed' if decided[name] else 'aborted'}, self.versions is wrong",
+            )
 
 
 @checks("12.5", "random votes, Asks and crashes: each transaction has one decision, and it is the right one",
