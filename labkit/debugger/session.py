@@ -19,7 +19,7 @@ from labkit.nodes.garbage_collection import without_collection
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.runs.disk import Damage
-from labkit.state.text import text
+from labkit.state.text import cut_message, text
 from labkit.state.values import public
 
 Reload = Callable[[Setup, tuple[type[Node], ...]], tuple[Setup, str]]
@@ -199,7 +199,7 @@ class Session(Cursor):
         return notes
 
     def _lines(self) -> Iterator[str]:
-        yield cut(self.verdict, 600)
+        yield cut_message(self.verdict, 600)
         yield from (f"    {origin.when}: {origin.text}" for origin in self.origins)
         yield from self.notes
         if self.branch_point is not None:

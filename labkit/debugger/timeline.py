@@ -20,7 +20,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.trace import HANDLERS, Event, Trace
 from labkit.runs.runtime import Ends
 from labkit.state.conflicts import Evidence, Moment, evidence_for
-from labkit.state.values import MISSING, Path, is_same, lookup
+from labkit.state.values import MISSING, Path, is_unchanged, lookup
 
 MessageKey = tuple[NodeId | None, int]
 """A message's sender and number. In a real cluster, each sender numbers its own messages."""
@@ -169,7 +169,7 @@ class Timeline:
             if fields is None or fields is seen:
                 continue
             seen, value = fields, lookup(fields, path)
-            if not is_same(value, last):
+            if not is_unchanged(value, last):
                 found.append(index)
             last = value
         return found

@@ -29,8 +29,8 @@ from labkit.state.conflicts import Evidence
 from labkit.state.declaration import LOG
 from labkit.state.diff import subscript
 from labkit.state.replicas import comparison
-from labkit.state.text import text
-from labkit.state.values import Path, entries, is_private
+from labkit.state.text import cut_message, text
+from labkit.state.values import Path, is_private, parts_of
 
 LISTED_STEPS, MAX_NODES, MAX_ENTRIES, MAX_LINES, MAX_OPTIONS = 11, 10, 100, 60, 80
 LISTED_LENGTH, VALUE_LENGTH, DETAIL_LENGTH = 44, 140, 600
@@ -128,7 +128,7 @@ class View:
         if timeline.background:
             filters["protocol"] = "steps of your protocol"
         return common | {
-            "verdict": cut(debugger.verdict, DETAIL_LENGTH),
+            "verdict": cut_message(debugger.verdict, DETAIL_LENGTH),
             "hasFailed": timeline.violation is not None and not timeline.violation.is_unwritten,
             "failedAt": timeline.failed_at,
             "origins": [(one.when, one.text, timeline.index(one.step)) for one in debugger.origins],
@@ -263,9 +263,9 @@ class View:
             return  # expanding an object asks for all its fields, so only attributes are hidden
         key = node, is_storage, path
         is_open = key in self._expanded
-        has_parts = bool(value if isinstance(value, dict | list | tuple) else entries(value))
+        has_parts = bool(value if type(value) in (dict, list, tuple) else parts_of(value))
         shown = self._text(value)
-        parts = list(entries(value).items()) if is_open and has_parts else []
+        parts = list(parts_of(value).items()) if is_open and has_parts else []
         yield {
             "key": f"{node} {is_storage} {path!r}", "name": name, "depth": len(path) - 1,
             "value": _count(parts) if parts else text(value, 20 * DETAIL_LENGTH) if is_open else shown,
@@ -276,7 +276,9 @@ class View:
         }  # fmt: skip
         first = self._first_index(node, path) if parts and isinstance(value, list | tuple) else None
         for part, item in parts[-MAX_ENTRIES:]:
-            label = subscript(value, part) if first is None else f"index {first + part}"
+            label = (
+                subscript(value, part) if first is None or type(part) is not int else f"index {first + part}"
+            )
             yield from self._rows(node, is_storage, (*path, part), label, item, changed)
 
     def _first_index(self, node: NodeId, path: Path) -> int | None:

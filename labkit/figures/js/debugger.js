@@ -120,7 +120,9 @@ function keyed(parent, key, face, label, action, kind = "") {
 }
 
 function drawControls(parts, state) {
-  parts.verdict.textContent = state.verdict;
+  const [headline, ...aligned] = state.verdict.split("\n");
+  parts.verdict.textContent = headline;
+  if (aligned.length) add("span", "lk-aligned", parts.verdict).textContent = `\n${aligned.join("\n")}`;
   parts.callout.classList.toggle("lk-fail", state.hasFailed);
   parts.notes.replaceChildren(...state.notes.map((note) => element("div", {}, null, note)));
   parts.notice.textContent = state.notice;
