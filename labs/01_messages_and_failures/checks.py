@@ -641,7 +641,7 @@ def retry_repeats_the_request(program):
             expect_equal(
                 sent,
                 wanted,
-                f"{what}, c7 did not send the expected messages",
+                f"{what}, the list of messages that c7 sent is wrong",
                 rule=None if [peer for peer, _ in sent] == ["n2"] else ONE_REQUEST,
             )
             expect(tries == attempt, f"{what}, self.tries is {tries}, expected {attempt}", rule=COUNTS_ATTEMPTS)
@@ -1567,9 +1567,10 @@ def durable_duplicates_do_not_run(program):
     saved = saved_state(node.storage)["answered"]
     wanted = {"a": Reply("a", 12, "1"), "b": Reply("b", 10, "233"), "c": Reply("c", 1, "4")}
     is_missing = bool(wanted.keys() - saved.keys())
-    expect(
-        saved == wanted,
-        f"the saved replies are {saved}, expected each session's latest: {wanted}",
+    expect_equal(
+        saved,
+        wanted,
+        "the saved replies are not each session's latest",
         look_at="whether you save the replies of all sessions" if is_missing else "",
         rule=duplicates_survive if is_missing else LATEST_REPLY,
     )

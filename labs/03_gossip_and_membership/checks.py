@@ -363,7 +363,7 @@ def expect_reconciled(node):
                 expect_equal(
                     got,
                     wanted,
-                    f"{says}; n5 did not send the expected messages",
+                    f"{says}; the list of messages that n5 sent is wrong",
                     rule=lacking_is_pulled if pulls else answers_end_it if is_answer else equal_books_are_silent,
                 )
                 expect(
@@ -985,7 +985,7 @@ def counts_are_answered(program):
         got, wanted = counts_sent(node, before), [(source, known)] if is_behind else []
         merged = {id: count for id, count in dict(node.observe()["counts"]).items() if count}
         expect_equal(merged, known, f"{what}; its state is wrong", rule=merge_is_a_maximum)
-        expect_equal(got, wanted, f"{what}; it did not send the expected messages")
+        expect_equal(got, wanted, f"{what}; the list of messages that it sent is wrong")
     for seed, peers in enumerate((("n1",), ("n1", "n10", "n3"), (*NINE[2:], "n1", "n10"))):
         node = by_hand(program, "Counter", "n2", peers=peers, clients=("c1",))
         expect_counter_follows_model(node, peers, Random(seed))

@@ -515,8 +515,8 @@ def backup_takes_the_new(program):
         expect_equal(
             got,
             wanted,
-            f"n2 received a State with {executed} executed requests, and then request {executed + 1}; it did "
-            "not send the expected messages",
+            f"n2 received a State with {executed} executed requests, and then request {executed + 1}; "
+            "the list of messages that it sent is wrong",
             rule=AFTER_TRANSFER,
         )
     node.deliver("n1", Forward(5, 6, (request("c1", 6), request("c1", 7))))
@@ -632,8 +632,8 @@ def backup_remembers_replies(program):
     expect_equal(
         got,
         [ForwardReply(2, 2)],
-        "c1 retried, so the primary forwarded its request at indexes 1 and 2; the backup did not send the "
-        "expected messages",
+        "c1 retried, so the primary forwarded its request at indexes 1 and 2; "
+        "the list of messages that the backup sent is wrong",
         look_at="client retries: each one has its own index, which self.perform must record",
         rule=EVERY_INDEX,
     )
@@ -712,8 +712,7 @@ def answers_confirmed(program):
     expect_equal(
         got,
         wanted,
-        "the backup acknowledged all five requests and then a get from c3; n1 did not send the expected "
-        "messages",
+        "the backup acknowledged all five requests and then a get from c3; the list of messages that n1 sent is wrong",
         look_at="whether a completed request leaves self.waiting, as it does with self.settle",
     )
     take(node, request("c1", 3))
@@ -725,7 +724,7 @@ def answers_confirmed(program):
         got,
         wanted,
         "n1 completed request 7 without a backup; requests 8 and 9 are pending, and the new backup "
-        "acknowledged index 8; n1 did not send the expected messages",
+        "acknowledged index 8; the list of messages that n1 sent is wrong",
     )
 
 

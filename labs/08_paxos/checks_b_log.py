@@ -659,11 +659,9 @@ class Requests:
             f"n1 is a {seen['role'].value} with leader_id {seen['leader_id']}, has applied up to slot "
             f"{seen['applied']} and has proposals in slots {sorted(dict(seen['proposals']))}; {source} sent it {command}"
         )
-        expect(
-            sent in allowed,
-            f"{why}, and it sent {sent or 'nothing'}, expected {allowed[0] or 'nothing'}",
-            rule=self._rule(seen, source, command, sent),
-        )
+        if sent not in allowed:
+            rule = self._rule(seen, source, command, sent)
+            expect_equal(sent, allowed[0], f"{why}; the list of messages that it sent is wrong", rule=rule)
         if seen["role"] is Role.LEADER:
             got = self.node.observe()["next_slot"]
             wanted = seen["next_slot"] + any(isinstance(message, AcceptSlot) for _, message in sent)
@@ -760,10 +758,11 @@ def proposes_in_next_slot(program):
             node.deliver(source, Request(command))
             sent = node.sent[before:]
             wanted = [(peer, AcceptSlot(ballot_of(node), first + turn, command)) for peer in ("n2", "n3")]
-            expect(
-                sorted(sent, key=str) == wanted,
+            expect_equal(
+                sorted(sent, key=str),
+                wanted,
                 f"{source} sent {command.client}'s command to the leader, whose next free slot is "
-                f"{first + turn}; it sent {sent or 'nothing'}, expected {wanted}",
+                f"{first + turn}; the list of messages that it sent is wrong",
                 rule=None if sent else NEW_COMMAND,
             )
         expect(proposed(node)[: len(recovered)] == recovered, "the leader changed its proposal for a slot")
@@ -854,7 +853,7 @@ def answers_again(program):
                 node.sent[before:],
                 wanted,
                 f"n1 is {state} and has executed c1's command 10; {source} sent it c1's command {number}, and "
-                "it did not send the expected messages",
+                "the list of messages that it sent is wrong",
             )
 
 

@@ -974,7 +974,7 @@ def stands_after_compaction(program):
         node = compacted(program, 6, base, terms)
         node.fire("election")
         got, wanted = node.sent_to("n2"), RequestVote(7, "n1", base + len(terms), (2, *terms)[-1])
-        expect_equal(got, wanted, f"{after_compaction(base, terms)}; it did not send the expected messages")
+        expect_equal(got, wanted, f"{after_compaction(base, terms)}; the list of messages that it sent is wrong")
 
 
 def follows_after_compaction(program, *, commits=False):

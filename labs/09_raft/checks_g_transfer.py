@@ -504,7 +504,7 @@ def told_again(program):
 def expect_timeouts(node, wanted, story):
     """The last handler sent exactly these (peer, TimeoutNow) pairs."""
     got = [effect[1:] for effect in node.effects if effect[0] == "send" and isinstance(effect[2], TimeoutNow)]
-    expect_equal(got, wanted, f"{story}; n1 did not send the expected messages", rule=ONE_ATTEMPT)
+    expect_equal(got, wanted, f"{story}; the list of messages that n1 sent is wrong", rule=ONE_ATTEMPT)
 
 
 # -- 9.22 Standing at once --------------------------------------------------------------------------

@@ -482,7 +482,7 @@ def lost_lead_is_no_answer(program):
         wanted = [(request[0], Reply(request[1], is_done, result, "n4"))]
         story = f"n1 appended {told([request])} at index {index}, and the next leader, n4, committed {told([command])} there"
         rule = kept_entry_is_an_answer if is_done else None
-        expect_equal(got, wanted, f"{story}; n1 did not send the expected messages", rule=rule)
+        expect_equal(got, wanted, f"{story}; the list of messages that n1 sent is wrong", rule=rule)
         left, wanted = sorted(dict(node.observe()["waiting"])), [*range(index + 1, len(steps) + 1)]
         expect(
             left == wanted,
@@ -521,7 +521,7 @@ def answers_both_copies(program):
         node.deliver("c1", Request(3, "cas", "x", (None, "a")))
     agree(node, 2)
     got, wanted = replies(node), [Reply(3, True, True, "n1")] * 2
-    expect_equal(got, wanted, "c1's successful cas is in the log twice; c1 did not receive the expected replies")
+    expect_equal(got, wanted, "c1's successful cas is in the log twice; the list of replies to c1 is wrong")
 
 
 # -- 10.3 The client -----------------------------------------------------------------------------

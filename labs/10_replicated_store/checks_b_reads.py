@@ -576,13 +576,13 @@ def waits_until_applied(program):
     expect_equal(
         replies(node)[3:],
         wanted[:1],
-        f"{story}. Entry 5 is committed but not applied; the client did not receive the expected replies",
+        f"{story}. Entry 5 is committed but not applied; the list of replies to the client is wrong",
     )
     node.fire("apply")
     expect_equal(
         replies(node)[3:],
         wanted,
-        f"{story}. Entry 5 was then applied; the client did not receive the expected replies",
+        f"{story}. Entry 5 was then applied; the list of replies to the client is wrong",
     )
 
 
@@ -769,7 +769,7 @@ def expect_local(node, number, value, story):
     expect_equal(
         sent,
         wanted,
-        f"{story}; for a get of x, it did not send the expected messages",
+        f"{story}; for a get of x, the list of messages that it sent is wrong",
         rule=READ_REPLY if is_served else reads_on_the_lease,
     )
 

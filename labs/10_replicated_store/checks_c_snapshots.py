@@ -648,8 +648,8 @@ def later_ones_wait(program):
     expect_equal(
         got,
         [Reply(5, True, True, "n3")],
-        "c1 #5 was refused after one snapshot, retried at n1, and then covered by a second snapshot; c1 did "
-        "not receive the expected replies",
+        "c1 #5 was refused after one snapshot, retried at n1, and then covered by a second snapshot; "
+        "the list of replies to c1 is wrong",
         rule=ONE_REPLY_EACH if len(got) != 1 else RIGHT_REPLY,
     )
     left = sorted(dict(node.observe()["waiting"]))

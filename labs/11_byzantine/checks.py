@@ -426,7 +426,7 @@ def prepares_at_the_quorum(program, count, id, view, primary_votes):
                 sent,
                 wanted,
                 f"the quorum size is {enough} of {count}, and the primary of view {view} is {primary}; "
-                f"{', '.join(sorted(agreed))} agree on x; {id} has not sent {peer} the expected messages",
+                f"{', '.join(sorted(agreed))} agree on x; the list of Commits from {id} to {peer} is wrong",
                 rule=SENDS_COMMIT if wanted and (sent or is_prepared) else None,
             )
     got = dict(node.observe()["prepared"]).get(1)

@@ -463,11 +463,11 @@ def counts_these_calls(program):
     for by in ("n1", "n3", "n4"):
         node.deliver(by, change(by, proof(X), view=5))
     got = node.sent_to("n1", NewView).orders
-    expect(
-        got == (PrePrepare(5, 1, X),),
+    expect_equal(
+        got,
+        (PrePrepare(5, 1, X),),
         "the three ViewChanges for view 5 have checkpoint 0 and x at sequence number 1; n2 has "
-        f"checkpoint 10 and a certificate for 11, but sent no ViewChange; it proposed {got}, expected "
-        f"{PrePrepare(5, 1, X)}",
+        "checkpoint 10 and a certificate for 11, but sent no ViewChange; it did not propose as expected",
     )
     node = replica(program)
     order(node)

@@ -202,7 +202,7 @@ def merge_is_a_join(program):
             lacks = any(count > theirs.get(t, 0) for t, count in known.items())
             wanted = [("n2", tuple(sorted(known.items())))] if lacks else []
             got = [(to, tuple(sorted(p for p in m.counts if p[1]))) for to, m in node.sent[before:]]
-            expect_equal(got, wanted, f"n4 received {theirs} and did not send the expected messages")
+            expect_equal(got, wanted, f"n4 received {theirs}; the list of messages that it sent is wrong")
             expect(
                 total_of(node) == sum(known.values()),
                 f"n4's total is {total_of(node)}, expected the sum of {known}",

@@ -88,7 +88,7 @@ def any_confirmations(program):
         expect_equal(
             got,
             wanted,
-            f"{answered} of {len(taken)} requests are acknowledged; n1 did not send the expected messages",
+            f"{answered} of {len(taken)} requests are acknowledged; the list of messages that n1 sent is wrong",
         )
         before = len(node.sent)
         node.fire("ping")
@@ -117,7 +117,7 @@ def any_views(program):
         expect_equal(
             replies,
             wanted,
-            f"on entering view {turn} = ({primary}, {other}), n1 did not send the expected messages",
+            f"on entering view {turn} = ({primary}, {other}), the list of messages that n1 sent is wrong",
         )
         if primary == "n1" and other:
             state = node.sent_to(other, State)

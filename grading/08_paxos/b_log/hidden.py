@@ -134,8 +134,8 @@ def requests_by_the_rule(program):
             expect_equal(
                 sent,
                 wanted,
-                f"{source} sent {command} to the leader, whose next free slot is {slot}; it did not send the "
-                "expected messages",
+                f"{source} sent {command} to the leader, whose next free slot is {slot}; "
+                "the list of messages that it sent is wrong",
             )
             slot += 1
         owner = draw.choice(replicas(count)[1:])
@@ -152,8 +152,8 @@ def requests_by_the_rule(program):
             expect_equal(
                 node.sent[before:],
                 wanted,
-                f"n1 follows {owner}, and {source} sent it command {number} of {client}; n1 did not send the "
-                "expected messages",
+                f"n1 follows {owner}, and {source} sent it command {number} of {client}; "
+                "the list of messages that n1 sent is wrong",
             )
 
 

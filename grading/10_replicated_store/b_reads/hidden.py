@@ -112,8 +112,8 @@ def any_moment(program):
         expect_equal(
             replies(node),
             wanted,
-            f"a get arrived {after} ms after the last confirmed pings were sent; the client did not receive the "
-            "expected replies",
+            f"a get arrived {after} ms after the last confirmed pings were sent; "
+            "the list of replies to the client is wrong",
         )
         expect(
             len(reads(node)) == (not wanted),
