@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from enum import Enum
 from functools import lru_cache
-from itertools import compress, count
+from itertools import chain, compress, count
 from operator import is_not
 from random import Random
 from types import MemberDescriptorType, ModuleType
@@ -22,6 +22,8 @@ Path = tuple[Any, ...]
 """A field name, followed by keys, positions or further field names."""
 
 DEPTH_MAX = 30
+BATCH_MIN = 8
+"""This many containers, such as a log's entries, are compared as one flat list, which is faster."""
 SCALARS = frozenset({type(None), bool, int, float, str, bytes})
 _CONTAINERS = frozenset({dict, list, tuple, set})
 _LIBRARIES = frozenset({"builtins", "fractions", "decimal", "datetime", "pathlib", "uuid", "numpy"})
@@ -224,8 +226,20 @@ def _are_unchanged(new: Collection[Any], old: Collection[Any]) -> bool:
     if len(new) != len(old):
         return False
     # Snapshots share most items, which this skips without a Python call for each.
-    distinct = compress(zip(new, old, strict=True), map(is_not, new, old))
-    return all(_is_unchanged(*pair) for pair in distinct)
+    is_distinct = list(map(is_not, new, old))
+    if not any(is_distinct):
+        return True
+    new = list(compress(new, is_distinct))
+    old = list(compress(old, is_distinct))
+    if len(new) < BATCH_MIN or {*map(type, new), *map(type, old)} not in ({dict}, {list}, {tuple}):
+        return all(map(_is_unchanged, new, old))
+    return list(map(len, new)) == list(map(len, old)) and _are_unchanged(_flattened(new), _flattened(old))
+
+
+def _flattened(containers: list[Any]) -> list[Any]:
+    """Return the items, or the keys and values, of containers that have the same type."""
+    values = map(dict.values, containers) if type(containers[0]) is dict else ()
+    return list(chain.from_iterable(chain(containers, values)))
 
 
 def _has_same_items(new: dict[Any, Any], old: Any) -> bool:

@@ -562,7 +562,7 @@ class Office:
         expect_equal(
             sent,
             wanted,
-            f"{self._said(acceptor, reply)} and the list of messages that p1 sent is wrong",
+            f"{self._said(acceptor, reply)} and the list of messages that p1 then sent is wrong",
             rule=rule_for_sending(reply, sent, wanted),
         )
         if self.operation is not None:

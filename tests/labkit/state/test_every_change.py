@@ -1,4 +1,4 @@
-"""``differences`` is empty only if the state is unchanged, in this process and through the sandbox's codec."""
+"""``differences`` is empty only if the state is unchanged, also through the sandbox's codec."""
 
 from __future__ import annotations
 
@@ -63,6 +63,8 @@ CHANGES = [
     (Counter, lambda votes: votes.update("a")),
     (lambda: AlwaysEqual(1), lambda record: delattr(record, "part")),
     (count, next),
+    (lambda: [{"term": 1} for _ in range(20)], lambda log: log[9].update(term=True)),
+    (lambda: [[1] for _ in range(20)], lambda rows: rows[0].append(rows[1].pop())),
 ]
 WRAPPERS = [
     lambda part: [0, part],
